@@ -10,7 +10,7 @@ use rebound_sim::valkey::{
 };
 
 /// A RESP2 value.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Resp {
     /// `+…`
     Simple(String),

@@ -4,6 +4,7 @@
 //! facts, so one check judges both.
 
 use rebound_engine::Time;
+use rebound_scenario::results::{Cause, FindingDetail};
 use rebound_server::valkey::{CommandKind, NodeId, SlotRange, WriteId};
 
 /// The facts that were collected about one node.
@@ -90,6 +91,9 @@ pub struct KeyDifference {
     pub at_replica: Option<String>,
     /// `false` if the difference is in something else than a key, such as a function library.
     pub is_key: bool,
+    /// The key and the kind of its difference, on real servers.
+    #[doc(hidden)]
+    pub details: Vec<FindingDetail>,
 }
 
 impl KeyDifference {
@@ -100,6 +104,7 @@ impl KeyDifference {
             at_primary,
             at_replica,
             is_key: true,
+            details: Vec::new(),
         }
     }
 }
@@ -118,6 +123,9 @@ pub struct NodeSlotMapView {
     /// The replies to `CLUSTER SLOTS` and `CLUSTER SHARDS`. The model derives both from `owners`,
     /// so only real servers have any.
     pub listings: Vec<(CommandKind, SlotListing)>,
+    /// The ways in which a real node's keys and `nodes.conf` contradict `owners`, as sentences.
+    #[doc(hidden)]
+    pub contradictions: Vec<(Cause, String)>,
 }
 
 /// A reply to `WAIT`, with the nodes that lacked the connection's last `SET` at that moment.

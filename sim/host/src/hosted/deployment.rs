@@ -15,6 +15,7 @@ use rebound_sim::valkey::{CommandKind, Message, NodeId};
 
 use super::addresses;
 use super::checks::Checks;
+use super::checks::exchanges::ExchangeConnection;
 use super::checks::keyspace::Query;
 use super::exercise::ExerciseState;
 use super::launch::{RealServers, VerifiedBinarySet, config};
@@ -124,7 +125,7 @@ impl RealServerDeployment {
                 .into_iter()
                 .map(|(cause, text)| Effect::Violation(cause, text)),
         );
-        self.checks.stop();
+        self.checks.stop(&self.servers, &self.observers);
         self.exercise.stop();
     }
 
@@ -162,6 +163,7 @@ impl RealServerDeployment {
 
     pub(super) fn coverage(&self) -> ServerCoverage {
         let mut coverage = ServerCoverage::default();
+        coverage.exchanges = self.checks.exchanges().recorded().to_vec();
         for server in self.servers.iter() {
             coverage.lines.extend(server.reached_lines());
         }
@@ -204,6 +206,14 @@ impl RealServerDeployment {
         self.relay.process_killed(&mut self.servers, index);
     }
 
+    /// Sends `SIGTERM` to the process of the server at `index`.
+    fn terminate(&mut self, index: usize) {
+        if let Some(kernel) = self.servers[index].kernel_mut() {
+            kernel.terminate();
+            self.checks.on_terminate(index);
+        }
+    }
+
     /// Kills a process without telling the checks or its peers.
     fn reap(&mut self, index: usize) {
         self.servers[index].kill();
@@ -236,10 +246,7 @@ impl RealServerDeployment {
                 .kernel_mut()
                 .into_iter()
                 .for_each(EmulatedKernel::interrupt),
-            Input::Terminate => server
-                .kernel_mut()
-                .into_iter()
-                .for_each(EmulatedKernel::terminate),
+            Input::Terminate => self.terminate(index),
             Input::JumpClock(nanos) => {
                 server.jump_clock(clock, nanos);
                 self.checks.on_clock_jump(index, nanos);
@@ -273,6 +280,7 @@ impl RealServerDeployment {
                 let source = OperatorCommandSource::Modelled(command.kind());
                 self.run_operator_command(
                     index,
+                    context.now,
                     OperatorCommand::new(source, words.unwrap_or_default()),
                 );
             }
@@ -282,12 +290,13 @@ impl RealServerDeployment {
                 let words = self.plan.real.commands[number as usize].words(ip);
                 self.run_operator_command(
                     index,
+                    context.now,
                     OperatorCommand::new(OperatorCommandSource::Raw(number), words),
                 );
             }
             Input::SentinelCommand(command) => {
                 for command in OperatorCommand::for_sentinel(&self.plan, server.id(), command) {
-                    self.run_operator_command(index, command);
+                    self.run_operator_command(index, context.now, command);
                 }
             }
             Input::Exercise(step) => {
@@ -337,11 +346,18 @@ impl RealServerDeployment {
         self.relay.redial(index, effects);
     }
 
-    fn run_operator_command(&mut self, index: usize, mut command: OperatorCommand) {
+    fn run_operator_command(&mut self, index: usize, now: Time, mut command: OperatorCommand) {
         command.update_node_ids(&self.plan, |node| {
             self.servers[usize::from(node.0)].incarnation()
         });
         self.checks.on_operator_command(index, &command);
+        self.checks.exchanges_mut().on_sent(
+            &self.servers,
+            index,
+            ExchangeConnection::Operator,
+            command.words(),
+            now,
+        );
         if let Some(kernel) = self.servers[index].kernel_mut() {
             self.operators[index].send(command, &mut self.observers[index], &mut kernel.files);
         }
@@ -385,10 +401,7 @@ impl RealServerDeployment {
         let (scripts, mut host) = self.scripts_at(index);
         match scripts.run_turn(&mut host, context)? {
             Some(AfterScript::StartServer) => self.start_server(index, context)?,
-            Some(AfterScript::TerminateServer) => self.servers[index]
-                .kernel_mut()
-                .into_iter()
-                .for_each(EmulatedKernel::terminate),
+            Some(AfterScript::TerminateServer) => self.terminate(index),
             None => {}
         }
         let turn = Turn {

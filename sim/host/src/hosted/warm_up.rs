@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use rebound_engine::{Duration, Time};
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::real::{ConnectDestination, Context, Effect, Input, ServerError, SocketId};
+use rebound_sim::results::Cause;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{HASH_SLOTS, LinkState, NodeId, Persistence};
 
@@ -457,7 +458,7 @@ impl WarmUpScheduler<'_, '_> {
             {
                 // The checks must know that a Sentinel already considers a node down.
                 self.deployment.defer_to_start(index, event);
-            } else if let Effect::Crashed(why) = effect {
+            } else if let Effect::DetailedViolation(Cause::ServerCrashed, why, _) = effect {
                 return Err(self.deployment.servers()[index]
                     .server_error(&format!("failed before the scenario's start: {why}")));
             }

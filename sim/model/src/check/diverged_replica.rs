@@ -7,7 +7,7 @@ use super::event_kind::EventKinds;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::Cause;
+use rebound_scenario::results::{Cause, FindingDetail};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::Command;
 
@@ -80,7 +80,9 @@ impl Check for DivergedReplicaCheck {
                 "{lead}{} is {at_primary} on {primary} and {at_replica} on {replica}.{more}",
                 first.key
             );
-            let found = RawFinding::of_nodes(Cause::DifferentData, at, why);
+            let found = RawFinding::of_nodes(Cause::DifferentData, at, why)
+                .with_details(first.details.clone())
+                .with_details((offset == 0).then_some(FindingDetail::OffsetZero));
             findings.add(found.cause, || {
                 found.about_node(node).during(Time::ZERO, at)
             });

@@ -11,6 +11,7 @@ use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
+use rebound_scenario::results::FindingDetail;
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::NodeId;
@@ -138,12 +139,15 @@ impl FalseQuorumCheck {
                 self.quorum
             );
             let mut earlier = self.ever_objectively_down.iter();
-            if let Some((_, other)) = earlier.find(|(by, node)| *by == leader && *node != primary) {
+            let earlier = earlier.find(|(by, node)| *by == leader && *node != primary);
+            if let Some((_, other)) = earlier {
                 let other = self.plan.node_name(*other);
                 why += &format!(" It had earlier marked {other} objectively down.");
             }
             let finding = RawFinding::of_nodes(cause, now, why).about_node(primary);
-            finding.during(declared_at, now)
+            finding
+                .during(declared_at, now)
+                .with_details(earlier.map(|_| FindingDetail::EarlierOdown))
         });
     }
 }

@@ -75,11 +75,16 @@ impl Check for InconsistentSlotsCheck {
         let views = state.inspections();
         let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
         let cluster = FinalClusterViews::new(&self.plan, views.collect());
+        let contradictions = cluster.views.iter().flat_map(|(node, view)| {
+            let found = view.contradictions.iter().cloned();
+            found.map(|(cause, what)| (cause, Some(*node), what))
+        });
         let found = [cluster.different_owners(), cluster.no_owner()];
         for (cause, node, what) in found
             .into_iter()
             .flatten()
             .chain(cluster.find_omitted_slots())
+            .chain(contradictions)
         {
             let why =
                 format!("{what} No fault, command or change of slots had occurred since {since}.");
@@ -276,6 +281,7 @@ mod tests {
         let mut checks = Checks::new(&shards("[]"), |check| check == CheckId::InconsistentSlots);
         for (node, owner) in (0..).map(NodeId).zip(owners) {
             let mut view = NodeSlotMapView {
+                contradictions: Vec::new(),
                 known: (0..6).map(NodeId).collect(),
                 owners: table(owner),
                 listings: Vec::new(),

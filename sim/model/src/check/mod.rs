@@ -85,6 +85,7 @@ use crate::inspection::InspectedNodeState;
 use crate::trace::{Event, LostWritesByTime};
 use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
+use rebound_scenario::results::FindingDetail;
 use rebound_scenario::results::{
     Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, RedirectChainHop,
 };
@@ -114,6 +115,8 @@ pub struct RawFinding {
     pub period: (Time, Time),
     /// The failover events of that period, filled in by [`Checks::take_findings`].
     pub events: Vec<FailoverEvent>,
+    /// The facts that are more specific than the cause.
+    pub details: Vec<FindingDetail>,
 }
 
 impl RawFinding {
@@ -130,6 +133,7 @@ impl RawFinding {
             node: None,
             period: (at, at),
             events: Vec::new(),
+            details: Vec::new(),
         }
     }
 
@@ -137,6 +141,15 @@ impl RawFinding {
     fn about_node(self, node: impl Into<Option<NodeId>>) -> RawFinding {
         let node = node.into();
         RawFinding { node, ..self }
+    }
+
+    /// Adds facts that are more specific than the cause.
+    pub(crate) fn with_details(
+        mut self,
+        details: impl IntoIterator<Item = FindingDetail>,
+    ) -> RawFinding {
+        self.details.extend(details);
+        self
     }
 
     /// Sets the period that the finding covers.

@@ -25,7 +25,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 use crate::dns::DnsResolver;
 use crate::inspection::{InspectedNodeState, RawCommandReply};
 use crate::trace::{Event, ServerCoverage};
-use rebound_scenario::results::Cause;
+use rebound_scenario::results::{Cause, FindingDetail};
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{DiskFault, Plan, Trigger};
 use rebound_server::sentinel::{InstanceId, SentinelCommand};
@@ -292,6 +292,9 @@ pub enum Effect {
     Abort(SocketId),
     /// Start a process again that has ended by itself, as its supervisor would.
     Restart,
+    /// Like [`Effect::Violation`], with facts that are more specific than the cause.
+    #[doc(hidden)]
+    DetailedViolation(Cause, String, Vec<FindingDetail>),
 }
 
 /// A node at the end of a run.

@@ -1,6 +1,7 @@
 //! The trace of a run: a stream of small events that is hashed as it is produced.
 
 mod event;
+mod exchange;
 mod hash;
 mod tape;
 
@@ -16,6 +17,8 @@ use rebound_server::valkey::{Addr, Message, NodeId};
 #[doc(hidden)]
 pub use crate::compat::trace::*;
 pub use event::{Event, FaultKind, Record};
+#[doc(hidden)]
+pub use exchange::{CommandExchange, ExchangeOutcome, RecordedReply};
 pub use hash::TraceHasher;
 pub(crate) use tape::TraceTape;
 
@@ -43,6 +46,9 @@ pub enum TraceLevel {
 pub struct ServerCoverage {
     /// The IDs of the watched source lines that it has reached.
     pub lines: BTreeSet<u32>,
+    /// The commands of the operator and of `exercise`, in the order in which they were sent.
+    #[doc(hidden)]
+    pub exchanges: Vec<CommandExchange>,
     /// The server's write commands in upper case, each with whether `exercise` has run it without
     /// an error. Empty if the scenario has no such step.
     pub write_commands: BTreeMap<String, bool>,

@@ -106,7 +106,7 @@ impl WorldState {
                         .filter(|other| *other == id || node.server.knows_node(*other))
                         .collect(),
                     owners: node.server.slot_owners(),
-                    listings: Vec::new(),
+                    ..NodeSlotMapView::default()
                 });
             }
         }

@@ -207,6 +207,19 @@ impl SocketOwner for RealProcess {
     }
 }
 
+/// Returns the finding that an effect reports, if it reports one.
+fn to_finding(effect: Effect, now: Time) -> Option<RawFinding> {
+    if let Effect::Crashed(why) = effect {
+        Some(RawFinding::of_nodes(Cause::ServerCrashed, now, why))
+    } else if let Effect::Violation(cause, why) = effect {
+        Some(RawFinding::of_nodes(cause, now, why))
+    } else if let Effect::DetailedViolation(cause, why, details) = effect {
+        Some(RawFinding::of_nodes(cause, now, why).with_details(details))
+    } else {
+        None
+    }
+}
+
 impl ActiveRun<'_> {
     fn real_driver(&mut self) -> &mut RealServerDriver {
         self.state.real.as_mut().expect("the servers are real")
@@ -298,23 +311,23 @@ impl ActiveRun<'_> {
         self.real_driver().final_states = finals;
         self.sink.server_coverage(&coverage);
         for effect in effects {
-            if let Effect::Crashed(why) = effect {
-                let why = format!("During the final inspection: {why}");
-                self.report_violation(sched.now(), Cause::ServerCrashed, why);
-            } else if let Effect::Violation(cause, why) = effect {
-                self.report_violation(sched.now(), cause, why);
+            if let Some(mut found) = to_finding(effect, sched.now()) {
+                if found.cause == Cause::ServerCrashed {
+                    found.why.insert_str(0, "During the final inspection: ");
+                }
+                self.report_violation(found);
             }
         }
         Ok(())
     }
 
-    fn report_violation(&mut self, now: Time, cause: Cause, why: String) {
-        if cause == Cause::MissingFile {
-            self.state.recorder.checks.findings.missing_file = Some(why);
-            return;
+    fn report_violation(&mut self, found: RawFinding) {
+        let findings = &mut self.state.recorder.checks.findings;
+        if found.cause == Cause::MissingFile {
+            findings.missing_file = Some(found.why);
+        } else {
+            findings.add(found.cause, || found);
         }
-        let found = || RawFinding::of_nodes(cause, now, why);
-        self.state.recorder.checks.findings.add(cause, found);
     }
 
     /// Hands a process an input and schedules its turn.
@@ -504,8 +517,11 @@ impl ActiveRun<'_> {
                 self.sink.log(now, host, &text);
             }
             Effect::Trigger(trigger) => self.fire_trigger(trigger, sched),
-            Effect::Crashed(why) => self.report_violation(now, Cause::ServerCrashed, why),
-            Effect::Violation(cause, why) => self.report_violation(now, cause, why),
+            Effect::Crashed(_) | Effect::Violation(..) | Effect::DetailedViolation(..) => {
+                if let Some(found) = to_finding(effect, now) {
+                    self.report_violation(found);
+                }
+            }
             Effect::Replied(reply) => {
                 self.state.recorder.steps.on_raw_reply(&reply);
                 if let InstanceId::Node(node) = process {

@@ -221,6 +221,7 @@ fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFindi
     data.command = found.command.map(|(_, number, kind)| (number, kind));
     data.period = Some(found.period).filter(|(since, until)| since < until);
     data.events = found.events;
+    data.details = found.details;
     let client = data.client.map(|client| plan.client_name(client));
     let whose = client
         .as_ref()

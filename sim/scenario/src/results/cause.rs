@@ -319,6 +319,17 @@ pub enum Cause {
     UnknownInput,
     /// The run would trigger a hook that it does not have.
     SkippedHook,
+
+    /// A server answered a command with an error that blames the server itself.
+    InternalError,
+    /// A restart left an incomplete transaction or command in the append-only file.
+    TornTransaction,
+    /// A restart did not recover exactly the whole transactions of the append-only file.
+    WrongRecovery,
+    /// A primary has keys in a slot that it neither owns nor imports.
+    StrayKeys,
+    /// A node's `nodes.conf` differs from its view of the slots, or from its own role.
+    UnsavedSlots,
 }
 
 impl From<StallReason> for Cause {
@@ -434,6 +445,7 @@ impl Cause {
             | Cause::CorruptSnapshot
             | Cause::CorruptAof
             | Cause::CorruptBusMessage
+            | Cause::InternalError
             | Cause::SplitTransaction => CheckId::BrokenInvariant,
             Cause::ReplyBeforeWrite
             | Cause::ReplyBeforeSync
@@ -442,6 +454,8 @@ impl Cause {
             | Cause::RenameBeforeSync
             | Cause::UnsyncedRename
             | Cause::MissingAfterRestart
+            | Cause::TornTransaction
+            | Cause::WrongRecovery
             | Cause::DifferentAfterReload => CheckId::BrokenDurability,
             Cause::UnsimulatedSetting
             | Cause::UnsimulatedCommand
@@ -455,9 +469,11 @@ impl Cause {
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
             Cause::DifferentData => CheckId::DivergedReplica,
             Cause::ReplicaLacksWrite => CheckId::OverstatedWait,
-            Cause::DifferentOwners | Cause::NoOwner | Cause::UnreportedSlots => {
-                CheckId::InconsistentSlots
-            }
+            Cause::DifferentOwners
+            | Cause::NoOwner
+            | Cause::UnreportedSlots
+            | Cause::StrayKeys
+            | Cause::UnsavedSlots => CheckId::InconsistentSlots,
             Cause::NodeDemoted | Cause::SlotLost => CheckId::StillBlocked,
             Cause::ReadonlyError => CheckId::MissingRedirect,
         }

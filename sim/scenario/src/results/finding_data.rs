@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 
-use crate::results::Cause;
+use crate::results::{Cause, FindingDetail};
 use crate::scenario::DisplayNames;
 use rebound_client::ClientId;
 use rebound_server::sentinel::{SentinelEvent, SentinelId};
@@ -24,6 +24,9 @@ pub struct FindingCauseAndSubjects {
     pub period: Option<(Time, Time)>,
     /// The failover events around the finding, in order of time. Its text does not repeat them.
     pub events: Vec<FailoverEvent>,
+    /// The facts that are more specific than the cause.
+    #[doc(hidden)]
+    pub details: Vec<FindingDetail>,
 }
 
 impl FindingCauseAndSubjects {
@@ -36,6 +39,7 @@ impl FindingCauseAndSubjects {
             command: None,
             period: None,
             events: Vec::new(),
+            details: Vec::new(),
         }
     }
 }

@@ -6,6 +6,7 @@ mod choices;
 mod detail;
 mod extensions;
 mod finding_data;
+mod finding_detail;
 mod latencies;
 mod real_servers;
 mod resyncs;
@@ -40,6 +41,8 @@ pub use detail::{
 };
 pub use extensions::RunExtensions;
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
+#[doc(hidden)]
+pub use finding_detail::FindingDetail;
 pub use latencies::{LatencyHistogram, LatencyReport};
 pub use real_servers::{RealServersReport, can_judge};
 pub use resyncs::ResyncCounts;

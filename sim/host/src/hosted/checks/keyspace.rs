@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::inspection::KeyDifference;
+use rebound_sim::results::FindingDetail;
 use rebound_sim::scenario::quoted;
 
 use super::values::{Expiry, ValueParts};
@@ -63,6 +64,14 @@ struct KeyContents {
 impl KeyContents {
     fn parts(&self, with_metadata: bool) -> ValueParts {
         ValueParts::parse(&self.kind, &self.value, with_metadata)
+    }
+
+    /// Returns the number of fields of a hash, including expired ones.
+    fn hash_length(&self) -> Option<i64> {
+        let ("hash", [_, _, Resp::Int(length)]) = (&*self.kind, self.value.items()?) else {
+            return None;
+        };
+        Some(*length)
     }
 
     fn describe(&self) -> String {
@@ -161,6 +170,31 @@ impl KeyspaceSnapshot {
             }
         }
         Some(snapshot)
+    }
+
+    pub(crate) fn key_names(&self) -> impl Iterator<Item = &[u8]> {
+        self.keys.keys().map(|(_, name)| &name[..])
+    }
+
+    /// Describes a key unless it is the string `expected`, or is missing if that is `None`.
+    pub(crate) fn describe_unless_string(
+        &self,
+        database: i64,
+        name: &[u8],
+        expected: Option<&[u8]>,
+    ) -> Option<String> {
+        /// `keyspace.lua` abbreviates longer strings.
+        const LONG: usize = 64;
+        let Some(contents) = self.keys.get(&(database, name.to_vec())) else {
+            return expected.map(|_| "missing".to_owned());
+        };
+        let contents = contents.as_ref()?;
+        let is_expected = |bytes: &[u8]| {
+            let is_abbreviated = bytes.len() > LONG || bytes.starts_with(b"HYLL");
+            contents.kind == "string"
+                && (is_abbreviated || contents.value == Resp::Bulk(bytes.to_vec()))
+        };
+        (!expected.is_some_and(is_expected)).then(|| contents.describe())
     }
 
     /// Returns a measure of the work of reading the data: about one for each small key.
@@ -262,7 +296,30 @@ fn key_difference(
         0 => name,
         database => format!("{name} of database {database}"),
     };
-    Some(KeyDifference::new(name, values))
+    let mut difference = KeyDifference::new(name, values);
+    let name = FindingDetail::Key(String::from_utf8_lossy(&key.1).into_owned());
+    difference.details.push(name);
+    difference.details.extend(kind_of_difference(nodes, key));
+    Some(difference)
+}
+
+fn kind_of_difference(
+    nodes: [&KeyspaceSnapshot; 2],
+    key: &(i64, Vec<u8>),
+) -> Option<FindingDetail> {
+    match nodes.map(|node| node.keys.get(key)) {
+        [None, Some(None)] => Some(FindingDetail::ExtraUnservedKey),
+        [Some(Some(one)), Some(Some(other))]
+            if one.expiry == other.expiry && one.hash_length()? < other.hash_length()? =>
+        {
+            let fields = [one, other].map(|hash| hash.parts(false).into_contents());
+            let visible = ValueParts::first_difference(&fields, nodes.map(|node| node.clock));
+            visible
+                .is_none()
+                .then_some(FindingDetail::ExtraExpiredFields)
+        }
+        _ => None,
+    }
 }
 
 #[cfg(test)]

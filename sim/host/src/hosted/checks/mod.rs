@@ -5,6 +5,7 @@
 
 mod comparison;
 mod durability;
+pub(super) mod exchanges;
 mod external_writes;
 pub(super) mod keyspace;
 mod replicated_writes;
@@ -28,12 +29,13 @@ use rebound_sim::valkey::{
 
 use self::comparison::ReplicaComparisons;
 use self::durability::DurabilityChecks;
+use self::exchanges::ExchangeRecorder;
 use self::external_writes::{ChangeCountInterval, WrittenSlots};
 use self::replicated_writes::{ReplicatedWriteTracker, opaque_op};
 use self::safety::SafetyRuleMonitor;
 use self::set_commands::{ClientSetCommandTracker, operator_changes_keys};
 use self::wait::WaitChecks;
-use super::launch::{RealServerInstance, RealServers, StartedProcess};
+use super::launch::{RealServerInstance, RealServers, StartedProcess, owning_server};
 use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{Delivery, OperatorCommand, Relay};
@@ -55,6 +57,7 @@ pub(super) struct Checks {
     safety: SafetyRuleMonitor,
     durability: DurabilityChecks,
     waits: WaitChecks,
+    exchanges: ExchangeRecorder,
     comparisons: ReplicaComparisons,
     replicated_writes: ReplicatedWriteTracker,
     set_commands: ClientSetCommandTracker,
@@ -69,6 +72,7 @@ impl Checks {
             plan: Arc::clone(plan),
             safety: SafetyRuleMonitor::new(plan, servers),
             durability: DurabilityChecks::new(plan, servers.len()),
+            exchanges: ExchangeRecorder::new(plan, servers.len()),
             waits: WaitChecks::new(plan, servers.len()),
             comparisons: ReplicaComparisons::new(plan, servers),
             replicated_writes: ReplicatedWriteTracker::new(plan.nodes.len()),
@@ -80,6 +84,14 @@ impl Checks {
 
     pub(super) fn comparisons(&self) -> &ReplicaComparisons {
         &self.comparisons
+    }
+
+    pub(super) fn exchanges(&self) -> &ExchangeRecorder {
+        &self.exchanges
+    }
+
+    pub(super) fn exchanges_mut(&mut self) -> &mut ExchangeRecorder {
+        &mut self.exchanges
     }
 
     pub(super) fn durability(&self) -> &DurabilityChecks {
@@ -94,11 +106,12 @@ impl Checks {
         now: Time,
     ) {
         self.durability
-            .process_started(index, &mut servers[index], &started.config_text);
+            .process_started(index, &mut servers[index], started);
         self.safety
             .process_started(servers, index, &started.directory, now);
         self.waits.end_session(index);
         self.comparisons.process_started(index);
+        self.exchanges.process_started(index);
         self.forget_change_count(index);
     }
 
@@ -115,6 +128,10 @@ impl Checks {
         }
         let keeps_files = server.config().persistence != Persistence::None;
         self.replicated_writes.on_process_killed(node, keeps_files);
+    }
+
+    pub(super) fn on_terminate(&mut self, index: usize) {
+        self.safety.on_terminate(index);
     }
 
     pub(super) fn on_clock_jump(&mut self, index: usize, nanos: i64) {
@@ -162,6 +179,10 @@ impl Checks {
         delivery: &Delivery,
         now: Time,
     ) {
+        if servers.clock().in_scenario() {
+            self.exchanges
+                .on_bytes_arrived(owning_server(socket), &delivery.bytes);
+        }
         if let Some(op) = delivery.write {
             self.set_commands.on_delivered(op);
         }
@@ -192,10 +213,13 @@ impl Checks {
     pub(super) fn end_iteration(
         &mut self,
         servers: &RealServers,
+        observers: &mut Observers,
         index: usize,
         effects: &mut Vec<Effect>,
     ) {
         self.safety.end_iteration(servers, index);
+        self.safety
+            .record_unlogged_events(servers, index, &mut observers[index], effects);
         self.durability.end_iteration(servers, index, effects);
     }
 
@@ -252,6 +276,10 @@ impl Checks {
                 self.comparisons
                     .receive_snapshot(servers, observers, node, reply, last, context);
             }
+            ObserverQuery::RecoveredData { last } => {
+                self.durability
+                    .judge_recovered_data(servers, index, reply, last);
+            }
             ObserverQuery::PromisedWrite(key, write) => {
                 if self.set_commands.proves_loss(key, &reply, write) {
                     self.durability.flag_missing_write(index, key);
@@ -287,10 +315,18 @@ impl Checks {
     ) {
         let index = usize::from(node.0);
         self.safety.on_status(servers, node, status);
+        if !status.loading {
+            self.durability.judge_recovered_file(
+                servers,
+                index,
+                &mut observers[index],
+                self.comparisons.queries(),
+            );
+        }
         if let Some(kernel) = servers[index].kernel_mut().filter(|_| !status.loading) {
             let (role, observer) = (status.replication.role, &mut observers[index]);
-            self.durability
-                .probe_promised_writes(index, role, observer, &mut kernel.files);
+            self.durability.probe_promised_writes(index, role, observer);
+            observer.flush(&mut kernel.files);
         }
     }
 
@@ -420,7 +456,8 @@ impl Checks {
     }
 
     /// Stops the queries that the checks send by themselves.
-    pub(super) fn stop(&mut self) {
+    pub(super) fn stop(&mut self, servers: &RealServers, observers: &Observers) {
+        self.exchanges.stop(servers, observers);
         self.comparisons.stop();
     }
 

@@ -219,6 +219,12 @@ impl ValueParts {
         words.join(" ")
     }
 
+    /// Returns the value without its attributes.
+    pub(super) fn into_contents(mut self) -> ValueParts {
+        self.parts.truncate(self.content_count);
+        self
+    }
+
     /// Describes the first part in which two values differ, as a phrase for each value. `clocks` are
     /// the wall clocks of their nodes.
     pub(super) fn first_difference(

@@ -91,6 +91,8 @@ pub(crate) struct ExerciseClients {
     pub(super) payloads: BTreeMap<String, Vec<u8>>,
     /// The time of the process's last turn, and its count of streamed bytes then.
     pub(super) last_turn: (Time, u64),
+    /// The commands of rows that the checks have yet to see, each with its connection.
+    pub(crate) newly_sent: Vec<(usize, CommandWords)>,
 }
 
 impl ExerciseClients {
@@ -101,6 +103,7 @@ impl ExerciseClients {
             has_databases: None,
             payloads: BTreeMap::new(),
             last_turn: (Time::ZERO, 0),
+            newly_sent: Vec::new(),
         }
     }
 
@@ -131,11 +134,10 @@ impl ExerciseClients {
             .collect())
     }
 
-    /// Forgets a connection that the server has closed.
-    pub(crate) fn close(&mut self, socket: FileId) {
-        if let Some(connection) = self.position(socket) {
-            self.connections[connection].reset();
-        }
+    /// Forgets a connection that the server has closed, and returns its number.
+    pub(crate) fn close(&mut self, socket: FileId) -> Option<usize> {
+        self.position(socket)
+            .inspect(|connection| self.connections[*connection].reset())
     }
 
     /// Returns the time at which a connection blocked, if it still is blocked.
@@ -214,6 +216,7 @@ impl ExerciseClients {
                 link.send_bytes(words, BatchPart::Command(name.clone(), may_write));
             }
             batch.last_command.clone_from(name);
+            self.newly_sent.push((connection, words.clone()));
         }
         if matches!(kind, RowKind::Write | RowKind::Block) {
             link.send(&["ROLE"], BatchPart::Closing);

@@ -23,11 +23,13 @@ use rebound_sim::valkey::NodeId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use self::batch::slot_of;
+use self::clients::BatchPart;
 pub(super) use self::clients::{ExerciseClients, ExerciseReply};
 use self::replies::BatchResult;
 use self::rows::ExerciseRows;
 use self::step::{ExercisedProcess, NodeExercise};
 use super::checks::Checks;
+use super::checks::exchanges::ExchangeConnection;
 use super::launch::RealServers;
 use super::observe::Observers;
 use super::observe::status::ClusterMember;
@@ -226,6 +228,17 @@ impl ExerciseState {
         context: &mut Context<'_>,
     ) {
         let (node, now) = (NodeId(index as u16), context.now);
+        if matches!(reply.part, BatchPart::Command(..) | BatchPart::Wait(_)) {
+            let connection = ExchangeConnection::Exercise(reply.connection);
+            checks.exchanges_mut().on_reply(
+                servers,
+                observers,
+                index,
+                connection,
+                &reply.reply,
+                context,
+            );
+        }
         match replies::interpret(&mut self.clients[index], reply, now) {
             Some(BatchResult::WriteSucceeded(name)) => {
                 if let Some(has_succeeded) = self.write_commands.get_mut(&name) {

@@ -53,7 +53,11 @@ pub(super) fn check(
                 deployment.servers()[index].name(),
                 found.key
             );
-            (context.effects).push(Effect::Violation(Cause::DifferentAfterReload, why));
+            (context.effects).push(Effect::DetailedViolation(
+                Cause::DifferentAfterReload,
+                why,
+                found.details,
+            ));
         }
     }
     Ok(())

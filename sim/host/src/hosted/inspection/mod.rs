@@ -2,6 +2,7 @@
 
 mod aof_reload;
 mod node;
+mod own_state;
 mod slots;
 
 use std::collections::BTreeMap;
@@ -38,9 +39,24 @@ pub(super) fn run(
         if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
             state.inspection.slots = slots::read(&plan, &mut inspected)?;
         }
-        if plan.checks.diverged_replica.enabled && plan.nodes.len() > 1 {
-            let data = inspected.read_data()?;
-            datasets.extend(data.map(|(status, keys)| NodeData { node, status, keys }));
+        if let Some(view) = &mut state.inspection.slots
+            && let Some((reply, file)) = inspected.read_node_tables()?
+        {
+            view.contradictions
+                .extend(own_state::compare_with_file(&plan, node, &reply, &file));
+        }
+        let is_compared = plan.checks.diverged_replica.enabled && plan.nodes.len() > 1;
+        if (is_compared || state.inspection.slots.is_some())
+            && let Some((status, keys)) = inspected.read_data()?
+        {
+            // Rebound does not see the commands of scripts.
+            if let Some(view) = &mut state.inspection.slots
+                && !deployment.servers().has_scripts()
+            {
+                view.contradictions
+                    .extend(own_state::find_stray_key(&plan, node, &status, &keys));
+            }
+            datasets.extend(is_compared.then_some(NodeData { node, status, keys }));
         }
     }
     for replica in &datasets {

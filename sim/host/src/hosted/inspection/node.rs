@@ -76,6 +76,16 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
             .map(|status| (status, keys)))
     }
 
+    /// Returns its reply to `CLUSTER NODES` and its `nodes.conf`, unless it may have been unable to save.
+    pub(super) fn read_node_tables(&mut self) -> Answer<(String, String)> {
+        let reply = self.ask_for_text(&["CLUSTER", "NODES"])?;
+        let (servers, index) = (self.deployment.servers(), usize::from(self.node.0));
+        let file = std::fs::read_to_string(servers.directory_of(index).join("nodes.conf")).ok();
+        Ok(reply
+            .zip(file)
+            .filter(|_| !servers[index].disk().has_refused_write))
+    }
+
     /// Returns whether a pause may be holding back a replica's stream.
     pub(super) fn may_hold_stream(&mut self) -> Result<bool, ServerError> {
         let line = self.ask_for_text(&["CLIENT", "LIST", "TYPE", "master"])?;

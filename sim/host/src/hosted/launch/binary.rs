@@ -16,6 +16,7 @@ use rebound_sim::sentinel::InstanceId;
 
 use super::command_table::ServerCommandTable;
 use super::kept_logs::KeptLogs;
+use super::log_wording::{LogTopic, reworded_topics};
 use crate::coverage::WatchedLines;
 use crate::kernel::directory::{RunTempDir, write_error};
 use crate::kernel::{
@@ -43,6 +44,7 @@ pub(crate) struct VerifiedServerBinary {
     pub(crate) sanitizer_runtime: Option<PathBuf>,
     /// The lines whose coverage its processes measure.
     pub(crate) watched_lines: Option<Arc<WatchedLines>>,
+    reworded_topics: BTreeSet<LogTopic>,
     modified_at: Option<SystemTime>,
     fixed_addresses: bool,
     commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
@@ -163,9 +165,9 @@ impl VerifiedServerBinary {
             .ok_or_else(|| problem(not_a_server(&output)))?;
         let mut build = ServerBuild::default();
         (build.product, build.version) = (product.to_owned(), version.to_owned());
-        build.hash = fs::File::open(&executable)
-            .and_then(binary_hash)
-            .map_err(|error| problem(format!("cannot be read: {error}")))?;
+        let unreadable = |error| problem(format!("cannot be read: {error}"));
+        let contents = fs::read(&executable).map_err(unreadable)?;
+        build.hash = binary_hash(&contents[..]).map_err(unreadable)?;
         let binary = VerifiedServerBinary {
             given_path: given.to_owned(),
             program,
@@ -174,6 +176,7 @@ impl VerifiedServerBinary {
                 .filter(|lines| lines.hash == build.hash)
                 .cloned(),
             build,
+            reworded_topics: reworded_topics(&contents),
             modified_at: modification_time(&executable),
             executable,
             fixed_addresses,
@@ -185,6 +188,10 @@ impl VerifiedServerBinary {
             )));
         }
         Ok(binary)
+    }
+
+    pub(crate) fn has_reworded(&self, topic: LogTopic) -> bool {
+        self.reworded_topics.contains(&topic)
     }
 
     pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {

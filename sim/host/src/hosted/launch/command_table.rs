@@ -27,7 +27,7 @@ pub(crate) struct DocumentedArgument {
 /// A command or a subcommand.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServerCommand {
-    /// Its flags and its ACL categories, such as `write` and `@dangerous`.
+    /// Its flags, ACL categories and tips, such as `write` and `@dangerous`.
     flags: BTreeSet<String>,
     has_subcommands: bool,
     key_specs: Vec<ServerKeySpec>,
@@ -128,7 +128,10 @@ impl ServerCommandTable {
             let list = |index: usize| entry.get(index).and_then(Resp::items);
             let subcommands = list(9).unwrap_or_default();
             let command = ServerCommand {
-                flags: to_strings(list(2)).chain(to_strings(list(6))).collect(),
+                flags: to_strings(list(2))
+                    .chain(to_strings(list(6)))
+                    .chain(to_strings(list(7)))
+                    .collect(),
                 has_subcommands: !subcommands.is_empty(),
                 key_specs: ServerKeySpec::all_of(entry),
                 ..ServerCommand::default()

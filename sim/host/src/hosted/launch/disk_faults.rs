@@ -101,14 +101,14 @@ impl DiskFaultState {
         disk: &EmulatedDisk,
         exit: ProcessExit,
         report: Option<&[String]>,
+        full_disk_panic: &str,
         is_loading_strictly: bool,
         effects: &mut Vec<Effect>,
     ) -> bool {
         let gives_up = exit == ProcessExit::Code(1) && report.is_none();
         // `flushAppendOnlyFile` (9.1.2, aof.c:1314) and `clusterSaveConfigOrDie` exit. A replica
         // panics in `processCommand` unless `replica-ignore-disk-write-errors` is set.
-        let panics = (report.into_iter().flatten())
-            .any(|line| line.contains("unable to write command to disk"));
+        let panics = (report.into_iter().flatten()).any(|line| line.contains(full_disk_panic));
         if disk.has_refused_write && (gives_up || panics) {
             let text = "(the process ends because it could not write, and restarts when it can)";
             effects.push(log_effect(text.to_owned()));

@@ -11,6 +11,7 @@ mod hostnames;
 mod kept_logs;
 mod key_specs;
 mod log_folding;
+pub(super) mod log_wording;
 pub(super) mod padding;
 mod routing;
 mod sanitizer;

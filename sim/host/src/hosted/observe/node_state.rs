@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
-    Addr, ClusterEvent, ClusterHealth, DatasetOrigin, FailoverEnd, FailoverState,
-    ManualFailoverOutcome, NodeId, ProcessEvent, ReplId, ReplicationStatus, Resync, Role,
-    ServerEvent,
+    Addr, ClusterEvent, ClusterHealth, DatasetOrigin, FailoverEnd, FailoverState, HashSlot,
+    ManualFailoverOutcome, MigrationStep, NodeId, ProcessEvent, ReplId, ReplicationStatus, Resync,
+    Role, ServerEvent, SlotRange,
 };
 
 use super::log::LogOnlyEvent;
 use super::status::{ClusterMember, ClusterView, NodeStatus};
+use crate::hosted::launch::RealServerInstance;
+use crate::hosted::launch::log_wording::LogTopic;
 
 /// The trace's names for things that several nodes share.
 #[derive(Debug, Default)]
@@ -58,15 +60,29 @@ pub(super) struct NodeStateTracker {
     /// The replicas in a dual-channel resync that have yet to send `PSYNC` on the main channel.
     dual_channel_replicas: BTreeSet<NodeId>,
     lagging_replicas: u32,
+    has_reworded_resyncs: bool,
+    has_reworded_migrations: bool,
 }
 
 impl NodeStateTracker {
+    pub(super) fn new(server: &RealServerInstance) -> NodeStateTracker {
+        NodeStateTracker {
+            has_reworded_resyncs: server.binary().has_reworded(LogTopic::Resyncs),
+            has_reworded_migrations: server.binary().has_reworded(LogTopic::Migrations),
+            ..NodeStateTracker::default()
+        }
+    }
+
     pub(super) fn status(&self) -> Option<&NodeStatus> {
         self.status.as_ref()
     }
 
-    pub(super) fn into_status(self) -> Option<NodeStatus> {
-        self.status
+    /// Forgets the observed state, and returns the last status.
+    pub(super) fn reset(&mut self) -> Option<NodeStatus> {
+        let old = std::mem::take(self);
+        self.has_reworded_resyncs = old.has_reworded_resyncs;
+        self.has_reworded_migrations = old.has_reworded_migrations;
+        old.status
     }
 
     pub(super) fn lagging_replicas(&self) -> u32 {
@@ -84,6 +100,14 @@ impl NodeStateTracker {
         self.status.is_some() && self.replication_status().role == Role::Primary
     }
 
+    pub(super) fn on_cluster_event(&mut self, event: ClusterEvent) {
+        if let ClusterEvent::ManualFailoverStarted { .. }
+        | ClusterEvent::ManualFailoverEnded { .. } = event
+        {
+            self.in_manual_failover = matches!(event, ClusterEvent::ManualFailoverStarted { .. });
+        }
+    }
+
     /// Handles an event from the log, and returns its trace event if it has one by itself.
     pub(super) fn read_log_event(
         &mut self,
@@ -92,14 +116,11 @@ impl NodeStateTracker {
     ) -> Option<ServerEvent> {
         match logged {
             LogOnlyEvent::Cluster(event) => {
-                if let ClusterEvent::ManualFailoverStarted { .. }
-                | ClusterEvent::ManualFailoverEnded { .. } = event
-                {
-                    self.in_manual_failover =
-                        matches!(event, ClusterEvent::ManualFailoverStarted { .. });
-                }
+                self.on_cluster_event(event);
                 return Some(ServerEvent::Cluster(event));
             }
+            // The node's links show all of its resyncs instead.
+            LogOnlyEvent::Resync(_) if self.has_reworded_resyncs => {}
             LogOnlyEvent::Resync(how) => {
                 let replica = self.syncing_replica.take()?;
                 // The main channel is logged as a partial resync, but belongs to the full one.
@@ -154,6 +175,8 @@ impl NodeStateTracker {
             let earlier = before.as_ref().and_then(|status| status.cluster.as_ref());
             let changes = earlier.map(|earlier| member_events(me, earlier, view, &now));
             events.extend(changes.into_iter().flatten().map(ServerEvent::Cluster));
+            let exports = earlier.filter(|_| self.has_reworded_migrations);
+            events.extend(exports.and_then(|earlier| finished_export(me, earlier, view)));
             let health = self.health_event(view).map(ServerEvent::Cluster);
             // `clusterUpdateState` runs after the demotion, in `clusterBeforeSleep` (8.0.1). In the
             // reverse order, the node would count as a serving primary for an instant.
@@ -248,6 +271,7 @@ impl NodeStateTracker {
             });
         }
         let usual = match state {
+            FailoverState::NoFailover if now.primary.is_none() => FailoverEnd::Aborted,
             FailoverState::NoFailover => FailoverEnd::Success,
             FailoverState::WaitForSync => FailoverEnd::Underway,
             FailoverState::InProgress => {
@@ -261,6 +285,29 @@ impl NodeStateTracker {
             how: self.failover_reason.take().unwrap_or(usual),
         });
     }
+}
+
+/// Returns the end of a slot migration if another primary has taken slots of `me`.
+fn finished_export(me: NodeId, before: &ClusterView, now: &ClusterView) -> Option<ServerEvent> {
+    let owned = &before.members.get(&me)?.slots;
+    now.members.iter().find_map(|(&peer, member)| {
+        if peer == me || before.members.get(&peer)?.primary.is_some() {
+            return None;
+        }
+        let mut overlaps = owned.iter().flat_map(|own| {
+            member
+                .slots
+                .iter()
+                .map(|taken| (own.0.max(taken.0), own.1.min(taken.1)))
+        });
+        let (first, last) = overlaps.find(|(first, last)| first <= last)?;
+        let (first, last) = (HashSlot(first as u16), HashSlot(last as u16));
+        Some(ServerEvent::Cluster(ClusterEvent::SlotMigration {
+            slots: SlotRange { first, last },
+            peer,
+            step: MigrationStep::Succeeds,
+        }))
+    })
 }
 
 /// Returns the differences between two of `me`'s node tables.

@@ -1,14 +1,15 @@
 //! The observer of one process: its loopback connection, and the state that it has reported.
 
 use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::InstanceId;
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{NodeId, ReplicationStatus, WriteId};
+use rebound_sim::valkey::{ClusterEvent, NodeId, ReplicationStatus, WriteId};
 
 use super::log;
 use super::node_state::{NodeStateTracker, ReplIdAndShardMap};
 use super::status::{self, NodeStatus};
 use crate::hosted::admin::AdminConnection;
+use crate::hosted::launch::log_wording::LogTopic;
 use crate::hosted::launch::{RealServerInstance, RealServers};
 use crate::kernel::{EmulatedKernel, FileId, OpenFileTable};
 use crate::reply::Resp;
@@ -37,6 +38,8 @@ pub(crate) enum ObserverQuery {
     ReplicaOffset,
     /// A part of a snapshot of the data. The last part completes it.
     Snapshot { last: bool },
+    /// The same for the data that a node has loaded from its append-only file.
+    RecoveredData { last: bool },
 }
 
 /// The observed state of a server's current process. Without a process, it has no status.
@@ -51,6 +54,7 @@ pub(crate) struct ProcessObserver {
     replies: Vec<Resp>,
     streamed: u64,
     sentinel_epoch: u32,
+    has_reworded_events: bool,
 }
 
 impl ProcessObserver {
@@ -60,12 +64,13 @@ impl ProcessObserver {
         ProcessObserver {
             id: server.id(),
             connection,
-            state: NodeStateTracker::default(),
+            state: NodeStateTracker::new(server),
             status_is_stale: false,
             status_text: String::new(),
             replies: Vec::new(),
             streamed: 0,
             sentinel_epoch: 0,
+            has_reworded_events: server.binary().has_reworded(LogTopic::SentinelEvents),
         }
     }
 
@@ -209,7 +214,12 @@ impl ProcessObserver {
 
     /// Forgets the node's observed state, and returns its last status.
     pub(super) fn take_status(&mut self) -> Option<NodeStatus> {
-        std::mem::take(&mut self.state).into_status()
+        self.state.reset()
+    }
+
+    /// Handles an event that the node's log lacks.
+    pub(crate) fn on_cluster_event(&mut self, event: ClusterEvent) {
+        self.state.on_cluster_event(event);
     }
 
     /// Returns the trace event that a notice or a warning in the log stands for.
@@ -228,6 +238,10 @@ impl ProcessObserver {
             }
             InstanceId::Sentinel(by) => {
                 let event = SentinelLogEvent::parse(text)?;
+                // `false-quorum` would blame it for the events that are missing before it.
+                if self.has_reworded_events && event.kind == SentinelEvent::ObjectivelyDown {
+                    return None;
+                }
                 self.sentinel_epoch = event.new_epoch.unwrap_or(self.sentinel_epoch);
                 let scripted = servers.iter().find(|server| matches!(event.subject, Some(SentinelLogSubject::Id(id)) if server.has_scripted_sentinel_id(id)));
                 Some(Event::Sentinel {

@@ -16,6 +16,7 @@ use rebound_sim::valkey::{ProcessEvent, ServerEvent, WriteDuplicateStatus};
 
 use super::addresses;
 use super::checks::Checks;
+use super::checks::exchanges::ExchangeConnection;
 use super::exercise::{ExerciseReply, ExerciseState};
 use super::launch::{RealServerInstance, RealServers};
 use super::observe::status::NodeStatus;
@@ -36,6 +37,8 @@ struct DeferredServerOutput {
     statuses: Vec<NodeStatus>,
     operator_replies: Vec<(OperatorCommand, Resp)>,
     exercise_replies: Vec<ExerciseReply>,
+    /// The connections that the server has closed after those replies.
+    closed: Vec<ExchangeConnection>,
     /// The conditions that were met. Each has suspended the thread that met it.
     conditions: Vec<u16>,
     exit: Option<ProcessExit>,
@@ -104,6 +107,16 @@ impl Turn<'_> {
         let index = self.index;
         self.exercise
             .begin_turn(self.servers, self.observers, index, context.now);
+        for (connection, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
+            let connection = ExchangeConnection::Exercise(connection);
+            self.checks.exchanges_mut().on_sent(
+                self.servers,
+                index,
+                connection,
+                &words,
+                context.now,
+            );
+        }
         let (before, was_primary) = (
             self.observer().replication_status(),
             self.observer().is_primary(),
@@ -235,7 +248,7 @@ impl Turn<'_> {
                 .map_err(|why| self.protocol_failure(&why))?;
         }
         self.checks
-            .end_iteration(self.servers, index, context.effects);
+            .end_iteration(self.servers, self.observers, index, context.effects);
         match result {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
             Err(_) if self.server().is_crashing() => deferred.exit = Some(ProcessExit::Unknown),
@@ -293,7 +306,11 @@ impl Turn<'_> {
                     .extend(exercise.receive(socket, &bytes)?);
                 self.kernel().files.acknowledge(socket, bytes.len());
             }
-            KernelOutput::Closed(socket) if exercise.owns(socket) => exercise.close(socket),
+            KernelOutput::Closed(socket) if exercise.owns(socket) => {
+                deferred
+                    .closed
+                    .extend(exercise.close(socket).map(ExchangeConnection::Exercise));
+            }
             KernelOutput::Closed(socket) if Some(socket) == observer => {
                 self.checks.observer_disconnected(self.index);
                 self.observer().disconnect();
@@ -301,6 +318,7 @@ impl Turn<'_> {
             KernelOutput::Closed(socket) if Some(socket) == operator => {
                 self.checks.operator_disconnected(self.index);
                 self.operator.disconnect();
+                deferred.closed.push(ExchangeConnection::Operator);
             }
             KernelOutput::Exited { child: false, exit } => deferred.exit = Some(exit),
             KernelOutput::Exited { child: true, exit } => {
@@ -313,7 +331,7 @@ impl Turn<'_> {
                     let what = format!("A child process of {} {exit}.", self.server().name());
                     context
                         .effects
-                        .push(self.server().crash_effect(&what, report));
+                        .push(self.server().crash_effect(&what, exit, report));
                 }
             }
             KernelOutput::Listening { .. }
@@ -427,6 +445,7 @@ impl Turn<'_> {
             | ObserverQuery::ChangeCount
             | ObserverQuery::ReplicaOffset
             | ObserverQuery::Snapshot { .. }
+            | ObserverQuery::RecoveredData { .. }
             | ObserverQuery::PromisedWrite(..) => {
                 self.checks.on_observer_reply(
                     self.servers,
@@ -456,6 +475,14 @@ impl Turn<'_> {
             self.place_node(deferred, context);
         }
         for (command, reply) in deferred.operator_replies.drain(..) {
+            self.checks.exchanges_mut().on_reply(
+                self.servers,
+                self.observers,
+                index,
+                ExchangeConnection::Operator,
+                &reply,
+                context,
+            );
             command.record_reply(self.plan, id, &self.observers[index], &reply, context);
             if let Some(node) = node {
                 self.checks.on_operator_reply(
@@ -497,6 +524,9 @@ impl Turn<'_> {
                 reply,
                 context,
             );
+        }
+        for connection in deferred.closed.drain(..) {
+            self.checks.exchanges_mut().on_closed(index, connection);
         }
         self.place_node(deferred, context);
         let Some(node) = node else {
@@ -598,7 +628,9 @@ impl Turn<'_> {
         let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
             let what = format!("{} {exit}.", server.name());
-            context.effects.push(server.crash_effect(&what, report));
+            context
+                .effects
+                .push(server.crash_effect(&what, exit, report));
         } else if let Some(node) = server.node() {
             let lagging = observer.lagging_replicas();
             let event = ServerEvent::Process(ProcessEvent::ShutsDown { lagging });

@@ -4,7 +4,9 @@
 //! The check reads the order of a server's system calls, so it needs no fault and no particular
 //! workload. Only the rules for restarts and reloads look at values.
 
+mod aof_file;
 mod monitor;
+mod recovery;
 mod renames;
 mod replies;
 mod settings;
@@ -22,12 +24,16 @@ use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::{Persistence, ReplOp, Role, WriteId};
 
 use self::monitor::DurabilityMonitor;
+use self::recovery::{RecoverableAof, compare_restarts};
 use self::replies::DurabilityClaim;
 use self::settings::FsyncPolicy;
+use super::keyspace::{KeyspaceSnapshot, Query};
 use super::set_commands::operator_changes_keys;
-use crate::hosted::launch::{RealServerInstance, RealServers};
+use crate::hosted::launch::config::reloads_aof;
+use crate::hosted::launch::{RealServerInstance, RealServers, StartedProcess};
 use crate::hosted::observe::{ObserverQuery, ProcessObserver};
-use crate::kernel::{DiskChangeId, DiskEvent, KernelOutput, OpenFileTable};
+use crate::kernel::{DiskChangeId, DiskEvent, KernelOutput};
+use crate::reply::Resp;
 
 /// The check's state for one server.
 #[derive(Debug, Default)]
@@ -38,6 +44,19 @@ struct ServerDurability {
     has_loaded: bool,
     /// By key, the last `SET` that must survive a restart.
     promised_writes: BTreeMap<u32, WriteId>,
+    /// The file from which this process starts, until its recovery has been judged.
+    aof: Option<RecoverableAof>,
+    /// The replies to [`ObserverQuery::RecoveredData`] so far.
+    recovery_replies: Vec<Resp>,
+    /// The volume, the file and the data of the last recovery that no write has disturbed.
+    last_recovery: Option<(u32, RecoverableAof, KeyspaceSnapshot)>,
+}
+
+/// Returns whether a server has been able to write each of its commands whole and at once.
+fn has_current_files(server: &RealServerInstance) -> bool {
+    server
+        .kernel()
+        .is_some_and(|kernel| kernel.is_polling() && !kernel.disk.is_impaired(kernel.now()))
 }
 
 /// The check's state for one run.
@@ -77,15 +96,22 @@ impl DurabilityChecks {
         &mut self,
         index: usize,
         server: &mut RealServerInstance,
-        config_text: &str,
+        started: &StartedProcess,
     ) {
         let state = &mut self.servers[index];
         // Not all releases of Redis 7.0 sync the directory after a rename.
         let syncs_directories = server.binary().is_at_least(7, 2);
         let within = self.plan.extensions().checks.broken_durability.within;
-        state.monitor =
-            DurabilityMonitor::new(server.name(), config_text, syncs_directories, within);
+        state.monitor = DurabilityMonitor::new(
+            server.name(),
+            &started.config_text,
+            syncs_directories,
+            within,
+        );
         state.has_loaded = false;
+        let manifest = state.monitor.settings.manifest.as_ref();
+        state.aof = manifest.and_then(|path| RecoverableAof::read(&started.directory.join(path)));
+        state.recovery_replies.clear();
         if server.config().persistence == Persistence::None {
             state.promised_writes.clear();
         }
@@ -147,6 +173,7 @@ impl DurabilityChecks {
         {
             self.servers[index].monitor.settings.policy = None;
             self.servers[index].promised_writes.clear();
+            self.servers[index].aof = None;
         }
     }
 
@@ -203,6 +230,67 @@ impl DurabilityChecks {
         }
     }
 
+    /// Judges the AOF of the node at `index` at its first status after loading, and sends it the
+    /// `queries` that read its data.
+    pub(super) fn judge_recovered_file(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        observer: &mut ProcessObserver,
+        queries: &[Query],
+    ) {
+        let state = &mut self.servers[index];
+        let has_aof = observer.status().is_some_and(|status| status.has_aof);
+        let Some(aof) = state
+            .aof
+            .as_ref()
+            .filter(|_| has_aof && !state.has_loaded && has_current_files(&servers[index]))
+        else {
+            return;
+        };
+        // A cluster node serves no reads at this time, and deletes the keys of other nodes' slots.
+        let is_readable = self.plan.cluster.is_none() && !observer.is_exempt_from_pauses();
+        if let Some((cause, text)) = aof.judge_file() {
+            state.monitor.record_finding(cause, || text);
+        } else if is_readable && reloads_aof(&self.plan) {
+            for (number, query) in (1..).zip(queries) {
+                let last = number == queries.len();
+                observer.send(query, ObserverQuery::RecoveredData { last });
+            }
+        }
+    }
+
+    /// Handles a reply to [`ObserverQuery::RecoveredData`].
+    pub(super) fn judge_recovered_data(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        reply: Resp,
+        last: bool,
+    ) {
+        let (server, state) = (&servers[index], &mut self.servers[index]);
+        state.recovery_replies.push(reply);
+        if let Some(aof) = state.aof.take_if(|_| last)
+            && has_current_files(server)
+            && let Some(data) = KeyspaceSnapshot::parse(std::mem::take(&mut state.recovery_replies))
+            && let Some(appended) = aof.appended()
+            && let Ok(table) = server.binary().commands()
+        {
+            let mut found = aof.judge_data(&data, &appended, &*table);
+            if appended.is_empty() {
+                if let Some((volume, file, earlier)) = &state.last_recovery
+                    && (*volume, file) == (server.incarnation(), &aof)
+                {
+                    found = found.or_else(|| compare_restarts(earlier, &data));
+                }
+                state.last_recovery = Some((server.incarnation(), aof, data));
+            }
+            if let Some(text) = found {
+                state.monitor.record_finding(Cause::WrongRecovery, || text);
+            }
+        }
+    }
+
     /// Handles the role of the node at `index`, which is not loading. After a restart, asks it for
     /// the promised writes.
     pub(super) fn probe_promised_writes(
@@ -210,7 +298,6 @@ impl DurabilityChecks {
         index: usize,
         role: Role,
         observer: &mut ProcessObserver,
-        files: &mut OpenFileTable,
     ) {
         let server = &mut self.servers[index];
         if !std::mem::replace(&mut server.has_loaded, true) && !operator_changes_keys(&self.plan) {
@@ -218,7 +305,6 @@ impl DurabilityChecks {
                 let purpose = ObserverQuery::PromisedWrite(number, write);
                 observer.send(&["GET", &key(number, None)], purpose);
             }
-            observer.flush(files);
         }
         // A replica takes its primary's data in place of its own.
         if role != Role::Primary {

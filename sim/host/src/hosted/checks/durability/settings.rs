@@ -17,6 +17,8 @@ pub(super) struct PersistenceSettings {
     pub(super) loads_truncated: bool,
     /// True if `maxmemory-policy` lets the server delete keys.
     pub(super) evicts: bool,
+    /// The path of the manifest within the directory, if there is an AOF.
+    pub(super) manifest: Option<String>,
     /// `appendfilename`.
     aof_name: String,
 }
@@ -35,12 +37,19 @@ impl PersistenceSettings {
             "everysec" => FsyncPolicy::EverySecond,
             _ => FsyncPolicy::Never,
         };
+        let aof_name = value("appendfilename", "appendonly.aof").to_owned();
         let holds = is("appendonly", "no", "yes") && is("no-appendfsync-on-rewrite", "no", "no");
         PersistenceSettings {
             policy: holds.then_some(policy),
             loads_truncated: is("aof-load-truncated", "yes", "yes"),
             evicts: !is("maxmemory-policy", "noeviction", "noeviction"),
-            aof_name: value("appendfilename", "appendonly.aof").to_owned(),
+            manifest: is("appendonly", "no", "yes").then(|| {
+                format!(
+                    "{}/{aof_name}.manifest",
+                    value("appenddirname", "appendonlydir")
+                )
+            }),
+            aof_name,
         }
     }
 

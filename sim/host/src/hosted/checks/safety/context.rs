@@ -16,9 +16,9 @@ pub(super) struct RuleContext {
     pub(super) untimed: bool,
     /// True if an operator may have changed slots or members, which overrides the epochs.
     pub(super) resharded: bool,
-    /// True if the server has logged that it cannot save its configuration.
+    /// True if the server has failed to write, or has logged that it cannot save its configuration.
     pub(super) cannot_save: bool,
-    /// True if the server has logged that it shuts down.
+    /// True if the server has been told to shut down, or has logged that it does.
     pub(super) shutting_down: bool,
     /// The time since which the node has been running without loading data or being stopped.
     pub(super) running_since: Option<Time>,

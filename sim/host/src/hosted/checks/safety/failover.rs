@@ -17,7 +17,7 @@ pub(super) fn has_writes_between(earlier: u64, later: u64, context: &RuleContext
 }
 
 /// Returns the lines of a short command whose name is `name`.
-fn command_lines<'a>(bytes: &'a [u8], name: &str) -> Option<Vec<&'a str>> {
+pub(super) fn command_lines<'a>(bytes: &'a [u8], name: &str) -> Option<Vec<&'a str>> {
     const LONGEST: usize = 4_096;
     let text = str::from_utf8(Some(bytes).filter(|bytes| bytes.len() <= LONGEST)?).ok()?;
     let lines = text.split("\r\n");
@@ -51,7 +51,7 @@ impl FailoverCommandRules {
         }
     }
 
-    /// Notes that the node has accepted a `FAILOVER`.
+    /// Notes that the node may have accepted a `FAILOVER`.
     pub(super) fn on_failover_accepted(&mut self) {
         self.paused_at = None;
     }

@@ -1,7 +1,7 @@
 //! The `broken-invariant` check: log lines in which a server reports data that no correct peer or
 //! file could have given it.
 
-use rebound_sim::results::Cause;
+use rebound_sim::results::{Cause, FindingDetail};
 
 /// The markers of such lines, each below the function that logs it in Valkey 9.1.2.
 const MARKERS: [(&str, Cause); 15] = [
@@ -64,4 +64,10 @@ pub(super) fn broken_invariant(text: &str, is_writable_replica: bool) -> Option<
     let is_expected = EXPECTED.iter().any(|marker| text.contains(marker))
         || (is_writable_replica && *cause == Cause::ReplicatedCommandFailed);
     (!is_expected).then_some(*cause)
+}
+
+/// Returns the command that a line of `afterErrorReply` names.
+pub(super) fn failed_command(text: &str) -> Option<FindingDetail> {
+    let (_, name) = text.strip_suffix('\'')?.rsplit_once('\'')?;
+    Some(FindingDetail::FailedCommand(name.to_owned().into()))
 }

@@ -19,11 +19,18 @@ pub(super) struct MinReplicasRule {
     heard_at: BTreeMap<usize, Time>,
     /// The end of the last full resync, which resets a replica's lag without a message from it.
     synchronized_at: Time,
+    online_replicas: usize,
 }
 
 impl MinReplicasRule {
     pub(super) fn hear_from(&mut self, node: usize, now: Time) {
         self.heard_at.insert(node, now);
+    }
+
+    pub(super) fn on_status(&mut self, online_replicas: usize, now: Time) {
+        if std::mem::replace(&mut self.online_replicas, online_replicas) < online_replicas {
+            self.synchronized_at = now;
+        }
     }
 
     pub(super) fn on_log_line(&mut self, text: &str, now: Time) {

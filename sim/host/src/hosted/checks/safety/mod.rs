@@ -11,6 +11,7 @@ mod failover;
 mod invariants;
 mod log_coverage;
 mod min_replicas;
+mod resyncs;
 mod sentinel;
 #[cfg(test)]
 mod tests;
@@ -22,20 +23,25 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::Effect;
-use rebound_sim::results::Cause;
+use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{LinkState, NodeId, ReplicationStatus, Role};
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{LinkState, NodeId, ReplicationStatus, Role, ServerEvent};
 
 use self::cluster::ClusterNodeRules;
+pub(super) use self::cluster::SIGNATURE as BUS_SIGNATURE;
 use self::context::{RuleContext, has_word};
 use self::failover::FailoverCommandRules;
 use self::log_coverage::RoleChangeLogCoverage;
 use self::min_replicas::MinReplicasRule;
+use self::resyncs::LinkResyncReader;
 use self::sentinel::{NodeAddressMap, SentinelRules};
 use crate::hosted::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
+use crate::hosted::launch::log_wording::LogTopic;
 use crate::hosted::launch::{RealServers, owning_server};
+use crate::hosted::observe::ProcessObserver;
 use crate::hosted::observe::status::NodeStatus;
 use crate::hosted::relay::Relay;
 use crate::kernel::{FileId, KernelOutput};
@@ -79,6 +85,10 @@ struct WatchedServerState {
     failover: FailoverCommandRules,
     min_replicas: MinReplicasRule,
     log_coverage: RoleChangeLogCoverage,
+    /// `None` if the log tells the resyncs.
+    resyncs: Option<LinkResyncReader>,
+    /// The first replicated command that has failed.
+    failed_command: Option<FindingDetail>,
     /// The bytes that have arrived on each decoded connection, and that the process has not read.
     unread: BTreeMap<FileId, Vec<u8>>,
     bus_sockets: BTreeSet<FileId>,
@@ -94,6 +104,9 @@ struct WatchedServerState {
 
 impl WatchedServerState {
     fn read(&mut self, socket: FileId, count: usize) {
+        if let Some(resyncs) = &mut self.resyncs {
+            resyncs.on_read(socket);
+        }
         let Some(unread) = self.unread.get_mut(&socket) else {
             return;
         };
@@ -108,10 +121,29 @@ impl WatchedServerState {
 
     /// Returns whether a connection that carries `bytes` belongs to the cluster bus.
     fn is_on_bus(&mut self, socket: FileId, bytes: &[u8]) -> bool {
-        if bytes.starts_with(cluster::SIGNATURE) {
+        if bytes.starts_with(BUS_SIGNATURE) {
             self.bus_sockets.insert(socket);
         }
         self.bus_sockets.contains(&socket)
+    }
+
+    /// Notes the requests of a real client, a script or a primary that relax a rule. A value that
+    /// looks like such a request only makes the rules more lenient.
+    fn on_requests_arrived(&mut self, bytes: &[u8]) {
+        let has = |word: &str| {
+            let mut lines = bytes.split(|byte| *byte == b'\n');
+            lines.any(|line| line.trim_ascii_end().eq_ignore_ascii_case(word.as_bytes()))
+        };
+        self.context.shutting_down |= has("SHUTDOWN");
+        if has("FAILOVER") {
+            self.failover.on_failover_accepted();
+            if let Some(rules) = &mut self.cluster {
+                let options = ["FORCE", "TAKEOVER"]
+                    .into_iter()
+                    .filter(|option| has(option));
+                rules.on_failover_requested(&Vec::from_iter(options));
+            }
+        }
     }
 
     fn on_closed(&mut self, socket: FileId) {
@@ -159,6 +191,9 @@ impl WatchedServerState {
         const SAVE_FAILURES: [&str; 2] = ["cluster config file", "not able to save"];
         let context = &mut self.context;
         if let Some(cause) = invariants::broken_invariant(text, !is_read_only) {
+            if cause == Cause::ReplicatedCommandFailed && self.failed_command.is_none() {
+                self.failed_command = invariants::failed_command(text);
+            }
             context.report(cause, format!("logged: {}", truncate(text, 300)));
         }
         context.cannot_save |= SAVE_FAILURES.iter().any(|marker| text.contains(marker));
@@ -217,6 +252,10 @@ impl SafetyRuleMonitor {
         self.clock_has_jumped = true;
     }
 
+    pub(super) fn on_terminate(&mut self, index: usize) {
+        self.watched[index].context.shutting_down = true;
+    }
+
     /// Handles a command that the operator sends to the server at `index`.
     pub(super) fn on_operator_command(&mut self, index: usize, words: &[impl AsRef<str>]) {
         let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
@@ -238,7 +277,11 @@ impl SafetyRuleMonitor {
             ) => {}
             ("CLUSTER", _) => self.resharded = true,
             ("DEBUG", _) => (self.resharded, server.is_reconfigured) = (true, true),
-            ("FAILOVER", _) => server.failover.may_be_forced |= has_word(&words, "FORCE"),
+            ("FAILOVER", _) => {
+                server.failover.may_be_forced |= has_word(&words, "FORCE");
+                server.failover.on_failover_accepted();
+            }
+            ("SHUTDOWN", _) => server.context.shutting_down = true,
             ("CONFIG", "SET") => {
                 server.is_reconfigured |= words.iter().any(|word| is_assumed_setting(word))
             }
@@ -272,6 +315,10 @@ impl SafetyRuleMonitor {
             incarnation: server.incarnation(),
             is_reconfigured: old.is_reconfigured,
             reported_causes: old.reported_causes,
+            resyncs: server
+                .binary()
+                .has_reworded(LogTopic::Resyncs)
+                .then(LinkResyncReader::default),
             ..WatchedServerState::default()
         };
         new.failover.may_be_forced = self.plan.visit.is_some() || servers.has_scripts();
@@ -294,6 +341,14 @@ impl SafetyRuleMonitor {
                     &new.file_text,
                     promises.unwrap_or_default(),
                     &mut new.context,
+                );
+            }
+            InstanceId::Sentinel(_) if server.binary().has_reworded(LogTopic::SentinelEvents) => {
+                warn_of_unjudged(
+                    servers,
+                    index,
+                    "Sentinel events",
+                    "unsafe-election and false-quorum for its Sentinels",
                 );
             }
             // The rules recognize commands by their standard names.
@@ -323,10 +378,10 @@ impl SafetyRuleMonitor {
         bytes: &[u8],
         now: Time,
     ) {
-        let Some(peer) = relay.peer_of(socket) else {
-            return;
-        };
         let watched = &mut self.watched[owning_server(socket)];
+        let Some(peer) = relay.peer_of(socket) else {
+            return watched.on_requests_arrived(bytes);
+        };
         if watched.sentinel.is_some() || watched.is_on_bus(socket, bytes) {
             watched
                 .unread
@@ -334,8 +389,17 @@ impl SafetyRuleMonitor {
                 .or_default()
                 .extend_from_slice(bytes);
         } else {
+            watched.on_requests_arrived(bytes);
             watched.failover.on_bytes_arrived(peer, bytes);
             if peer < self.plan.nodes.len() {
+                if let Some(resyncs) = &mut watched.resyncs {
+                    resyncs.on_bytes_arrived(socket, peer, bytes);
+                }
+                if let Some(rules) = &mut watched.cluster
+                    && bytes.starts_with(b"+CONTINUE")
+                {
+                    rules.record_link_up(servers.clock().kernel_time(now));
+                }
                 watched
                     .min_replicas
                     .hear_from(peer, servers.clock().kernel_time(now));
@@ -353,6 +417,7 @@ impl SafetyRuleMonitor {
         let context = &mut watched.context;
         context.now = now;
         context.resharded = self.resharded;
+        context.cannot_save |= servers[index].disk().has_refused_write;
         context.untimed |= self.clock_has_jumped
             || watched.is_reconfigured
             || watched
@@ -428,6 +493,9 @@ impl SafetyRuleMonitor {
             return;
         };
         let watched = &mut self.watched[index];
+        if let Some(resyncs) = &mut watched.resyncs {
+            resyncs.on_bytes_written(socket, bytes);
+        }
         let is_on_bus = watched.is_on_bus(socket, bytes);
         let context = &mut watched.context;
         match (&mut watched.sentinel, &mut watched.cluster) {
@@ -456,6 +524,12 @@ impl SafetyRuleMonitor {
         context.running_since.get_or_insert(context.now);
         watched.link_is_up = status.replication.link == LinkState::Up;
         watched.failover.on_status(status, context);
+        watched
+            .min_replicas
+            .on_status(status.online_replicas, context.now);
+        if let Some(resyncs) = &mut watched.resyncs {
+            resyncs.on_status(status);
+        }
         if let Some(change) = watched.log_coverage.unlogged_change_in_status(node, status) {
             warn_of_unlogged(servers, usize::from(node.0), change);
         }
@@ -501,6 +575,35 @@ impl SafetyRuleMonitor {
         }
     }
 
+    /// Adds the events to the trace that the links and files of the node at `index` have shown, and its
+    /// log has not.
+    pub(super) fn record_unlogged_events(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        observer: &mut ProcessObserver,
+        effects: &mut Vec<Effect>,
+    ) {
+        let (Some(node), watched) = (servers[index].node(), &mut self.watched[index]) else {
+            return;
+        };
+        let mut record = |event| effects.push(Effect::Record(Event::Node(node, event)));
+        if let Some(rules) = &mut watched.cluster {
+            for event in rules.unlogged.take(&self.plan) {
+                observer.on_cluster_event(event);
+                record(ServerEvent::Cluster(event));
+            }
+        }
+        if let Some(resyncs) = &mut watched.resyncs
+            && servers[index].is_polling()
+        {
+            for (replica, how) in resyncs.end_iteration() {
+                let peer = self.plan.node_host(NodeId(replica as u16));
+                record(ServerEvent::Resync { peer, how });
+            }
+        }
+    }
+
     /// Reports the violations of the server at `index`.
     pub(super) fn report(
         &mut self,
@@ -514,7 +617,18 @@ impl SafetyRuleMonitor {
             watched.context.violations.clear();
         }
         for (cause, text) in watched.context.violations.drain(..) {
-            if watched.reported_causes.insert(cause) {
+            if cause == Cause::CorruptSnapshot
+                && servers[index]
+                    .binary()
+                    .has_reworded(LogTopic::ShortSnapshots)
+            {
+                warn_of_unjudged(
+                    servers,
+                    index,
+                    "errors of incomplete snapshots",
+                    "corrupt-snapshot",
+                );
+            } else if watched.reported_causes.insert(cause) {
                 let when = if in_scenario {
                     ""
                 } else {
@@ -524,7 +638,14 @@ impl SafetyRuleMonitor {
                     servers[index].name(),
                     addresses::with_names(&self.plan, &text),
                 );
-                let finding = Effect::Violation(cause, format!("{when}{name} {text}"));
+                let command = watched
+                    .failed_command
+                    .take_if(|_| cause == Cause::ReplicatedCommandFailed);
+                let finding = Effect::DetailedViolation(
+                    cause,
+                    format!("{when}{name} {text}"),
+                    Vec::from_iter(command),
+                );
                 self.unreported_findings.push(finding);
             }
         }
@@ -532,6 +653,13 @@ impl SafetyRuleMonitor {
             effects.append(&mut self.unreported_findings);
         }
     }
+}
+
+fn warn_of_unjudged(servers: &RealServers, index: usize, messages: &str, rules: &str) {
+    let path = servers[index].binary().given_path.display();
+    servers.binaries().warn_once_each(&format!(
+        "{path} has reworded its {messages}, so Rebound does not judge {rules}."
+    ));
 }
 
 fn warn_of_unlogged(servers: &RealServers, index: usize, change: &str) {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_sim::real::{Context, Effect, ServerError};
+use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{DiskFault, Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::text::mask_secrets;
@@ -25,6 +26,7 @@ use super::clock::RunClock;
 use super::config::{self, CONFIG_FILE};
 use super::disk_faults::DiskFaultState;
 use super::log_folding::LogFolder;
+use super::log_wording::LogTopic;
 use super::padding::{
     LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
     may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
@@ -533,8 +535,14 @@ impl RealServerInstance {
         is_loading_strictly: bool,
         effects: &mut Vec<Effect>,
     ) -> bool {
+        // Without the usual message, any panic may be that of a full disk.
+        let panic = if self.binary.has_reworded(LogTopic::FullDiskPanic) {
+            "Guru Meditation"
+        } else {
+            "unable to write command to disk"
+        };
         let (disk, faults) = self.disk_and_faults();
-        faults.excuse_exit(disk, exit, report, is_loading_strictly, effects)
+        faults.excuse_exit(disk, exit, report, panic, is_loading_strictly, effects)
     }
 
     /// Returns the raw log of all its processes in this run.
@@ -583,7 +591,14 @@ impl RealServerInstance {
     }
 
     /// Returns the effect that reports a crash, which the sentence `what` describes.
-    pub(crate) fn crash_effect(&self, what: &str, report: Option<Vec<String>>) -> Effect {
+    pub(crate) fn crash_effect(
+        &self,
+        what: &str,
+        exit: ProcessExit,
+        report: Option<Vec<String>>,
+    ) -> Effect {
+        let mut details = crash_report::details(report.as_deref().unwrap_or_default());
+        details.extend(matches!(exit, ProcessExit::Spun(_)).then_some(FindingDetail::EndlessLoop));
         let why = match report.map(|report| self.crash_summary(&report)) {
             Some(summary) if !summary.is_empty() => {
                 format!(
@@ -593,7 +608,7 @@ impl RealServerInstance {
             Some(_) => format!("{what} The story has its crash report."),
             None => format!("{what} Its log ends: {}", self.log_tail()),
         };
-        Effect::Crashed(why)
+        Effect::DetailedViolation(Cause::ServerCrashed, why, details)
     }
 
     /// Returns the last lines of the log, as one line of text.

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-pub(in crate::hosted::checks::safety) const SIGNATURE: &[u8] = b"RCmb";
+pub(in crate::hosted::checks) const SIGNATURE: &[u8] = b"RCmb";
 pub(super) const HEADER_BYTES: usize = 2_256;
 pub(super) const GOSSIP_BYTES: usize = 104;
 

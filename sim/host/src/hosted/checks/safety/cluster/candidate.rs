@@ -10,6 +10,7 @@ use rebound_sim::valkey::ClusterFailover;
 
 use super::ClusterNodeRules;
 use super::bus::{BusMessageBody, ClusterNodeName, ParsedBusMessage};
+use super::unlogged::WitnessedAction;
 use crate::hosted::checks::safety::context::{RuleContext, has_word, majority};
 use crate::server_log::ClusterLogEvent;
 
@@ -241,6 +242,9 @@ impl ClusterNodeRules {
             return;
         }
         let (voters, epoch) = (self.voter_count(), self.saved.myself().epoch);
+        if votes > 0 && epoch == election {
+            self.unlogged.witness(WitnessedAction::Victory(epoch));
+        }
         if votes < majority(voters) {
             let text = format!(
                 "replaced {primary} with config epoch {epoch} and the votes of {votes} of {voters} \

@@ -11,6 +11,7 @@ mod failures;
 mod nodes_conf;
 #[cfg(test)]
 mod tests;
+mod unlogged;
 mod voter;
 mod writes;
 
@@ -20,12 +21,13 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::Config;
 
-pub(super) use self::bus::SIGNATURE;
+pub(in crate::hosted::checks) use self::bus::SIGNATURE;
 use self::bus::{BusFramer, BusMessageBody, ClusterNodeName, ParsedBusMessage, SlotBitmap};
 use self::candidate::CandidateState;
 use self::epochs::EpochState;
 use self::failures::FailureReportState;
 use self::nodes_conf::SavedClusterView;
+use self::unlogged::UnloggedClusterEvents;
 use self::voter::ReadVoteRequest;
 use self::writes::WriteGateState;
 use super::context::RuleContext;
@@ -88,6 +90,7 @@ pub(super) struct ClusterNodeRules {
     epochs: EpochState,
     failures: FailureReportState,
     writes: WriteGateState,
+    pub(super) unlogged: UnloggedClusterEvents,
 }
 
 impl ClusterNodeRules {
@@ -116,6 +119,7 @@ impl ClusterNodeRules {
             epochs: EpochState::default(),
             failures: FailureReportState::default(),
             writes: WriteGateState::new(view.myself().is_primary),
+            unlogged: UnloggedClusterEvents::default(),
             previous_view: view,
         };
         rules.judge_loaded_file(context);
@@ -160,7 +164,9 @@ impl ClusterNodeRules {
                 self.writes.read_gossip(gossip, context.now);
             }
             BusMessageBody::Fail(node) => self.failures.read_fail(*node),
-            BusMessageBody::ManualFailoverStart => self.writes.start_pause(socket, context.now),
+            BusMessageBody::ManualFailoverStart => {
+                self.writes.start_pause(socket, message.sender, context.now)
+            }
             BusMessageBody::VoteRequest => self.read_vote_request(message),
             BusMessageBody::Vote | BusMessageBody::Update(..) | BusMessageBody::Other => {}
         }
@@ -223,6 +229,7 @@ impl ClusterNodeRules {
             }
             NodeLogEvent::Cluster(event) => {
                 self.candidate.on_log_event(event);
+                self.unlogged.on_log_event(event);
                 if let ClusterLogEvent::ElectionPlanned {
                     rank,
                     offset: Some(offset),
@@ -260,6 +267,9 @@ impl ClusterNodeRules {
                 .advance_view(&self.previous_view, &self.saved, context.now);
             for request in &mut self.requests {
                 request.advance_view(&self.saved);
+            }
+            if !self.saved.myself().is_voter {
+                self.unlogged.end_pause();
             }
             self.epochs.advance_view();
             self.previous_view = Arc::clone(&self.saved);

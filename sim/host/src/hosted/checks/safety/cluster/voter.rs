@@ -7,6 +7,7 @@ use rebound_sim::results::Cause;
 
 use super::bus::{ClusterNodeName, ParsedBusMessage};
 use super::nodes_conf::SavedClusterView;
+use super::unlogged::WitnessedAction;
 use super::{ClusterNodePromises, ClusterNodeRules};
 use crate::hosted::checks::safety::context::RuleContext;
 
@@ -97,6 +98,10 @@ impl ClusterNodeRules {
             request.message.current_epoch == epoch
                 && candidate.is_none_or(|candidate| candidate == request.message.sender)
         });
+        if let Some(request) = answered.clone().next() {
+            self.unlogged
+                .witness(WitnessedAction::Vote(request.message.sender, epoch));
+        }
         let objections: Vec<_> = answered
             .map(|request| self.reason_to_refuse(request))
             .collect();

@@ -9,6 +9,7 @@ use rebound_sim::results::Cause;
 
 use super::bus::{BusGossipEntry, ClusterNodeName, ParsedBusMessage};
 use super::nodes_conf::SavedClusterView;
+use super::unlogged::WitnessedAction;
 use super::{ClusterNodeRules, WRITABLE_DELAY};
 use crate::hosted::checks::safety::context::{RuleContext, majority};
 use crate::hosted::checks::safety::failover::has_writes_between;
@@ -19,6 +20,7 @@ use crate::kernel::FileId;
 struct RequestedWritePause {
     /// The connection on which the primary answers.
     socket: FileId,
+    replica: ClusterNodeName,
     at: Time,
     /// The offset in that answer.
     offset: Option<u64>,
@@ -59,9 +61,10 @@ impl WriteGateState {
         }
     }
 
-    pub(super) fn start_pause(&mut self, socket: FileId, at: Time) {
+    pub(super) fn start_pause(&mut self, socket: FileId, replica: ClusterNodeName, at: Time) {
         self.pause = Some(RequestedWritePause {
             socket,
+            replica,
             at,
             offset: None,
         });
@@ -157,6 +160,18 @@ impl ClusterNodeRules {
     ) {
         if message.state_ok && message.primary.is_none() {
             self.judge_start("announced the cluster state ok", context);
+        }
+        if let Some(pause) = self
+            .writes
+            .pause
+            .as_ref()
+            .filter(|_| self.saved.myself().is_voter)
+        {
+            if message.paused && pause.socket == socket && pause.offset.is_none() {
+                self.unlogged.witness(WitnessedAction::Pause(pause.replica));
+            } else if context.is_past(pause.at, self.config.cluster_manual_failover_timeout) {
+                self.unlogged.witness(WitnessedAction::PauseTimeout);
+            }
         }
         let Some(pause) = self.writes.pause.as_mut().filter(|_| message.paused) else {
             return;

@@ -1,0 +1,257 @@
+//! Records the replies to the operator and to `exercise`, and reports internal errors among them.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::{Plan, is_unprintable, truncate};
+use rebound_sim::text::mask_secrets;
+use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply};
+use xxhash_rust::xxh3::Xxh3Default;
+
+use super::safety::BUS_SIGNATURE;
+use crate::hosted::launch::{RealServerInstance, RealServers};
+use crate::hosted::observe::{Observers, ProcessObserver};
+use crate::reply::Resp;
+
+/// The most exchanges of one run that are kept. Later replies are still judged.
+const MAX_EXCHANGES: usize = 20_000;
+/// The most characters of a command or a reply that are quoted.
+const QUOTED_CHARS: usize = 120;
+
+/// The phrases with which an error blames the server, and not the request or the server's state.
+const INTERNAL_ERRORS: [&str; 6] = [
+    "internal error",
+    "unexpected error",
+    "unknown error",
+    "should not happen",
+    "should never",
+    "assertion",
+];
+
+/// One of Rebound's connections to a server.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum ExchangeConnection {
+    Operator,
+    Exercise(usize),
+}
+
+/// A command that awaits its reply.
+struct OpenExchange {
+    /// Its place among the recorded exchanges, which may be beyond their limit.
+    position: usize,
+    name: String,
+    is_unordered: bool,
+}
+
+/// The exchanges of one run.
+pub(crate) struct ExchangeRecorder {
+    plan: Arc<Plan>,
+    is_recording: bool,
+    exchanges: Vec<CommandExchange>,
+    open: BTreeMap<(usize, ExchangeConnection), VecDeque<OpenExchange>>,
+    /// The bytes that have reached each server in the scenario, except on the cluster bus.
+    received_bytes: Vec<u64>,
+    /// The commands for which an internal error has been reported.
+    reported_commands: BTreeSet<String>,
+}
+
+fn digest(value: impl Hash) -> u64 {
+    let mut hasher = Xxh3Default::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+fn reply_digest(reply: &Resp, is_unordered: bool) -> u64 {
+    match reply.items().filter(|_| is_unordered) {
+        Some(items) => items.iter().map(digest).fold(0, u64::wrapping_add),
+        None => digest(reply),
+    }
+}
+
+fn role_digest(server: &RealServerInstance, observer: &ProcessObserver) -> u64 {
+    digest(observer.status().zip(server.node()).map(|(status, node)| {
+        let is_ok = status.cluster.as_ref().map(|cluster| cluster.ok);
+        let slots = status.member(node).map(|own| &own.slots);
+        (observer.is_primary(), is_ok, slots)
+    }))
+}
+
+fn quote(text: &str) -> String {
+    truncate(&mask_secrets(text), QUOTED_CHARS).replace(is_unprintable, " ")
+}
+
+/// Returns an error in `reply` that has one of [`INTERNAL_ERRORS`].
+fn internal_error(reply: &Resp) -> Option<&str> {
+    let Resp::Error(error) = reply else {
+        return reply.items()?.iter().find_map(internal_error);
+    };
+    // A script's errors are its author's, and the server echoes arguments in quotes.
+    let own_words = error.split('\'').next()?.to_ascii_lowercase();
+    let is_internal = INTERNAL_ERRORS
+        .iter()
+        .any(|phrase| own_words.contains(phrase));
+    (is_internal && !error.contains("script:")).then_some(error)
+}
+
+impl ExchangeRecorder {
+    pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> ExchangeRecorder {
+        ExchangeRecorder {
+            plan: Arc::clone(plan),
+            // The steps' outcomes cover modelled commands, and the command table costs a process.
+            is_recording: !(plan.real.commands.is_empty() && plan.real.exercises.is_empty()),
+            exchanges: Vec::new(),
+            open: BTreeMap::new(),
+            received_bytes: vec![0; server_count],
+            reported_commands: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn recorded(&self) -> &[CommandExchange] {
+        &self.exchanges
+    }
+
+    pub(super) fn on_bytes_arrived(&mut self, index: usize, bytes: &[u8]) {
+        // Gossip goes to random peers, so it differs between almost any two builds.
+        if !bytes.starts_with(BUS_SIGNATURE) {
+            self.received_bytes[index] += bytes.len() as u64;
+        }
+    }
+
+    pub(crate) fn on_sent(
+        &mut self,
+        servers: &RealServers,
+        index: usize,
+        connection: ExchangeConnection,
+        words: &[impl AsRef<[u8]> + Hash],
+        now: Time,
+    ) {
+        if !self.is_recording {
+            return;
+        }
+        let texts = words
+            .iter()
+            .map(|word| String::from_utf8_lossy(word.as_ref()));
+        let names = Vec::from_iter(texts.clone().take(2).map(|word| word.to_ascii_uppercase()));
+        let table = servers[index].binary().commands().unwrap_or_default();
+        let found = table.find(&names);
+        let name = found.map(|(name, _)| name).or(names.first());
+        let name = quote(name.map_or("", String::as_str));
+        let has = |flag| found.is_some_and(|(_, command)| command.has_flag(flag));
+        let runs_others = has("@scripting") || name == "EXEC";
+        // Redis 6.2 has the flags `random` and `sort_for_script` in place of the tips.
+        let is_random = has("nondeterministic_output") || has("random");
+        let is_unordered = has("nondeterministic_output_order") || has("sort_for_script");
+        let queue = self.open.entry((index, connection)).or_default();
+        queue.push_back(OpenExchange {
+            position: self.exchanges.len(),
+            name: name.clone(),
+            is_unordered,
+        });
+        if self.exchanges.len() < MAX_EXCHANGES {
+            self.exchanges.push(CommandExchange {
+                host: self.plan.names().party_host(servers[index].id()),
+                sent_at: now,
+                name,
+                text: quote(&Vec::from_iter(texts).join(" ")),
+                digest: digest((connection, words)),
+                may_write: has("write") || runs_others,
+                is_deterministic: (has("write") || has("readonly")) && !runs_others && !is_random,
+                outcome: ExchangeOutcome::Disconnected,
+            });
+        }
+    }
+
+    pub(crate) fn on_reply(
+        &mut self,
+        servers: &RealServers,
+        observers: &Observers,
+        index: usize,
+        connection: ExchangeConnection,
+        reply: &Resp,
+        context: &mut Context<'_>,
+    ) {
+        let Some(open) = self
+            .open
+            .get_mut(&(index, connection))
+            .and_then(VecDeque::pop_front)
+        else {
+            return;
+        };
+        let (server, observer) = (&servers[index], &observers[index]);
+        let may_be_users_error = ["EVAL", "FCALL", "DEBUG"]
+            .iter()
+            .any(|name| open.name.starts_with(name));
+        if let Some(error) = internal_error(reply).filter(|_| !may_be_users_error)
+            && self.reported_commands.insert(open.name.clone())
+        {
+            let why = format!(
+                "{} answered {} with -{}.",
+                server.name(),
+                open.name,
+                quote(error)
+            );
+            context
+                .effects
+                .push(Effect::Violation(Cause::InternalError, why));
+        }
+        let Some(exchange) = self.exchanges.get_mut(open.position) else {
+            return;
+        };
+        let error_code = if let Resp::Error(error) = reply {
+            error.split(' ').next().map(str::to_owned)
+        } else {
+            None
+        };
+        let clock_ms = server.wall_clock(servers.clock(), context.now).as_nanos() / 1_000_000;
+        let replication = observer.replication_status();
+        exchange.outcome = ExchangeOutcome::Answered(RecordedReply {
+            at: context.now,
+            text: quote(&reply.json().to_string()),
+            digest: reply_digest(reply, open.is_unordered),
+            error_code,
+            role_digest: role_digest(server, observer),
+            input_digest: digest((replication, clock_ms, self.received_bytes[index])),
+        });
+    }
+
+    pub(crate) fn on_closed(&mut self, index: usize, connection: ExchangeConnection) {
+        self.open.remove(&(index, connection));
+    }
+
+    pub(super) fn process_started(&mut self, index: usize) {
+        self.open.retain(|(server, _), _| *server != index);
+    }
+
+    /// Marks the command for which each connection waits. The final inspection may release it.
+    pub(super) fn stop(&mut self, servers: &RealServers, observers: &Observers) {
+        for ((index, _), queue) in std::mem::take(&mut self.open) {
+            let first = queue.front().filter(|_| servers[index].is_running());
+            if let Some(exchange) = first.and_then(|open| self.exchanges.get_mut(open.position)) {
+                let role_digest = role_digest(&servers[index], &observers[index]);
+                exchange.outcome = ExchangeOutcome::Unanswered { role_digest };
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_servers_own_words_make_an_error_internal() {
+        for (text, is_internal) in [
+            ("ERR Internal error: no such job", true),
+            ("ERR syntax error", false),
+            ("ERR unknown command 'internal error'", false),
+            ("ERR user_script:1: assertion failed!", false),
+        ] {
+            let reply = Resp::Array(vec![Resp::Int(1), Resp::Error(text.to_owned())]);
+            assert_eq!(internal_error(&reply).is_some(), is_internal, "{text}");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Compares a cluster node's slots with its own keys and its `nodes.conf`.
+//!
+//! `inconsistent-slots` reports the contradictions only if the cluster has settled.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::{Plan, RawCommand, quoted};
+use rebound_sim::valkey::{CommandKind, HashSlot, NodeId};
+
+use crate::cluster_nodes::ClusterNodesLine;
+use crate::hosted::addresses;
+use crate::hosted::checks::keyspace::KeyspaceSnapshot;
+use crate::hosted::observe::status::NodeStatus;
+
+/// Describes the role and the slots of each node that a restart must remember, by its ID.
+fn describe_members(table: &str) -> BTreeMap<&str, String> {
+    let describe = |line: &ClusterNodesLine<'_>| {
+        let slots = Vec::from_iter(line.slot_words().filter(|word| !word.starts_with('[')));
+        if slots.is_empty() {
+            // Gossip restores the rest, and a node does not save each change of it at once.
+            let primary = line.primary.filter(|_| line.has_flag("myself"))?;
+            return Some(format!("a replica of {primary}"));
+        }
+        Some(format!(
+            "the owner of {} with config epoch {}",
+            slots.join(" "),
+            line.epoch()?
+        ))
+    };
+    let lines = table.lines().filter_map(ClusterNodesLine::parse);
+    lines
+        .filter_map(|line| Some((line.id, describe(&line)?)))
+        .collect()
+}
+
+/// Compares a node's reply to `CLUSTER NODES` with its `nodes.conf`.
+pub(super) fn compare_with_file(
+    plan: &Plan,
+    node: NodeId,
+    reply: &str,
+    file: &str,
+) -> Option<(Cause, String)> {
+    let tables = [reply, file].map(describe_members);
+    let mut ids = tables.iter().flat_map(BTreeMap::keys);
+    let id = ids.find(|id| tables[0].get(*id) != tables[1].get(*id))?;
+    let [known, saved] = tables
+        .each_ref()
+        .map(|table| table.get(id).map_or("a node without slots", String::as_str));
+    let text = format!(
+        "{} knows {id} as {known}, but its nodes.conf has it as {saved}.",
+        plan.node_name(node)
+    );
+    Some((Cause::UnsavedSlots, addresses::with_names(plan, &text)))
+}
+
+/// Returns whether the operator can leave keys without their slot, as by abandoning an import.
+fn may_strand_keys(plan: &Plan) -> bool {
+    const SUBCOMMANDS: [&str; 5] = ["DELSLOTS", "DELSLOTSRANGE", "FLUSHSLOTS", "FORGET", "RESET"];
+    let has = |command: &RawCommand, index, word: &str| {
+        command
+            .argument(index)
+            .is_some_and(|own| own.eq_ignore_ascii_case(word))
+    };
+    let strands = |command: &RawCommand| {
+        command.is("CLUSTER")
+            && (has(command, 3, "IMPORTING")
+                || SUBCOMMANDS.iter().any(|word| has(command, 1, word)))
+    };
+    plan.visit.is_some()
+        || plan.real.commands.iter().any(strands)
+        || plan
+            .operators_commands()
+            .any(|command| command.kind() == CommandKind::ClusterSetSlot)
+}
+
+/// Looks for a key of a primary in a slot that it neither owns nor imports. `diverged-replica`
+/// covers the keys of replicas.
+pub(super) fn find_stray_key(
+    plan: &Plan,
+    node: NodeId,
+    status: &NodeStatus,
+    data: &KeyspaceSnapshot,
+) -> Option<(Cause, String)> {
+    let own = status.member(node)?;
+    if status.primary.is_some() || own.is_importing || may_strand_keys(plan) {
+        return None;
+    }
+    let key = data
+        .key_names()
+        .find(|key| !own.has_slot(HashSlot::of(key)))?;
+    let text = format!(
+        "{} has the key {}, but neither owns nor imports its slot {}.",
+        plan.node_name(node),
+        quoted(&String::from_utf8_lossy(key)),
+        HashSlot::of(key).0
+    );
+    Some((Cause::StrayKeys, text))
+}
