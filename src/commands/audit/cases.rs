@@ -21,6 +21,12 @@ pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
         ci_report.figures.extend(titles);
     }
     let figures = &mut ci_report.figures;
+    figures.extend(
+        report
+            .changed_replies
+            .values()
+            .map(|example| ("changed", example.clone())),
+    );
     figures.extend(wording::caveat(report).map(|caveat| ("warning", caveat)));
     figures.extend(wording::coverage_rows(report, false));
     let document = ReportDocument::Audit(Box::new(report.clone()));

@@ -35,6 +35,11 @@ pub fn text(out: &Output, report: &AuditReport) -> String {
             in_full = in_full.saturating_sub(1);
         }
     }
+    if !report.changed_replies.is_empty() {
+        text += &format!("\n{}\n", wording::CHANGED_HEADING);
+        let examples = report.changed_replies.values();
+        text.extend(examples.map(|example| wrap(&escape(example), "  ")));
+    }
     text += "\nCovered\n";
     for (label, value) in wording::coverage_rows(report, out.verbose()) {
         text += &wrapped_row(label, &escape(&value));

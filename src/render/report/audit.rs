@@ -2,7 +2,7 @@
 
 use rebound_batch::audit::{AuditFinding, AuditReport};
 
-use super::assets;
+use super::{assets, audit_diagram};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::audit as wording;
 
@@ -23,6 +23,16 @@ pub fn page(report: &AuditReport) -> String {
         body.push(html::section(
             heading,
             &findings.iter().map(render_finding).collect(),
+        ));
+    }
+    if !report.changed_replies.is_empty() {
+        let rows = report
+            .changed_replies
+            .iter()
+            .map(|(command, text)| (command.as_str(), markup!("{}", text)));
+        body.push(html::section(
+            wording::CHANGED_HEADING,
+            &html::facts(&Vec::from_iter(rows)),
         ));
     }
     let rows = wording::coverage_rows(report, true).into_iter();
@@ -49,6 +59,9 @@ fn render_finding(finding: &AuditFinding) -> Markup {
     }
     facts.extend(finding.replay.iter().map(|it| ("replay", command(it))));
     let mut body = html::facts(&facts);
+    if let Some(diagram) = &evidence.diagram {
+        body.push(audit_diagram::render(diagram));
+    }
     if let Some(stories) = &evidence.stories {
         let [server, baseline] = wording::STORY_HEADINGS;
         let mut table = Table::new("The logs from where they diverge")

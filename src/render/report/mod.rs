@@ -2,6 +2,7 @@
 
 mod assets;
 mod audit;
+mod audit_diagram;
 mod baseline;
 mod check;
 mod command_line;

@@ -40,6 +40,9 @@ pub fn headline(report: &AuditReport) -> String {
     text
 }
 
+/// The heading of the replies that differ between the builds.
+pub const CHANGED_HEADING: &str = "Changed behaviour: these replies differ";
+
 /// The headings of the columns of [`story_rows`].
 pub const STORY_HEADINGS: [&str; 2] = ["audited build", "baseline"];
 
@@ -128,6 +131,12 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         abridged(&items[..shown.min(items.len())], items.len() as u64)
     };
     let mut rows = vec![("runs", describe_runs(report))];
+    if let Some(replies) = coverage.compared_replies {
+        rows.push((
+            "replies",
+            format!("{} compared after the same inputs", grouped(replies)),
+        ));
+    }
     if !report.expected.is_empty() {
         let checks = counts(&report.expected);
         let text = format!("runs with findings that the injected faults can cause: {checks}");
@@ -207,4 +216,35 @@ pub fn caveat(report: &AuditReport) -> Option<String> {
     (reached == 0 && lines > 0 && report.regressions.is_empty()).then(|| {
         "No run reached a line of the patch, so this audit says little about it.".to_owned()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_headline_names_an_unconfirmed_guarantee_unless_another_is_confirmed() {
+        let stored = include_str!("../../../tests/compat/releases/69a27bf/audit.json");
+        let mut report: AuditReport = serde_json::from_str(stored).unwrap();
+        let seeds = serde_json::json!({"tried": 18, "agree": 1, "disagree": 0});
+        let evidence = serde_json::json!({
+            "why": "", "confirmed": false, "seeds": seeds, "first_seed": "0", "run_seed": "0",
+            "scenario": {}, "options": "", "log": [],
+        });
+        let finding = serde_json::json!({
+            "symptom": "server-crash", "breaks_guarantee": true, "seeds": seeds, "evidence": evidence,
+        });
+        (report.verdict, report.regressions) = (AuditVerdict::NothingFound, Vec::new());
+        assert_eq!(headline(&report), "nothing found");
+        report
+            .unconfirmed
+            .push(serde_json::from_value(finding).unwrap());
+        assert_eq!(
+            headline(&report),
+            "nothing confirmed, but suspected of server-crash"
+        );
+        assert_eq!(verdict(&report).0, Verdict::Clean);
+        (report.verdict, report.regressions) = (AuditVerdict::Worse, report.unconfirmed.clone());
+        assert_eq!(headline(&report), verdict(&report).1);
+    }
 }

@@ -80,6 +80,16 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     assert!(results.iter().any(|result| result["ruleId"] == "worse"));
     assert!(read("a.html").contains("from where they diverge"));
     assert!(read("a.html").contains("full resync"));
+    let replica = &evidence["diagram"]["processes"][1];
+    for build in ["server", "baseline"] {
+        let states = replica[build]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|change| &change[1]);
+        assert_eq!(Vec::from_iter(states.take(2)), ["replica", "unlinked"]);
+    }
+    assert!(read("a.html").contains("<title>replica, link not up from 0.2"));
     assert_eq!(workspace.servers_running(), 0);
 
     // The saved scenario becomes a regression seed that tells the builds apart.
@@ -291,6 +301,22 @@ fn a_defect_that_the_baseline_never_reaches_is_no_regression() {
     assert_eq!(report["verdict"], "nothing-found", "{report}");
     assert!(symptoms(&report, "improvements").contains(&"orphaned-replica"));
     assert!(report["masked"]["diverged-replica by different-data"].is_string());
+}
+
+#[test]
+#[ignore = "slow: audits a Sentinel scenario"]
+fn the_crash_of_a_sentinel_at_a_promotion_is_a_known_hazard() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "s.json",
+        include_str!("sentinel-coordinated-primary-dies.json"),
+    );
+    let report = workspace.json("audit s.json --seeds 1", &server("9.1.0"));
+    assert_eq!(report["verdict"], "nothing-found", "{report}");
+    assert_eq!(
+        symptoms(&report, "known"),
+        ["server-crash by server-crashed"]
+    );
 }
 
 #[test]

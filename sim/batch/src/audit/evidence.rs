@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::diagram::BuildDiagram;
 use super::history::RunHistory;
 use super::logs::TimedLogLine;
 use super::setups::load;
@@ -93,6 +94,10 @@ pub struct AuditEvidence {
     pub options: String,
     /// Log lines of that build, each with its virtual time and its process.
     pub log: Vec<String>,
+    /// The states of the processes in both builds. Missing unless both have a result.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagram: Option<BuildDiagram>,
     /// The two builds' log lines from where they diverge. Missing if they do not.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,6 +118,7 @@ pub struct BuildStories {
 /// The parts of the evidence that come from repeating its run.
 struct SymptomExplanation {
     why: String,
+    diagram: Option<BuildDiagram>,
     log: Vec<String>,
     stories: Option<BuildStories>,
 }
@@ -226,8 +232,12 @@ impl BuildPair {
             showing.truncate(if symptom.is_severe() { 1 } else { 2 });
             scenario = self.shrink(scenario, symptom, &showing, stop)?;
         }
-        let Some(SymptomExplanation { why, log, stories }) =
-            self.explain(&scenario, symptom, suspect.seed)?
+        let Some(SymptomExplanation {
+            why,
+            diagram,
+            log,
+            stories,
+        }) = self.explain(&scenario, symptom, suspect.seed)?
         else {
             return Ok(None);
         };
@@ -242,6 +252,7 @@ impl BuildPair {
             run_seed: seed.to_string(),
             scenario,
             options: self.suspected.options(),
+            diagram,
             log,
             stories,
         }))
@@ -361,7 +372,18 @@ impl BuildPair {
             let (process, text) = (plan.names().host(*host), truncate(text, 200));
             format!("{seconds:.3}s {process}: {text}")
         };
-        let why = ours.describe(symptom, theirs.as_ref());
+        let why = ours.describe(&plan, symptom, theirs.as_ref());
+        let diagram = theirs.as_ref().and_then(|theirs| {
+            let mut runs = [
+                (&ours.history.states, ours.end()?),
+                (&theirs.history.states, theirs.end()?),
+            ];
+            if self.direction == AuditDirection::Better {
+                runs.reverse();
+            }
+            let diverged_at = ours.history.logs.divergence_time(&theirs.history.logs);
+            Some(BuildDiagram::new(&plan, runs, diverged_at, until))
+        });
         let own_logs = ours.history.logs;
         let other_logs = theirs.map(|theirs| theirs.history.logs);
         let divergence = other_logs
@@ -376,7 +398,12 @@ impl BuildPair {
         });
         let other_logs = other_logs.unwrap_or_default();
         let log = own_logs.excerpt(&other_logs, until).map(quote).collect();
-        Ok(repeats.then_some(SymptomExplanation { why, log, stories }))
+        Ok(repeats.then_some(SymptomExplanation {
+            why,
+            diagram,
+            log,
+            stories,
+        }))
     }
 }
 

@@ -1,12 +1,14 @@
-//! The facts of a run that its report lacks: the steps that ran, the promotions and the full resyncs.
+//! The facts of a run that its report lacks: its steps, roles, full resyncs, replies and logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::sentinel::SentinelEvent;
+use rebound_sim::trace::{CommandExchange, Event, Record, ServerCoverage, Sink};
 use rebound_sim::valkey::{LinkState, NodeId, Resync, Role, ServerEvent};
 
+use super::diagram::ProcessStateLog;
 use super::logs::ServerLogs;
 
 /// An attempt at a full resync.
@@ -29,6 +31,10 @@ pub(super) struct RunHistory {
     pub(super) full_resyncs: Vec<FullResyncAttempt>,
     pub(super) promoted: BTreeSet<NodeId>,
     pub(super) logs: ServerLogs,
+    pub(super) states: ProcessStateLog,
+    pub(super) exchanges: Vec<CommandExchange>,
+    /// The times at which a Sentinel saw that the replica of its choice had been promoted.
+    pub(super) sentinel_promotions: Vec<Time>,
     roles: BTreeMap<NodeId, Role>,
 }
 
@@ -40,7 +46,14 @@ impl RunHistory {
 
 impl Sink for RunHistory {
     fn record(&mut self, record: &Record) {
-        if let Event::Node(node, ServerEvent::Role { role, link, .. }) = record.event {
+        self.states.record(record);
+        if let Event::Sentinel {
+            what: SentinelEvent::Promoted,
+            ..
+        } = record.event
+        {
+            self.sentinel_promotions.push(record.at);
+        } else if let Event::Node(node, ServerEvent::Role { role, link, .. }) = record.event {
             if self.roles.insert(node, role) == Some(Role::Replica) && role == Role::Primary {
                 self.promoted.insert(node);
             }
@@ -64,6 +77,10 @@ impl Sink for RunHistory {
 
     fn log(&mut self, at: Time, host: HostId, line: &str) {
         self.logs.add(at, host, line);
+    }
+
+    fn server_coverage(&mut self, coverage: &ServerCoverage) {
+        self.exchanges.clone_from(&coverage.exchanges);
     }
 
     fn step(&mut self, _: Time, index: usize) {

@@ -46,6 +46,14 @@ impl ServerLogs {
         })
     }
 
+    /// Returns the time of the first line that only one of the logs has.
+    pub(super) fn divergence_time(&self, other: &ServerLogs) -> Option<Time> {
+        let sides = [(self, other), (other, self)].into_iter();
+        sides
+            .filter_map(|(own, other)| Some(own.0[own.first_extra_line(other)?].0))
+            .min()
+    }
+
     /// Returns the lines of both logs from the last one before they diverge, if they do.
     pub(super) fn divergence<'a>(
         &'a self,

@@ -8,6 +8,7 @@
 //! seeds gives the same report with any number of threads.
 
 mod coverage;
+mod diagram;
 mod evidence;
 mod hazards;
 mod history;
@@ -15,6 +16,7 @@ mod legacy_keys;
 mod logs;
 mod outline;
 pub(crate) mod pinned;
+mod replies;
 mod report;
 mod search;
 mod setups;
@@ -32,6 +34,8 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 pub use coverage::{SourceFileCoverage, WatchedSourceFile};
+#[doc(hidden)]
+pub use diagram::{BuildDiagram, DiagramProcessState, ProcessStateLanes};
 #[doc(hidden)]
 pub use evidence::BuildStories;
 pub use evidence::{AuditEvidence, SeedComparison};

@@ -65,6 +65,11 @@ pub struct AuditReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub masked: BTreeMap<String, String>,
+    /// The commands that the builds answered differently after the same inputs, each with its first
+    /// example. They do not affect the verdict. Missing if there are none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub changed_replies: BTreeMap<String, String>,
 }
 
 impl AuditReport {
@@ -133,6 +138,10 @@ pub struct AuditCoverage {
     pub deployments: BTreeMap<String, u64>,
     /// The runs that have no result on some build.
     pub errors: u64,
+    /// The replies that both builds gave after the same inputs. Missing without a baseline.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compared_replies: Option<u64>,
     /// The reason why the first of those has none.
     pub first_error: Option<String>,
     /// The library scenarios that the baseline, or the only build, cannot run.
@@ -184,6 +193,7 @@ impl AuditCheckpointState {
             coverage: self.coverage(),
             interrupted: false,
             masked: tally.masked.clone(),
+            changed_replies: tally.changed_replies.clone(),
         }
     }
 
@@ -219,6 +229,7 @@ impl AuditCheckpointState {
             runs: tally.runs,
             deployments: tally.deployments.clone(),
             errors: tally.errors,
+            compared_replies: tally.compared_replies,
             first_error: tally.first_error.clone(),
             skipped_scenarios: tally.skipped.iter().cloned().collect(),
             write_commands: tally.write_commands.len() as u64,

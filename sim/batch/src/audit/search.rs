@@ -180,8 +180,10 @@ impl<'a> SetupSearch<'a> {
         let Some(trial) = self.fuzzer.next_trial() else {
             return Ok(false);
         };
+        let mut exchanges = Vec::new();
         let (trial, plan, report) = match self.fuzzer.run(&trial) {
-            Ok(executed) => {
+            Ok(mut executed) => {
+                exchanges = std::mem::take(&mut executed.coverage.servers.exchanges);
                 self.fuzzer.add_run(&executed);
                 self.tally.add_coverage(executed.coverage.servers);
                 (executed.trial, executed.plan, Ok(executed.report))
@@ -194,6 +196,7 @@ impl<'a> SetupSearch<'a> {
             Err(error) => return Err(error),
         };
         let mut ours = RunOutcome::new(&plan, report);
+        ours.history.exchanges = exchanges;
         let theirs = (self.options.baseline)
             .map(|baseline| execute(&plan, baseline, trial.seed))
             .transpose()?;
@@ -207,6 +210,10 @@ impl<'a> SetupSearch<'a> {
                 &plan,
                 execute(&plan, self.options.server, trial.seed)?.history,
             );
+        }
+        if let Some(theirs) = &theirs {
+            self.tally
+                .add_replies(&ours.compare_replies(theirs), &plan, self.audit_seed);
         }
         let scenario = self.fuzzer.trial_scenario(&trial);
         self.judge(&ours, theirs.as_ref(), &scenario, trial.seed);

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::CheckId;
+use rebound_sim::scenario::Plan;
 use rebound_sim::trace::ServerCoverage;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -12,6 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::AuditOptions;
 use super::coverage::WatchedSourceFile;
 use super::evidence::{AuditEvidence, SeedComparison};
+use super::replies::ReplyComparison;
 use super::symptom::{RunOutcome, Symptom};
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
@@ -101,6 +103,12 @@ pub(super) struct AuditTally {
     /// The broken guarantees that the baseline may have been kept from, each with the first such run.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) masked: BTreeMap<String, String>,
+    /// The replies that were compared. `None` without a baseline, and in older files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) compared_replies: Option<u64>,
+    /// The first differing reply to each command.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) changed_replies: BTreeMap<String, String>,
     /// The differences, by [`Symptom::checkpoint_key`].
     #[serde(deserialize_with = "super::legacy_keys::deserialize")]
     pub(super) symptoms: BTreeMap<String, SymptomTally>,
@@ -130,6 +138,14 @@ impl AuditTally {
         if let Some(error) = error {
             self.errors += 1;
             self.first_error.get_or_insert_with(|| error.to_owned());
+        }
+    }
+
+    pub(super) fn add_replies(&mut self, replies: &ReplyComparison<'_>, plan: &Plan, seed: u64) {
+        *self.compared_replies.get_or_insert(0) += replies.compared;
+        for (command, difference) in &replies.changed {
+            let entry = self.changed_replies.entry((*command).to_owned());
+            entry.or_insert_with(|| format!("In seed {seed}, {}", difference.describe(plan)));
         }
     }
 
@@ -178,6 +194,12 @@ impl AuditTally {
         self.errors += later.errors;
         self.first_error = self.first_error.take().or(later.first_error);
         self.skipped.extend(later.skipped);
+        if let Some(count) = later.compared_replies {
+            *self.compared_replies.get_or_insert(0) += count;
+        }
+        for (command, text) in later.changed_replies {
+            self.changed_replies.entry(command).or_insert(text);
+        }
         for (symptom, reason) in later.masked {
             self.masked.entry(symptom).or_insert(reason);
         }

@@ -1,15 +1,18 @@
 //! The ways in which a run can be bad, and the comparison of two builds' runs of one seed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::results::{CheckClass, CheckId, Finding, RunReport, StepOutcome, StepReport};
-use rebound_sim::scenario::{Plan, TimelineAction};
+use rebound_sim::results::{
+    Cause, CheckClass, CheckId, Finding, RunReport, StepOutcome, StepReport,
+};
+use rebound_sim::scenario::{Plan, RealServerTrigger, StepTiming, TimelineAction, Trigger};
 use rebound_sim::valkey::{ClusterFailover, Command};
 use rebound_view::count;
 
 use super::hazards::KnownHazard;
 use super::history::RunHistory;
+use super::replies::ReplyComparison;
 
 /// An outage is longer than another only by at least this much, and by a quarter of the other.
 const OUTAGE_MARGIN: Duration = Duration::millis(250);
@@ -31,7 +34,7 @@ pub(super) enum Symptom {
     },
     /// The run has no result, for example because a replica never synchronized.
     RunError,
-    /// A step's command never gets its reply.
+    /// A command of a step or of `exercise` never gets its reply.
     MissingReply,
     /// A `ServerFinding` about a state that lasts until the end of the run.
     NoRecovery(CheckId),
@@ -86,6 +89,7 @@ impl Symptom {
         let end = Time(report.virtual_ns);
         let check = finding.check;
         let period = finding.data.as_ref().and_then(|data| data.period);
+        let cause = finding.data.as_ref().map(|data| data.cause);
         let guarantee = |is_consequence| Symptom::BrokenGuarantee {
             is_consequence,
             hazard: KnownHazard::of(finding, plan, report, history).map(|hazard| hazard.id),
@@ -100,6 +104,12 @@ impl Symptom {
             // Both builds have these states during a fault, so the recovery is a symptom of its own.
             (CheckId::TwoPrimaries | CheckId::NoPrimary, _) if lasts_to_the_end => {
                 vec![Symptom::NoRecovery(check), Symptom::ServerFinding(check)]
+            }
+            // No fault makes a node contradict itself.
+            (CheckId::InconsistentSlots, _)
+                if matches!(cause, Some(Cause::StrayKeys | Cause::UnsavedSlots)) =>
+            {
+                vec![guarantee(true)]
             }
             (CheckId::ErrorSurfaced, _) => {
                 vec![Symptom::ClientFinding(check, Some(finding.cause.clone()))]
@@ -214,12 +224,30 @@ fn has_only_planned_failovers(plan: &Plan) -> bool {
         && plan.timeline.iter().all(|step| is_harmless(&step.action))
 }
 
+fn waits_for_log(plan: &Plan, step: usize) -> bool {
+    let StepTiming::When { trigger, .. } = plan.timeline[step].occasion else {
+        return false;
+    };
+    let is_log = |number| {
+        matches!(
+            plan.real.conditions[usize::from(number)].1,
+            RealServerTrigger::Logs(_)
+        )
+    };
+    matches!(trigger, Trigger::Says(..))
+        || matches!(trigger, Trigger::Real(number) if is_log(number))
+}
+
 /// The result of a run on one build.
 pub(super) struct RunOutcome {
     /// The report, or the error that ended the run.
     report: Result<RunReport, String>,
     /// The index of the first finding with each symptom.
     findings: BTreeMap<Symptom, usize>,
+    /// The indices of the steps that have run because of a log line.
+    log_triggered_steps: BTreeSet<usize>,
+    /// The indices of the `send` steps that may fail.
+    optional_sends: BTreeSet<usize>,
     pub(super) history: RunHistory,
 }
 
@@ -258,9 +286,16 @@ impl RunOutcome {
                 }
             }
         }
+        let is_optional_send = |index: &usize| {
+            let step = &plan.timeline[*index];
+            step.may_fail && matches!(step.action, TimelineAction::Send(..))
+        };
+        let steps = history.steps.iter().copied();
         RunOutcome {
             report,
             findings,
+            log_triggered_steps: steps.filter(|index| waits_for_log(plan, *index)).collect(),
+            optional_sends: (0..plan.timeline.len()).filter(is_optional_send).collect(),
             history,
         }
     }
@@ -272,6 +307,19 @@ impl RunOutcome {
 
     pub(super) fn error(&self) -> Option<&str> {
         self.report.as_ref().err().map(String::as_str)
+    }
+
+    /// Returns the time at which the run ended, if it has a result.
+    pub(super) fn end(&self) -> Option<Time> {
+        Some(Time(self.report.as_ref().ok()?.virtual_ns))
+    }
+
+    pub(super) fn compare_replies<'a>(&'a self, other: &'a RunOutcome) -> ReplyComparison<'a> {
+        ReplyComparison::of(
+            &self.history.exchanges,
+            &other.history.exchanges,
+            self.end().unwrap_or_default(),
+        )
     }
 
     /// Returns the symptoms of the run's findings.
@@ -379,7 +427,12 @@ impl RunOutcome {
 
     /// Returns whether this run is worse than `other` in `symptom`.
     pub(super) fn is_worse(&self, symptom: &Symptom, other: &RunOutcome) -> bool {
-        self.has_more(symptom, other) && self.masking_failure(symptom, other).is_none()
+        // A build that rewords a line misses the step that waits for it, and runs another scenario.
+        let (own, theirs) = (&self.log_triggered_steps, &other.log_triggered_steps);
+        let is_comparable = own == theirs || (symptom.is_severe() && own.is_subset(theirs));
+        is_comparable
+            && self.has_more(symptom, other)
+            && self.masking_failure(symptom, other).is_none()
     }
 
     /// Returns whether the run has a finding with `symptom`, whichever hazard that looks like. The
@@ -411,11 +464,15 @@ impl RunOutcome {
             }
             Symptom::RunError => false,
             Symptom::MissingReply => {
-                unanswered_step(ours, theirs).is_some() && unanswered_step(theirs, ours).is_none()
+                (unanswered_step(ours, theirs).is_some()
+                    || self.compare_replies(other).missing.is_some())
+                    && unanswered_step(theirs, ours).is_none()
+                    && other.compare_replies(self).missing.is_none()
             }
             Symptom::FailedStep => {
                 // If each build fails a step that the other completes, neither is worse.
-                failed_step(ours, theirs).is_some() && failed_step(theirs, ours).is_none()
+                failed_step(ours, theirs, &self.optional_sends).is_some()
+                    && failed_step(theirs, ours, &self.optional_sends).is_none()
             }
             Symptom::LostWrites
             | Symptom::FullResyncs
@@ -428,7 +485,17 @@ impl RunOutcome {
     }
 
     /// Describes `symptom` in this run, which is worse than `other`.
-    pub(super) fn describe(&self, symptom: &Symptom, other: Option<&RunOutcome>) -> String {
+    pub(super) fn describe(
+        &self,
+        plan: &Plan,
+        symptom: &Symptom,
+        other: Option<&RunOutcome>,
+    ) -> String {
+        if *symptom == Symptom::MissingReply
+            && let Some(missing) = other.and_then(|other| self.compare_replies(other).missing)
+        {
+            return missing.describe(plan);
+        }
         if let Some(finding) = self.finding_with_symptom(symptom) {
             let subject = [&finding.client, &finding.command].into_iter().flatten();
             let subject: String = subject.map(|part| format!("{part}: ")).collect();
@@ -462,10 +529,12 @@ impl RunOutcome {
             }),
             Symptom::WriteOutage => outage("Writes"),
             Symptom::ReadOutage => outage("Reads"),
-            Symptom::FailedStep => failed_step(ours, theirs).map_or(String::new(), |step| {
-                let reason = step.reason.as_deref().unwrap_or_default();
-                format!("{} did not take effect. {reason}", step.action)
-            }),
+            Symptom::FailedStep => {
+                failed_step(ours, theirs, &self.optional_sends).map_or(String::new(), |step| {
+                    let reason = step.reason.as_deref().unwrap_or_default();
+                    format!("{} did not take effect. {reason}", step.action)
+                })
+            }
             Symptom::BrokenGuarantee { .. }
             | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
@@ -508,9 +577,17 @@ fn unanswered_step<'r>(ours: &'r RunReport, theirs: &RunReport) -> Option<&'r St
 }
 
 /// Returns the first step that failed in `ours` and took effect in `theirs`.
-fn failed_step<'r>(ours: &'r RunReport, theirs: &RunReport) -> Option<&'r StepReport> {
-    let mut pairs = ours.steps.iter().zip(&theirs.steps);
-    let (step, _) = pairs.find(|(own, other)| {
+fn failed_step<'r>(
+    ours: &'r RunReport,
+    theirs: &RunReport,
+    optional_sends: &BTreeSet<usize>,
+) -> Option<&'r StepReport> {
+    let mut pairs = ours.steps.iter().zip(&theirs.steps).enumerate();
+    let (_, (step, _)) = pairs.find(|(index, (own, other))| {
+        // Many fixes refuse a command, so that is only changed behaviour.
+        if own.outcome == StepOutcome::Rejected && optional_sends.contains(index) {
+            return false;
+        }
         // A trigger may wait for a log line that one build words differently.
         !matches!(
             own.outcome,
@@ -601,6 +678,15 @@ mod tests {
     }
 
     #[test]
+    fn runs_in_which_a_log_line_has_started_different_steps_are_not_compared() {
+        let [mut short, long] =
+            ["100", "1500"].map(|ms| outcome("9.1", &step(&format!("CLIENT PAUSE {ms} WRITE"))));
+        assert!(long.worst_symptom(&short).is_some());
+        short.log_triggered_steps.insert(0);
+        assert_eq!(long.worst_symptom(&short), None);
+    }
+
+    #[test]
     fn two_primaries_that_stay_are_worse_than_two_that_resolve() {
         let command = |at, run| json!({"at": at, "do": {"command": {"node": "b", "run": [run]}}});
         let promotion = command("500ms", "REPLICAOF NO ONE");
@@ -619,13 +705,10 @@ mod tests {
             ["100", "1500"].map(|ms| outcome("9.1", &step(&format!("CLIENT PAUSE {ms} WRITE"))));
         assert_eq!(long.worst_symptom(&short), Some(Symptom::WriteOutage));
         assert_eq!(short.worst_symptom(&long), None);
-        let text = long.describe(&Symptom::WriteOutage, Some(&short));
+        let plan = load(&json!({"name": "a", "nodes": [{"name": "a"}]}), "a.json").unwrap();
+        let text = long.describe(&plan, &Symptom::WriteOutage, Some(&short));
         assert!(text.starts_with("Writes were unavailable for 1."), "{text}");
-        let failed = RunOutcome {
-            report: Err("it did not start".to_owned()),
-            findings: BTreeMap::new(),
-            history: RunHistory::default(),
-        };
+        let failed = RunOutcome::new(&plan, Err("it did not start".to_owned()));
         assert_eq!(failed.worst_symptom(&long), Some(Symptom::RunError));
         assert_eq!(long.worst_symptom(&failed), None);
     }

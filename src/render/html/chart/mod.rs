@@ -8,6 +8,7 @@ mod commands;
 mod heat;
 mod histogram;
 mod intervals;
+mod lanes;
 mod share;
 mod time_series;
 
@@ -22,6 +23,7 @@ pub use commands::{ChartPhase, CommandRateScale, ServedAndFailedRates, command_r
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{HistogramAxes, HistogramBin, HistogramSeries, histogram, range};
 pub use intervals::{ForestPlotRow, intervals};
+pub use lanes::{LaneBand, LanePanel, lane_panels};
 pub use share::{BarSegment, share_bar};
 pub use time_series::{TimeSeriesChartData, time_series};
 

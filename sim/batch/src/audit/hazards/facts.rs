@@ -1,6 +1,7 @@
 //! The circumstances of a finding, from the resolved plan and from what happened in the run.
 
 use rebound_engine::Time;
+use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, RawCommand, TimelineAction};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{ClusterFailover, Command, MembershipSubcommand, NodeId};
@@ -90,6 +91,9 @@ pub(super) struct FindingCircumstances<'a> {
     pub(super) history: &'a RunHistory,
     pub(super) at: Time,
     pub(super) node: Option<NodeId>,
+    pub(super) details: &'a [FindingDetail],
+    /// The causes of all findings of the run.
+    pub(super) causes: Vec<Cause>,
 }
 
 impl FindingCircumstances<'_> {
@@ -131,6 +135,19 @@ impl FindingCircumstances<'_> {
             || self
                 .actions()
                 .any(|action| matches!(action, TimelineAction::Exercise(_)))
+    }
+
+    /// Returns whether the finding is about a key that is the destination of no `COPY`.
+    pub(super) fn is_about_uncopied_key(&self) -> bool {
+        let is_copy = |key: &str| {
+            let mut commands = self.plan.real.commands.iter();
+            // `exercise` has one destination for each hash tag.
+            key.ends_with("}copy")
+                || commands.any(|command| command.is("COPY") && command.argument(2) == Some(key))
+        };
+        self.details
+            .iter()
+            .any(|detail| matches!(detail, FindingDetail::Key(key) if !is_copy(key)))
     }
 
     pub(super) fn sent_to_one_node(&self, one: HazardousCommand, other: HazardousCommand) -> bool {

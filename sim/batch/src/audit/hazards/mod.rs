@@ -4,10 +4,15 @@ mod facts;
 #[cfg(test)]
 mod tests;
 
-use std::ops::RangeInclusive;
+use std::borrow::Cow::Borrowed;
+use std::ops::Range;
 
 use rebound_engine::Time;
-use rebound_generate::setup::ValkeyRelease;
+use rebound_sim::real::ServerBuild;
+use rebound_sim::results::FindingDetail::{
+    self, AssertionIn, AssertionOn, EarlierOdown, EndlessLoop, ExtraExpiredFields,
+    ExtraUnservedKey, FailedCommand, NullDereference, OffsetZero, StackFrame,
+};
 use rebound_sim::results::{Cause, Finding, RunReport};
 use rebound_sim::scenario::Plan;
 
@@ -19,27 +24,30 @@ use facts::HazardousCommand::{
     SetSlot,
 };
 
+/// The major, minor and patch numbers of a release of Valkey.
+type PatchRelease = (u32, u32, u32);
+
 /// A defect that released servers are known to have.
 pub(super) struct KnownHazard {
     /// Its name in checkpoints, which never changes.
     pub(super) id: &'static str,
     /// Its heading on the findings page.
     pub(super) title: &'static str,
-    releases: RangeInclusive<ValkeyRelease>,
-    /// The causes of its findings. A broad cause has a signature that the finding must quote, such
+    releases: Range<PatchRelease>,
+    /// The causes of its findings. A broad cause has a detail that the finding must have, such
     /// as the assertion of a crash.
-    raises: &'static [(Cause, &'static str)],
+    raises: &'static [(Cause, Option<FindingDetail>)],
     /// `true` if it explains lost writes and diverged data in its run.
     pub(super) damages_data: bool,
     /// Returns whether the run has done what sets off the defect.
     needs: fn(&FindingCircumstances<'_>) -> bool,
 }
 
-const fn since(major: u32, minor: u32) -> RangeInclusive<ValkeyRelease> {
-    (major, minor)..=(u32::MAX, u32::MAX)
+const fn since(major: u32, minor: u32) -> Range<PatchRelease> {
+    (major, minor, 0)..(u32::MAX, 0, 0)
 }
 
-const ALL_RELEASES: RangeInclusive<ValkeyRelease> = since(0, 0);
+const ALL_RELEASES: Range<PatchRelease> = since(0, 0);
 
 /// The first entry that fits a finding names it.
 pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
@@ -47,10 +55,10 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-reset-keeps-aof",
         title: "A reset replica gets its keys back from the AOF",
         releases: ALL_RELEASES,
-        raises: &[(
-            Cause::DifferentAfterReload,
-            "missing in memory, and is present in a slot that the node does not serve",
-        )],
+        raises: &[
+            (Cause::DifferentAfterReload, Some(ExtraUnservedKey)),
+            (Cause::StrayKeys, None),
+        ],
         damages_data: true,
         needs: |run| run.sent(Detach),
     },
@@ -59,19 +67,23 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         title: "`COPY` of an expired hash can crash the primary",
         releases: since(9, 0),
         raises: &[
-            (Cause::DifferentData, "including expired fields, is \"0\""),
-            (Cause::ServerCrashed, "entryGetExpiry"),
+            (Cause::DifferentData, Some(ExtraExpiredFields)),
+            (Cause::DifferentAfterReload, Some(ExtraExpiredFields)),
+            (
+                Cause::ServerCrashed,
+                Some(StackFrame(Borrowed("entryGetExpiry"))),
+            ),
         ],
         damages_data: true,
-        needs: |run| run.may_have_sent(CopyKey),
+        needs: |run| run.may_have_sent(CopyKey) && !run.is_about_uncopied_key(),
     },
     KnownHazard {
         id: "dual-channel-chained-database",
         title: "A chained replica writes to the wrong database",
         releases: since(8, 0),
         raises: &[
-            (Cause::DifferentData, ""),
-            (Cause::ReplicatedCommandFailed, ""),
+            (Cause::DifferentData, None),
+            (Cause::ReplicatedCommandFailed, None),
         ],
         damages_data: true,
         needs: |run| {
@@ -89,7 +101,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "sentinel-inherited-reports",
         title: "Reports about an old primary count against its successor",
         releases: ALL_RELEASES,
-        raises: &[(Cause::NeverAgreed, "It had earlier marked")],
+        raises: &[(Cause::NeverAgreed, Some(EarlierOdown))],
         damages_data: false,
         needs: |run| {
             run.node
@@ -100,15 +112,38 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "dual-channel-aof-gap",
         title: "A dual-channel resync leaves writes out of the AOF",
         releases: since(9, 1),
-        raises: &[(Cause::DifferentAfterReload, "")],
+        raises: &[(Cause::DifferentAfterReload, None)],
         damages_data: true,
         needs: |run| run.dual_channel_resyncs().any(|resync| resync.succeeded),
+    },
+    KnownHazard {
+        id: "aof-torn-transaction",
+        title: "A torn transaction stays in the AOF",
+        releases: (0, 0, 0)..(9, 1, 2),
+        raises: &[
+            (Cause::TornTransaction, None),
+            (Cause::DifferentAfterReload, None),
+            (
+                Cause::ReplicatedCommandFailed,
+                Some(FailedCommand(Borrowed("multi"))),
+            ),
+        ],
+        damages_data: true,
+        needs: |run| run.causes.contains(&Cause::TornTransaction),
+    },
+    KnownHazard {
+        id: "sentinel-coordinated-primary-dies",
+        title: "A coordinated failover crashes its Sentinel if the old primary dies",
+        releases: (9, 0, 0)..(9, 1, 1),
+        raises: &[(Cause::ServerCrashed, Some(NullDereference))],
+        damages_data: false,
+        needs: |run| run.history.sentinel_promotions.contains(&run.at),
     },
     KnownHazard {
         id: "cluster-vote-before-save",
         title: "A primary sends its vote before it saves it",
         releases: ALL_RELEASES,
-        raises: &[(Cause::VoteOvertakesSave, "")],
+        raises: &[(Cause::VoteOvertakesSave, None)],
         damages_data: false,
         needs: |_| true,
     },
@@ -118,7 +153,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         releases: since(8, 0),
         raises: &[(
             Cause::ReplicatedCommandFailed,
-            "Target node is not a master",
+            Some(FailedCommand(Borrowed("cluster|setslot"))),
         )],
         damages_data: false,
         needs: |run| run.sent(SetSlot),
@@ -127,7 +162,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "sentinel-stale-reports",
         title: "One Sentinel can replace a healthy primary",
         releases: since(9, 1),
-        raises: &[(Cause::StaleReports, "")],
+        raises: &[(Cause::StaleReports, None)],
         damages_data: false,
         needs: |_| true,
     },
@@ -135,7 +170,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-restarted-primary-fails-peer",
         title: "One restarted primary can fail over a healthy primary",
         releases: since(8, 1),
-        raises: &[(Cause::FailMarkAtStartup, "")],
+        raises: &[(Cause::FailMarkAtStartup, None)],
         damages_data: false,
         needs: |_| true,
     },
@@ -143,7 +178,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-setslot-in-transaction",
         title: "`CLUSTER SETSLOT` in a transaction crashes the primary",
         releases: since(8, 0),
-        raises: &[(Cause::ServerCrashed, "multi.c")],
+        raises: &[(Cause::ServerCrashed, Some(AssertionIn(Borrowed("multi.c"))))],
         damages_data: false,
         needs: |run| run.sent_to_one_node(Multi, SetSlot),
     },
@@ -151,7 +186,10 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-import-ends-while-paused",
         title: "A failed slot import crashes a paused primary",
         releases: since(9, 0),
-        raises: &[(Cause::ServerCrashed, "isPausedActions")],
+        raises: &[(
+            Cause::ServerCrashed,
+            Some(AssertionOn(Borrowed("isPausedActions"))),
+        )],
         damages_data: false,
         needs: |run| run.sent(MigrateSlots),
     },
@@ -159,7 +197,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-replica-cycle",
         title: "Late packets send a third node into an endless loop",
         releases: since(8, 1),
-        raises: &[(Cause::ServerCrashed, "endless loop")],
+        raises: &[(Cause::ServerCrashed, Some(EndlessLoop))],
         damages_data: false,
         needs: |run| {
             run.sent(Replicate) && (run.sent(GracefulFailover) || run.sent(ForcedFailover))
@@ -169,7 +207,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-import-split-request",
         title: "A split migration request corrupts the replication stream",
         releases: since(9, 0),
-        raises: &[(Cause::CorruptStream, "")],
+        raises: &[(Cause::CorruptStream, None)],
         damages_data: true,
         needs: |run| run.sent(MigrateSlots),
     },
@@ -177,7 +215,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-failover-before-first-sync",
         title: "Failing over to a primary's first replica loses all keys",
         releases: ALL_RELEASES,
-        raises: &[(Cause::DifferentData, "offset 0")],
+        raises: &[(Cause::DifferentData, Some(OffsetZero))],
         damages_data: true,
         needs: |run| run.sent_to_one_node(Replicate, GracefulFailover),
     },
@@ -185,7 +223,10 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "cluster-retry-stale-offset",
         title: "A retried `CLUSTER FAILOVER` loses acknowledged writes",
         releases: ALL_RELEASES,
-        raises: &[(Cause::FailoverBeforeCatchUp, ""), (Cause::Promotion, "")],
+        raises: &[
+            (Cause::FailoverBeforeCatchUp, None),
+            (Cause::Promotion, None),
+        ],
         damages_data: true,
         needs: |run| run.has_two_failovers(|first, second| first == second),
     },
@@ -194,9 +235,9 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         title: "Two manual failovers in one shard lose acknowledged writes",
         releases: since(8, 1),
         raises: &[
-            (Cause::TwoHistories, ""),
-            (Cause::FailoverBeforeCatchUp, ""),
-            (Cause::Promotion, ""),
+            (Cause::TwoHistories, None),
+            (Cause::FailoverBeforeCatchUp, None),
+            (Cause::Promotion, None),
         ],
         damages_data: true,
         needs: |run| {
@@ -209,8 +250,11 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-failback-stale-offset",
         title: "Failing back loses acknowledged writes",
-        releases: (0, 0)..=(8, 0),
-        raises: &[(Cause::FailoverBeforeCatchUp, ""), (Cause::Promotion, "")],
+        releases: (0, 0, 0)..(8, 1, 0),
+        raises: &[
+            (Cause::FailoverBeforeCatchUp, None),
+            (Cause::Promotion, None),
+        ],
         damages_data: true,
         needs: |run| {
             run.has_two_failovers(|first, second| run.first_primary(first) == Some(second))
@@ -236,24 +280,45 @@ impl KnownHazard {
             history,
             at: Time(finding.at_ns),
             node: data.node,
+            details: &data.details,
+            causes: report
+                .findings
+                .iter()
+                .filter_map(|other| Some(other.data.as_ref()?.cause))
+                .collect(),
         };
         let mut releases = report
             .real_servers
             .as_ref()?
             .builds
             .iter()
-            .map(valkey_release);
-        releases.find_map(|release| recognize(data.cause, &finding.why, release, &run))
+            .map(patch_release);
+        releases.find_map(|release| recognize(data.cause, release, &run))
     }
+}
+
+fn patch_release(build: &ServerBuild) -> PatchRelease {
+    let (major, minor) = valkey_release(build);
+    let patch = build
+        .version
+        .split(['.', '-'])
+        .nth(2)
+        .and_then(|part| part.parse().ok());
+    (major, minor, patch.unwrap_or(0))
 }
 
 fn recognize(
     cause: Cause,
-    why: &str,
-    release: ValkeyRelease,
+
+    release: PatchRelease,
     run: &FindingCircumstances<'_>,
 ) -> Option<&'static KnownHazard> {
-    let fits = |(raised, signature): &(Cause, &str)| *raised == cause && why.contains(signature);
+    let fits = |(raised, detail): &(Cause, Option<FindingDetail>)| {
+        *raised == cause
+            && detail
+                .as_ref()
+                .is_none_or(|detail| run.details.contains(detail))
+    };
     KNOWN_HAZARDS.iter().find(|hazard| {
         hazard.releases.contains(&release) && hazard.raises.iter().any(fits) && (hazard.needs)(run)
     })

@@ -13,8 +13,8 @@ use crate::audit::setups::load;
 #[derive(Clone)]
 struct ExampleFinding {
     cause: Cause,
-    why: &'static str,
-    release: ValkeyRelease,
+    details: Vec<FindingDetail>,
+    release: PatchRelease,
     /// Each command follows the name of its node.
     commands: Vec<&'static str>,
     dual_channel: &'static str,
@@ -23,11 +23,11 @@ struct ExampleFinding {
     was_promoted: bool,
 }
 
-fn example(cause: Cause, why: &'static str, commands: &[&'static str]) -> ExampleFinding {
+fn example(cause: Cause, details: &[FindingDetail], commands: &[&'static str]) -> ExampleFinding {
     ExampleFinding {
         cause,
-        why,
-        release: (9, 1),
+        details: details.to_vec(),
+        release: (9, 1, 0),
         commands: commands.to_vec(),
         dual_channel: "yes",
         resync_from: Some(NodeId(1)),
@@ -35,8 +35,8 @@ fn example(cause: Cause, why: &'static str, commands: &[&'static str]) -> Exampl
     }
 }
 
-fn crash(why: &'static str, commands: &[&'static str]) -> ExampleFinding {
-    example(Cause::ServerCrashed, why, commands)
+fn crash(detail: FindingDetail, commands: &[&'static str]) -> ExampleFinding {
+    example(Cause::ServerCrashed, &[detail], commands)
 }
 
 impl ExampleFinding {
@@ -56,6 +56,10 @@ impl ExampleFinding {
         let mut history = RunHistory::default();
         history.steps.extend(0..self.commands.len());
         history.promoted.extend(self.was_promoted.then_some(node));
+        let at = Time(1_000_000_000);
+        history
+            .sentinel_promotions
+            .extend(self.was_promoted.then_some(at));
         history
             .full_resyncs
             .extend(self.resync_from.map(|source| FullResyncAttempt {
@@ -68,10 +72,12 @@ impl ExampleFinding {
         let run = FindingCircumstances {
             plan: &plan,
             history: &history,
-            at: Time(1_000_000_000),
+            at,
             node: Some(node),
+            details: &self.details,
+            causes: vec![self.cause],
         };
-        recognize(self.cause, self.why, self.release, &run).map(|hazard| hazard.id)
+        recognize(self.cause, self.release, &run).map(|hazard| hazard.id)
     }
 }
 
@@ -84,32 +90,35 @@ const SETSLOT: &str = "a CLUSTER SETSLOT 0 STABLE";
 const MIGRATE: &str = "a cluster migrateslots SLOTSRANGE 0 0 NODE other";
 
 fn chained() -> ExampleFinding {
-    example(Cause::DifferentData, "", &["a SELECT 5"])
+    example(Cause::DifferentData, &[], &["a SELECT 5"])
 }
 
 fn reloaded() -> ExampleFinding {
-    example(Cause::DifferentAfterReload, "", &[])
+    example(Cause::DifferentAfterReload, &[], &[])
 }
 
 fn failback() -> ExampleFinding {
     ExampleFinding {
-        release: (8, 0),
-        ..example(Cause::Promotion, "", &[FAILOVER, "a CLUSTER FAILOVER"])
+        release: (8, 0, 0),
+        ..example(Cause::Promotion, &[], &[FAILOVER, "a CLUSTER FAILOVER"])
     }
 }
 
 fn cases() -> Vec<HazardCase> {
-    let unserved = "was missing in memory, and is present in a slot that the node does not serve";
     vec![
         (
             "cluster-reset-keeps-aof",
-            example(Cause::DifferentAfterReload, unserved, &["a3 CLUSTER RESET"]),
+            example(
+                Cause::DifferentAfterReload,
+                &[ExtraUnservedKey],
+                &["a3 CLUSTER RESET"],
+            ),
             |run| run.commands = vec!["a3 ECHO CLUSTER RESET"],
         ),
         (
             "copy-expired-hash",
-            crash("Stack: entryGetExpiry.", &["a COPY x y"]),
-            |run| run.why = "Stack: dictFind.",
+            crash(StackFrame("entryGetExpiry".into()), &["a COPY x y"]),
+            |run| run.details[0] = StackFrame("dictFind".into()),
         ),
         ("dual-channel-chained-database", chained(), |run| {
             run.dual_channel = "no"
@@ -119,83 +128,103 @@ fn cases() -> Vec<HazardCase> {
         }),
         (
             "sentinel-inherited-reports",
-            example(Cause::NeverAgreed, "It had earlier marked a", &[]),
+            example(Cause::NeverAgreed, &[EarlierOdown], &[]),
             |run| run.was_promoted = false,
         ),
         ("dual-channel-aof-gap", reloaded(), |run| {
             run.resync_from = None
         }),
         ("dual-channel-aof-gap", reloaded(), |run| {
-            run.release = (9, 0)
+            run.release = (9, 0, 0)
         }),
         (
+            "copy-expired-hash",
+            example(
+                Cause::DifferentAfterReload,
+                &[FindingDetail::Key("y".into()), ExtraExpiredFields],
+                &["a COPY x y"],
+            ),
+            |run| run.commands[0] = "a COPY y x",
+        ),
+        (
+            "aof-torn-transaction",
+            example(Cause::TornTransaction, &[], &[]),
+            |run| run.release = (9, 1, 2),
+        ),
+        (
+            "sentinel-coordinated-primary-dies",
+            crash(NullDereference, &[]),
+            |run| run.was_promoted = false,
+        ),
+    ]
+}
+
+fn further_cases() -> Vec<HazardCase> {
+    vec![
+        (
             "cluster-vote-before-save",
-            example(Cause::VoteOvertakesSave, "", &[]),
+            example(Cause::VoteOvertakesSave, &[], &[]),
             |run| run.cause = Cause::UnsavedVote,
         ),
         (
             "cluster-setslot-replayed",
             example(
                 Cause::ReplicatedCommandFailed,
-                "'Target node is not a master'",
+                &[FailedCommand("cluster|setslot".into())],
                 &[SETSLOT],
             ),
-            |run| run.why = "'no such key'",
+            |run| run.details[0] = FailedCommand("rename".into()),
         ),
         (
             "sentinel-stale-reports",
-            example(Cause::StaleReports, "", &[]),
-            |run| run.release = (9, 0),
+            example(Cause::StaleReports, &[], &[]),
+            |run| run.release = (9, 0, 0),
         ),
         (
             "cluster-restarted-primary-fails-peer",
-            example(Cause::FailMarkAtStartup, "", &[]),
+            example(Cause::FailMarkAtStartup, &[], &[]),
             |run| run.cause = Cause::FailWithoutMajority,
         ),
         (
             "cluster-setslot-in-transaction",
             crash(
-                "==> multi.c:272",
+                AssertionIn("multi.c".into()),
                 &["a MULTI;CLUSTER SETSLOT 0 STABLE;EXEC"],
             ),
             |run| run.commands = vec!["b MULTI;EXEC", SETSLOT],
         ),
         (
             "cluster-import-ends-while-paused",
-            crash("'!isPausedActions(", &[MIGRATE]),
+            crash(AssertionOn("isPausedActions".into()), &[MIGRATE]),
             |run| run.commands[0] = "a GET MIGRATESLOTS",
         ),
         (
             "cluster-replica-cycle",
-            crash("in an endless loop", &[REPLICATE, FAILOVER]),
-            |run| run.why = "signal: 11",
+            crash(EndlessLoop, &[REPLICATE, FAILOVER]),
+            |run| run.details[0] = NullDereference,
         ),
         (
             "cluster-import-split-request",
-            example(Cause::CorruptStream, "", &[MIGRATE]),
+            example(Cause::CorruptStream, &[], &[MIGRATE]),
             |run| run.cause = Cause::DifferentData,
         ),
         (
             "cluster-failover-before-first-sync",
-            example(
-                Cause::DifferentData,
-                "both at offset 0,",
-                &[REPLICATE, FAILOVER],
-            ),
+            example(Cause::DifferentData, &[OffsetZero], &[REPLICATE, FAILOVER]),
             |run| run.commands[1] = "a3 CLUSTER FAILOVER",
         ),
         (
             "cluster-retry-stale-offset",
-            example(Cause::Promotion, "", &[FAILOVER, FAILOVER]),
+            example(Cause::Promotion, &[], &[FAILOVER, FAILOVER]),
             |run| run.commands[1] = "b CLUSTER FAILOVER",
         ),
         (
             "cluster-sibling-failovers",
-            example(Cause::TwoHistories, "", &[FAILOVER, "a3 CLUSTER FAILOVER"]),
+            example(Cause::TwoHistories, &[], &[FAILOVER, "a3 CLUSTER FAILOVER"]),
             |run| run.commands[1] = "b CLUSTER FAILOVER",
         ),
         ("cluster-failback-stale-offset", failback(), |run| {
-            run.release = (8, 1)
+            run.release = (8, 1, 0)
         }),
     ]
 }
@@ -203,7 +232,7 @@ fn cases() -> Vec<HazardCase> {
 #[test]
 fn each_hazard_is_recognized_and_a_similar_run_is_not() {
     let mut untested: BTreeSet<_> = KNOWN_HAZARDS.iter().map(|hazard| hazard.id).collect();
-    for (id, mut finding, change) in cases() {
+    for (id, mut finding, change) in cases().into_iter().chain(further_cases()) {
         assert_eq!(finding.hazard(), Some(id));
         for index in 0..finding.commands.len() {
             let mut fewer = finding.clone();

@@ -1,0 +1,131 @@
+//! The states of each process over time in two builds, from which the HTML page draws a diagram.
+
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::{InstanceId, SentinelEvent};
+use rebound_sim::trace::{Event, FaultKind, Record};
+use rebound_sim::valkey::{LinkState, NodeId, Role, ServerEvent};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The state of a process in a diagram.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DiagramProcessState {
+    /// A primary.
+    Primary,
+    /// A replica whose link is up.
+    Replica,
+    /// A replica that has no link, or waits for a snapshot.
+    Unlinked,
+    /// A running Sentinel.
+    Sentinel,
+    /// A process that is dead or has yet to load its data.
+    Down,
+}
+
+/// One process in both builds. Each change of its state has its virtual time in nanoseconds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ProcessStateLanes {
+    /// The name of the node or Sentinel.
+    pub name: String,
+    /// Its changes in the audited build.
+    pub server: Vec<(u64, DiagramProcessState)>,
+    /// Its changes in the baseline.
+    pub baseline: Vec<(u64, DiagramProcessState)>,
+}
+
+/// One run on both builds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BuildDiagram {
+    /// The time of the first log line that only one build has.
+    pub diverged_ns: Option<u64>,
+    /// The time of the symptom, if it is a finding.
+    pub symptom_ns: Option<u64>,
+    /// The end of the run on the audited build and on the baseline.
+    pub ends_ns: [u64; 2],
+    /// The nodes, and then the Sentinels.
+    pub processes: Vec<ProcessStateLanes>,
+}
+
+/// The changes of each process's state in one run.
+#[derive(Default)]
+pub(super) struct ProcessStateLog(Vec<(InstanceId, Time, DiagramProcessState)>);
+
+fn state_change(event: &Event) -> Option<(InstanceId, DiagramProcessState)> {
+    use DiagramProcessState::{Down, Primary, Replica, Sentinel, Unlinked};
+    if let Event::Node(node, ServerEvent::Role { role, link, .. }) = *event {
+        let state = match role {
+            Role::Primary => Primary,
+            Role::Replica if link == LinkState::Up => Replica,
+            Role::Replica => Unlinked,
+        };
+        Some((InstanceId::Node(node), state))
+    } else if let Event::Fault {
+        kind: FaultKind::Crash | FaultKind::HostDown,
+        from: HostId(host),
+        ..
+    } = *event
+    {
+        // The nodes are the first hosts.
+        Some((InstanceId::Node(NodeId(host as u16)), Down))
+    } else if let Event::Sentinel { by, what, .. } = *event {
+        let dies = matches!(what, SentinelEvent::Dies | SentinelEvent::HostDown).then_some(Down);
+        let state = dies.or((what == SentinelEvent::StartsAgain).then_some(Sentinel))?;
+        Some((InstanceId::Sentinel(by), state))
+    } else {
+        None
+    }
+}
+
+impl ProcessStateLog {
+    pub(super) fn record(&mut self, record: &Record) {
+        if let Some((process, state)) = state_change(&record.event) {
+            self.0.push((process, record.at, state));
+        }
+    }
+
+    fn changes_of(&self, process: InstanceId) -> Vec<(u64, DiagramProcessState)> {
+        // Unlike a node, a Sentinel does not announce its state at time zero.
+        let start = matches!(process, InstanceId::Sentinel(_))
+            .then_some((0, DiagramProcessState::Sentinel));
+        let mut changes = Vec::from_iter(start);
+        let own = self.0.iter().filter(|(changed, ..)| *changed == process);
+        changes.extend(own.map(|(_, at, state)| (at.nanos(), *state)));
+        changes.dedup_by_key(|(_, state)| *state);
+        changes
+    }
+}
+
+impl BuildDiagram {
+    /// Combines the states and the end of the audited build's run with those of the baseline's.
+    pub(super) fn new(
+        plan: &Plan,
+        runs: [(&ProcessStateLog, Time); 2],
+        diverged_at: Option<Time>,
+        symptom_at: Option<Time>,
+    ) -> BuildDiagram {
+        let nodes = plan
+            .addresses
+            .nodes()
+            .map(|(node, _)| InstanceId::Node(node));
+        let processes = nodes.chain(plan.sentinels().map(InstanceId::Sentinel));
+        let to_lanes = |process| {
+            let [server, baseline] = runs.map(|(states, _)| states.changes_of(process));
+            ProcessStateLanes {
+                name: plan.names().party(process),
+                server,
+                baseline,
+            }
+        };
+        BuildDiagram {
+            diverged_ns: diverged_at.map(Time::nanos),
+            symptom_ns: symptom_at.map(Time::nanos),
+            ends_ns: runs.map(|(_, end)| end.nanos()),
+            processes: processes.map(to_lanes).collect(),
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! The comparison of two builds' replies, for as long as a server has had the same inputs in both.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply};
+
+/// A reply is missing only if the other build sent it at least this long before the run ended.
+const REPLY_MARGIN: Duration = Duration::secs(2);
+
+/// A command of one build, and the reply that the other build gave instead.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct ReplyDifference<'a> {
+    pub(super) exchange: &'a CommandExchange,
+    pub(super) other: &'a RecordedReply,
+}
+
+impl ReplyDifference<'_> {
+    pub(super) fn describe(self, plan: &Plan) -> String {
+        let CommandExchange {
+            host,
+            sent_at,
+            text,
+            outcome,
+            ..
+        } = self.exchange;
+        let (
+            server,
+            RecordedReply {
+                at, text: other, ..
+            },
+        ) = (plan.names().host(*host), self.other);
+        if let ExchangeOutcome::Answered(own) = outcome {
+            format!(
+                "{server} answered {text} at {} with {} instead of {other}.",
+                own.at, own.text
+            )
+        } else {
+            format!(
+                "{server} never answered {text}, sent at {sent_at}. The other build answered {other} at {at}."
+            )
+        }
+    }
+}
+
+/// The differences of one build's replies from another's.
+#[derive(Debug, Default)]
+pub(super) struct ReplyComparison<'a> {
+    /// The number of replies that both gave after the same inputs.
+    pub(super) compared: u64,
+    /// The first differing reply to each command.
+    pub(super) changed: BTreeMap<&'a str, ReplyDifference<'a>>,
+    /// A command that only the other build answered.
+    pub(super) missing: Option<ReplyDifference<'a>>,
+}
+
+impl<'a> ReplyComparison<'a> {
+    /// Compares `ours`, whose run lasted until `end`, with `theirs`.
+    pub(super) fn of(
+        ours: &'a [CommandExchange],
+        theirs: &'a [CommandExchange],
+        end: Time,
+    ) -> Self {
+        let mut comparison = ReplyComparison::default();
+        for host in BTreeSet::from_iter(ours.iter().map(|exchange| exchange.host)) {
+            let [ours, theirs] =
+                [ours, theirs].map(|all| all.iter().filter(move |exchange| exchange.host == host));
+            comparison.add_server(ours.zip(theirs), end);
+        }
+        comparison
+    }
+
+    fn add_server(
+        &mut self,
+        pairs: impl Iterator<Item = (&'a CommandExchange, &'a CommandExchange)>,
+        end: Time,
+    ) {
+        // The time from which the two servers may have different data or commands.
+        let mut diverged_at = Time::NEVER;
+        let (mut changed, mut missing) = (Vec::new(), Vec::new());
+        for (exchange, theirs) in pairs {
+            if (exchange.sent_at, exchange.digest) != (theirs.sent_at, theirs.digest) {
+                diverged_at = diverged_at.min(exchange.sent_at).min(theirs.sent_at);
+                break;
+            }
+            match (&exchange.outcome, &theirs.outcome) {
+                (ExchangeOutcome::Answered(own), ExchangeOutcome::Answered(other)) => {
+                    if own.at.max(other.at) < diverged_at && is_comparable(own, other) {
+                        self.compared += 1;
+                        if is_changed(exchange, own, other) {
+                            changed.push(ReplyDifference { exchange, other });
+                        }
+                    }
+                    if own.error_code != other.error_code
+                        || (exchange.may_write && own.digest != other.digest)
+                    {
+                        diverged_at = diverged_at.min(own.at).min(other.at);
+                    }
+                }
+                // A client rightly stays blocked at a node that only the other build has demoted.
+                (ExchangeOutcome::Unanswered { role_digest }, ExchangeOutcome::Answered(other))
+                    if *role_digest == other.role_digest && other.at + REPLY_MARGIN <= end =>
+                {
+                    missing.push(ReplyDifference { exchange, other });
+                }
+                (ExchangeOutcome::Answered(only), _) | (_, ExchangeOutcome::Answered(only)) => {
+                    diverged_at = diverged_at.min(only.at);
+                }
+                _ => {}
+            }
+        }
+        // The reply to a blocking command also depends on the commands that were sent after it.
+        let is_in_time = |difference: &ReplyDifference<'_>| difference.other.at <= diverged_at;
+        self.missing = self.missing.or(missing.into_iter().find(is_in_time));
+        for difference in changed.into_iter().filter(is_in_time) {
+            self.changed
+                .entry(&difference.exchange.name)
+                .or_insert(difference);
+        }
+    }
+}
+
+/// Returns whether the servers were in the same circumstances. `ERR` rejects the request itself, so
+/// it needs only the same role.
+fn is_comparable(own: &RecordedReply, other: &RecordedReply) -> bool {
+    let is_rejection = |reply: &RecordedReply| reply.error_code.as_deref() == Some("ERR");
+    own.role_digest == other.role_digest
+        && (own.input_digest == other.input_digest || is_rejection(own) || is_rejection(other))
+}
+
+fn is_changed(exchange: &CommandExchange, own: &RecordedReply, other: &RecordedReply) -> bool {
+    let has_error = own.error_code.is_some() || other.error_code.is_some();
+    own.digest != other.digest && (exchange.is_deterministic || has_error)
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_net::HostId;
+    use xxhash_rust::xxh3::xxh3_64;
+
+    use super::*;
+
+    /// Parses exchanges such as `GET=1`, one in each second. `?` stands for no reply, and a final `*`
+    /// for another role.
+    fn exchanges(script: &str) -> Vec<CommandExchange> {
+        let parse = |(second, item): (u64, &str)| {
+            let (name, reply) = item.trim_end_matches('*').split_once('=').unwrap();
+            let (at, role_digest) = (
+                Time::ZERO + Duration::secs(second),
+                item.ends_with('*').into(),
+            );
+            let answer = RecordedReply {
+                at,
+                text: reply.to_owned(),
+                digest: xxh3_64(reply.as_bytes()),
+                error_code: reply.strip_prefix('-').map(str::to_owned),
+                role_digest,
+                input_digest: 0,
+            };
+            CommandExchange {
+                host: HostId(0),
+                sent_at: at,
+                name: name.to_owned(),
+                text: name.to_owned(),
+                digest: xxh3_64(name.as_bytes()),
+                may_write: matches!(name, "INCR" | "SPOP"),
+                is_deterministic: !matches!(name, "INFO" | "SPOP"),
+                outcome: match reply {
+                    "?" => ExchangeOutcome::Unanswered { role_digest },
+                    _ => ExchangeOutcome::Answered(answer),
+                },
+            }
+        };
+        (0..).zip(script.split(' ')).map(parse).collect()
+    }
+
+    #[test]
+    fn replies_count_only_while_the_inputs_are_the_same() {
+        for (ours, theirs, changed, hangs) in [
+            (
+                "INFO=1 GET=1 LLEN=1",
+                "INFO=2 GET=2 LLEN=2",
+                "GET LLEN",
+                false,
+            ),
+            ("INCR=1 GET=1", "INCR=2 GET=2", "INCR", false),
+            ("SPOP=a GET=1", "SPOP=b GET=2", "", false),
+            ("INFO=-ERR", "INFO=1", "INFO", false),
+            ("INCR=1 GET=1", "LLEN=1 GET=2", "", false),
+            ("INCR=-READONLY*", "INCR=1", "", false),
+            ("GET=1 BLPOP=?", "GET=1 BLPOP=a", "", true),
+            ("BLPOP=a", "BLPOP=?", "", false),
+            ("BLPOP=?", "BLPOP=-UNBLOCKED*", "", false),
+            ("SPOP=a BLPOP=?", "SPOP=b BLPOP=a", "", false),
+            ("GET=1 GET=1 BLPOP=?", "GET=1 GET=1 BLPOP=a", "", false),
+        ] {
+            let runs = [ours, theirs].map(exchanges);
+            let found = ReplyComparison::of(&runs[0], &runs[1], Time::ZERO + Duration::secs(3));
+            let names = Vec::from_iter(found.changed.into_keys()).join(" ");
+            assert_eq!(
+                (&*names, found.missing.is_some()),
+                (changed, hangs),
+                "{ours}"
+            );
+        }
+    }
+}

@@ -1,0 +1,279 @@
+//! The checks and audits on copies of a server in which a string or a function has been altered.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::exercise::server_without;
+use super::{Workspace, assert_has, server};
+
+/// Parts of the log messages from which Rebound learns of elections, failovers and resyncs.
+const MESSAGES: [&str; 17] = [
+    "Failover auth granted",
+    "Manual failover requested",
+    "Manual failover timed out",
+    "request accepted",
+    "Start of election",
+    "asks for synchronization",
+    "Successful partial",
+    "Finished with success",
+    "FAILOVER requested",
+    " aborted: ",
+    "finished. State",
+    "cluster config file",
+    "assuming connection error",
+    "Executing user requested",
+    "MODE enabled",
+    "+sdown",
+    "+vote-for-leader",
+];
+
+/// Returns a copy of Valkey 9.1.0 in which each text is replaced by another of the same length.
+fn server_with_strings(replacements: &[(&str, String)], workspace: &Workspace) -> PathBuf {
+    let (original, copy) = (server("9.1.0"), workspace.path().join("server"));
+    let mut bytes = std::fs::read(&original).unwrap();
+    // With one ASCII character for each byte, an offset in the text is an offset in the file.
+    let text: String = bytes
+        .iter()
+        .map(|byte| char::from(*byte.min(&0x7f)))
+        .collect();
+    for (old, new) in replacements {
+        assert!(text.contains(old), "{old}");
+        for (offset, _) in text.match_indices(old) {
+            bytes[offset..][..old.len()].copy_from_slice(new.as_bytes());
+        }
+    }
+    std::fs::copy(&original, &copy).unwrap();
+    std::fs::write(&copy, bytes).unwrap();
+    copy
+}
+
+fn causes(report: &Value) -> Vec<&str> {
+    let findings = report["findings"].as_array().unwrap().iter();
+    findings
+        .map(|finding| finding["cause"].as_str().unwrap())
+        .collect()
+}
+
+fn step(at: &str, action: &str, node: &str, run: &[&str]) -> Value {
+    json!({"at": at, "may_fail": true, "do": {action: {"node": node, "run": run}}})
+}
+
+fn single_node(timeline: &[Value]) -> String {
+    let scenario = json!({
+        "name": "s",
+        "nodes": [{"name": "a"}],
+        "config": {"appendonly": true},
+        "server_config": {"appendfsync": "no"},
+        "timeline": timeline,
+        "phases": {"faults_until": "1s", "load_until": "3s"},
+    });
+    scenario.to_string()
+}
+
+/// Returns a cluster that moves the slot of a key, fails over in two ways, and settles.
+fn changing_cluster() -> String {
+    let scenario = json!({
+        "name": "s",
+        "cluster": {},
+        "config": {"cluster-node-timeout": "1s", "repl-diskless-sync-delay": "0s"},
+        "server_config": {"shutdown-on-sigterm": "failover"},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "c2", "replica_of": "c"}],
+        "timeline": [
+            step("10ms", "send", "a", &["SET b 1"]),
+            step("100ms", "command", "a", &["CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE b"]),
+            step("1s", "command", "c2", &["CLUSTER FAILOVER"]),
+            {"at": "2500ms", "do": {"terminate": {"node": "c2"}}},
+        ],
+        "phases": {"faults_until": "3s", "load_until": "8s"},
+    });
+    scenario.to_string()
+}
+
+fn assert_rewording_changes_nothing(workspace: &Workspace, messages: &[&str], scenarios: &[&str]) {
+    let replacements = Vec::from_iter(messages.iter().map(|text| (*text, text.to_uppercase())));
+    let builds = [
+        server("9.1.0"),
+        server_with_strings(&replacements, workspace),
+    ];
+    for scenario in scenarios {
+        let [original, reworded] = builds
+            .each_ref()
+            .map(|build| workspace.json(&format!("run {scenario}"), build));
+        for field in ["findings_total", "resyncs"] {
+            assert_eq!(reworded[field], original[field], "{scenario}");
+        }
+        // Only the log tells that a manual failover timed out before a later one succeeded.
+        for (index, step) in original["steps"].as_array().unwrap().iter().enumerate() {
+            if step["outcome"] == "applied" {
+                assert_eq!(&reworded["steps"][index], step, "{scenario}");
+            }
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn reworded_logs_change_no_result_of_a_cluster() {
+    let workspace = Workspace::new();
+    workspace.write("s.json", &changing_cluster());
+    assert_rewording_changes_nothing(&workspace, &MESSAGES, &["s.json"]);
+}
+
+#[test]
+#[ignore = "slow: runs library scenarios on two builds"]
+fn reworded_logs_change_no_result_of_library_scenarios() {
+    let scenarios = [
+        "abort-waiting-for-sync",
+        "cluster-retry-stale-offset",
+        "dual-channel-chained-database",
+        "resync-stalled",
+        "sentinel-partition",
+    ];
+    assert_rewording_changes_nothing(&Workspace::new(), &MESSAGES, &scenarios);
+    assert_rewording_changes_nothing(
+        &Workspace::new(),
+        &["after successful failover"],
+        &["cluster-failovers-at-once"],
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_settled_node_must_agree_with_its_keys_and_its_file() {
+    let workspace = Workspace::new();
+    workspace.write("s.json", &changing_cluster());
+    let sound = workspace.json("run s.json", &server("9.1.0"));
+    assert_eq!(causes(&sound), [""; 0]);
+    for (function, cause) in [
+        ("delKeysInSlot.part.0", "stray-keys"),
+        ("clusterSaveConfig", "unsaved-slots"),
+    ] {
+        let report = workspace.json("run s.json", &server_without(function, &workspace));
+        assert!(
+            causes(&report).contains(&cause),
+            "{function}: {}",
+            report["findings"]
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_torn_transaction_is_flagged_exactly_if_a_second_restart_loses_a_write() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let timeline = [
+        step(
+            "20ms",
+            "send",
+            "a",
+            &["MULTI", "SET a 1", "SET b 1", "EXEC"],
+        ),
+        json!({"at": "30ms", "do": {"host_down": {"node": "a", "lasts": "10ms"}}}),
+        step("400ms", "send", "a", &["SET later 1"]),
+        json!({"at": "500ms", "do": {"crash": {"node": "a", "restart_after": "10ms"}}}),
+        step("900ms", "send", "a", &["RENAME later found"]),
+    ];
+    workspace.write("s.json", &single_node(&timeline));
+    let losses = Vec::from_iter((9..14).map(|seed| {
+        let report = workspace.json(&format!("run s.json --seed {seed}"), &server);
+        let is_lost = report["steps"][4]["outcome"] == "rejected";
+        assert_eq!(
+            causes(&report).contains(&"torn-transaction"),
+            is_lost,
+            "{report}"
+        );
+        is_lost
+    }));
+    assert!(
+        losses.contains(&true) && losses.contains(&false),
+        "{losses:?}"
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_restart_must_recover_the_data_of_its_file() {
+    let workspace = Workspace::new();
+    let crash = |at| json!({"at": at, "do": {"crash": {"node": "a", "restart_after": "10ms"}}});
+    let exercise = json!({"families": ["string", "transaction"], "lasts": "300ms"});
+    workspace.write(
+        "s.json",
+        &single_node(&[
+            json!({"at": "0s", "do": {"exercise": exercise}}),
+            crash("400ms"),
+            crash("700ms"),
+        ]),
+    );
+    assert_eq!(
+        causes(&workspace.json("run s.json", &server("9.1.0"))),
+        [""; 0]
+    );
+    let report = workspace.json(
+        "run s.json",
+        &server_without("loadAppendOnlyFiles", &workspace),
+    );
+    assert!(causes(&report).contains(&"wrong-recovery"), "{report}");
+}
+
+fn audit(workspace: &Workspace, patched: &Path) -> Value {
+    let baseline = server("9.1.0");
+    workspace.json(
+        &format!(
+            "audit s.json --seeds 1 --fail-fast --html a.html --baseline {}",
+            baseline.display()
+        ),
+        patched,
+    )
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn another_reply_is_changed_behaviour_and_an_internal_error_is_a_regression() {
+    let workspace = Workspace::new();
+    let commands = ["INFO", "TIME", "RPUSH list a", "LSET list 5 b"];
+    workspace.write(
+        "s.json",
+        &single_node(&[step("1ms", "send", "a", &commands)]),
+    );
+    let with_error =
+        |text: &str| server_with_strings(&[("index out of range", text.to_owned())], &workspace);
+    let report = audit(&workspace, &with_error("<b>no such element"));
+    assert_eq!(report["verdict"], "nothing-found");
+    let changed = report["changed_replies"].as_object().unwrap();
+    assert_eq!(Vec::from_iter(changed.keys()), ["LSET"]);
+    let page = std::fs::read_to_string(workspace.path().join("a.html")).unwrap();
+    assert_has(
+        &page,
+        &[
+            "LSET list 5 b",
+            "&lt;b&gt;no such element",
+            "index out of range",
+        ],
+    );
+
+    let report = audit(&workspace, &with_error("internal error: 42"));
+    assert_eq!(
+        report["regressions"][0]["symptom"],
+        "broken-invariant by internal-error"
+    );
+}
+
+#[test]
+#[ignore = "slow: confirms and shrinks a workload"]
+fn a_blocking_command_of_the_workload_that_never_times_out_is_a_regression() {
+    let workspace = Workspace::new();
+    let exercise = json!({"families": ["wait"], "lasts": "200ms"});
+    workspace.write(
+        "s.json",
+        &single_node(&[json!({"at": "0s", "do": {"exercise": exercise}})]),
+    );
+    let report = audit(
+        &workspace,
+        &server_without("addClientToTimeoutTable", &workspace),
+    );
+    assert_eq!(
+        report["regressions"][0]["symptom"], "missing-reply",
+        "{report}"
+    );
+}
