@@ -184,3 +184,16 @@ fn a_hazard_in_an_audit_checkpoint_gets_its_identifier_and_keeps_its_title() {
         assert_eq!(release.report("merge again.json", 0), merged);
     }
 }
+
+#[test]
+fn released_audit_shards_merge_into_the_whole_released_report() {
+    for release in Release::with("audit.json") {
+        let merged = release.report(
+            "merge shard-audit-1.json shard-audit-2.json --out whole.json",
+            0,
+        );
+        assert_eq!(merged, release.json("audit.json"));
+        assert_eq!(release.report("merge whole.json", 0), merged);
+        release.expect("report shard-audit-1.json --out page.html", &[0]);
+    }
+}

@@ -71,6 +71,15 @@ impl<'a> Executable<'a> {
         symbol.name().ok()?.split('.').next()
     }
 
+    /// Returns the address and the bytes of each section with instructions.
+    pub(crate) fn code_sections(&self) -> impl Iterator<Item = (u64, &'a [u8])> {
+        let sections = self
+            .0
+            .sections()
+            .filter(|section| section.kind() == SectionKind::Text);
+        sections.filter_map(|section| Some((section.address(), section.data().ok()?)))
+    }
+
     /// Returns whether the debug information is compressed, which this module cannot read.
     pub(crate) fn has_compressed_lines(&self) -> bool {
         let section = self.0.section_by_name(".debug_line");
@@ -89,9 +98,9 @@ impl<'a> Executable<'a> {
         while let Some(header) = headers.next()? {
             table.add_unit(&dwarf, &dwarf.unit(header)?, &mut indices)?;
         }
-        let code: Vec<_> = (self.0.sections())
-            .filter(|section| section.kind() == SectionKind::Text)
-            .map(|section| section.address()..section.address().saturating_add(section.size()))
+        let code: Vec<_> = self
+            .code_sections()
+            .map(|(start, bytes)| start..start.saturating_add(bytes.len() as u64))
             .collect();
         // The linker leaves the rows of a discarded function in the table.
         (table.rows).retain(|row| code.iter().any(|range| range.contains(&row.address)));

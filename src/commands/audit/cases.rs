@@ -52,6 +52,8 @@ fn regression_case(finding: &AuditFinding, overall: &CiCase) -> CiCase {
         ("scenario", wording::steps(finding)),
     ];
     details.extend(finding.known_as.clone().map(|hazard| ("known as", hazard)));
+    details
+        .extend((finding.evidence.recent_lines.iter()).map(|lines| ("ran before", lines.clone())));
     details.extend((finding.evidence.log.iter()).map(|line| ("log", line.clone())));
     details.extend(finding.replay.clone().map(|replay| ("replay", replay)));
     CiCase {

@@ -68,6 +68,9 @@ fn describe(out: &Output, finding: &AuditFinding, in_full: bool) -> String {
     if in_full {
         text += &wrapped_row("seen", &wording::frequency(finding));
         text += &wrapped_row("scenario", &wording::steps(finding));
+        for (index, lines) in evidence.recent_lines.iter().enumerate() {
+            text += &row(if index == 0 { "ran before" } else { "" }, &escape(lines));
+        }
         let mut log = &evidence.log[..];
         if let Some(stories) = &evidence.stories {
             text += &side_by_side(stories);

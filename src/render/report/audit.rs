@@ -50,12 +50,14 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         ("seen", markup!("{}", wording::frequency(finding))),
         ("scenario", markup!("{}", wording::steps(finding))),
     ];
-    if !evidence.log.is_empty() {
-        let lines = evidence
-            .log
-            .iter()
-            .map(|line| markup!("<code>{}</code>", line));
-        facts.push(("log", Markup::joined(&Vec::from_iter(lines), "<br>")));
+    for (label, lines) in [
+        ("ran before", &evidence.recent_lines),
+        ("log", &evidence.log),
+    ] {
+        if !lines.is_empty() {
+            let lines = lines.iter().map(|line| markup!("<code>{}</code>", line));
+            facts.push((label, Markup::joined(&Vec::from_iter(lines), "<br>")));
+        }
     }
     facts.extend(finding.replay.iter().map(|it| ("replay", command(it))));
     let mut body = html::facts(&facts);

@@ -157,6 +157,9 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         ));
     }
     rows.push(("commands", describe_command_coverage(coverage, list)));
+    if !coverage.preferred_inputs.is_empty() {
+        rows.push(("preferred", list(&coverage.preferred_inputs)));
+    }
     let changed = coverage.changed_lines.iter();
     rows.extend(changed.map(|file| ("patch", changed_lines(file, list))));
     let files = coverage.files.iter().map(|file| {

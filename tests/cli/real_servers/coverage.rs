@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use rebound_engine::{Duration, Time};
 use rebound_host::ServerBinarySelection;
 use rebound_host::coverage::{ChangedLines, LineSelection, WatchedLines};
 use rebound_sim::{ScenarioRunner, scenario};
@@ -107,4 +108,56 @@ fn a_program_or_a_diff_that_cannot_be_watched_is_refused() {
         error.to_string().contains("is not one of the servers"),
         "{error}"
     );
+}
+
+#[test]
+fn an_optimized_branch_that_never_runs_is_not_reached_at_its_join() {
+    let workspace = Workspace::new();
+    let server = workspace.fake_server("serve", "-rdynamic -g -O1 -w");
+    let mut selection = LineSelection::default();
+    selection.files.push("fake.c".to_owned());
+    let watched = Arc::new(WatchedLines::load(&server, &selection).unwrap());
+    let (reached, ids) = (run(&server, Some(&watched)).1, &watched.files()[0].lines);
+    let branch = line("before a join");
+    assert_eq!(
+        [branch - 1, branch, branch + 1].map(|line| reached.contains(&ids[&line])),
+        [true, false, true]
+    );
+}
+
+#[test]
+fn a_changed_line_has_the_time_of_its_last_run_before_the_limit() {
+    let workspace = Workspace::new();
+    let server = workspace.fake_server("serve", "-rdynamic -g");
+    let lines = ["in the parent", "never", "for each request"].map(line);
+    let hunks = lines
+        .map(|line| format!("@@ -{line} +{line} @@\n-x\n+y\n"))
+        .concat();
+    let watched = Arc::new(WatchedLines::load(&server, &diff("fake.c", &hunks)).unwrap());
+    let ping = |at| serde_json::json!({"at": at, "do": {"send": {"node": "a", "run": ["PING"]}}});
+    let steps = ["1s", "2s", "3s"].map(ping);
+    let text =
+        serde_json::json!({"name": "s", "nodes": [{"name": "a"}], "timeline": steps}).to_string();
+    let mut selection = ServerBinarySelection::new(server);
+    selection.watched_lines = Some(Arc::clone(&watched));
+    let build = selection.behaviour().unwrap();
+    let [(plain_hash, _), (hash, hits)] =
+        [None, Some(Time::ZERO + Duration::millis(2_500))].map(|until| {
+            let mut plan = scenario::parse(&text, "s.json").unwrap();
+            plan.extensions_mut().times_lines_until = until;
+            let mut sink = CoverageRecorder::default();
+            (
+                ScenarioRunner::new(plan.into(), build)
+                    .run(1, &mut sink)
+                    .trace_hash,
+                sink.0.last_hits,
+            )
+        });
+    assert_eq!(hash, plain_hash);
+    let ids = &watched.files()[0].lines;
+    let seconds = lines.map(|line| {
+        hits.get(&ids[&line])
+            .map(|(at, _)| at.nanos() / 1_000_000_000)
+    });
+    assert_eq!(seconds, [Some(0), None, Some(2)]);
 }

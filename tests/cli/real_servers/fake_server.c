@@ -31,6 +31,8 @@ static void serve(void) {
         puts("cannot listen"); /* never */
         exit(1);
     }
+    if (listener == 0)
+        do { puts("no input"); } while (0); /* before a join */
     puts("1:M 01 Jan 2026 00:00:00.000 * Ready");
     fflush(stdout);
     int epoll = epoll_create(1);
@@ -42,7 +44,7 @@ static void serve(void) {
             epoll_ctl(epoll, EPOLL_CTL_ADD, event.data.fd, &event);
             continue;
         }
-        char request[4096] = "";
+        char request[4096] = ""; /* for each request */
         if (read(event.data.fd, request, sizeof request - 1) <= 0) return;
         /* Each command starts with `*` and a digit. REPLCONF gets no reply. */
         for (char *at = request; (at = strchr(at, '*')); at++)

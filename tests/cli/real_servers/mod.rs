@@ -7,6 +7,7 @@
 mod access;
 mod altered;
 mod audit;
+mod audit_inputs;
 mod conform;
 mod coverage;
 mod disks;

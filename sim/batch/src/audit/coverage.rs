@@ -30,6 +30,27 @@ impl WatchedSourceFile {
         self.lines.values().copied()
     }
 
+    /// Groups neighbouring lines whose IDs have the same entry in `hits`. Returns each entry with a
+    /// text such as `src/aof.c:17-19`.
+    pub(super) fn stretches<T: Copy + PartialEq>(
+        &self,
+        hits: &BTreeMap<u32, T>,
+    ) -> Vec<(T, String)> {
+        let lines = Vec::from_iter(self.lines.iter().map(|(line, id)| (*line, hits.get(id))));
+        let describe = |stretch: &[(u32, Option<&T>)]| {
+            let ((first, hit), (last, _)) = (stretch[0], stretch[stretch.len() - 1]);
+            let end = if first == last {
+                String::new()
+            } else {
+                format!("-{last}")
+            };
+            Some((*hit?, format!("{}:{first}{end}", self.path)))
+        };
+        // A few lines without code may lie between two neighbours.
+        let stretches = lines.chunk_by(|one, next| one.1 == next.1 && next.0 - one.0 <= 5);
+        stretches.filter_map(describe).collect()
+    }
+
     /// Summarizes the file, given the IDs of the lines that were `reached`.
     pub(super) fn summarize(&self, reached: &BTreeSet<u32>) -> SourceFileCoverage {
         let lines = self.lines.iter();

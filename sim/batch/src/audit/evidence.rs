@@ -19,7 +19,7 @@ use super::logs::TimedLogLine;
 use super::setups::load;
 use super::state::AuditDirection;
 use super::symptom::{RunOutcome, Symptom};
-use super::{AuditOptions, outline, variants};
+use super::{AuditOptions, outline, recent_lines, variants};
 use crate::error::Error;
 use crate::pool::StopFlag;
 use crate::verify::RunSpec;
@@ -102,6 +102,11 @@ pub struct AuditEvidence {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stories: Option<BuildStories>,
+    /// The changed lines that ran last before the builds diverged or the symptom appeared, the latest
+    /// first, each with its virtual time and its process. Missing without a patch.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recent_lines: Vec<String>,
 }
 
 /// The log lines of two builds in the same run, from the last one before they diverge.
@@ -121,6 +126,7 @@ struct SymptomExplanation {
     diagram: Option<BuildDiagram>,
     log: Vec<String>,
     stories: Option<BuildStories>,
+    recent_lines: Vec<String>,
 }
 
 impl AuditEvidence {
@@ -184,19 +190,21 @@ pub(super) fn execute(
 }
 
 /// The build that is suspected of being worse, and the other one.
-pub(super) struct BuildPair {
+pub(super) struct BuildPair<'a> {
+    options: &'a AuditOptions,
     suspected: &'static Behaviour,
     other: Option<&'static Behaviour>,
     direction: AuditDirection,
 }
 
-impl BuildPair {
-    pub(super) fn new(options: &AuditOptions, direction: AuditDirection) -> BuildPair {
+impl BuildPair<'_> {
+    pub(super) fn new(options: &AuditOptions, direction: AuditDirection) -> BuildPair<'_> {
         let (suspected, other) = match (direction, options.baseline) {
             (AuditDirection::Better, Some(baseline)) => (baseline, Some(options.server)),
             (AuditDirection::Better | AuditDirection::Worse, other) => (options.server, other),
         };
         BuildPair {
+            options,
             suspected,
             other,
             direction,
@@ -237,6 +245,7 @@ impl BuildPair {
             diagram,
             log,
             stories,
+            recent_lines,
         }) = self.explain(&scenario, symptom, suspect.seed)?
         else {
             return Ok(None);
@@ -255,6 +264,7 @@ impl BuildPair {
             diagram,
             log,
             stories,
+            recent_lines,
         }))
     }
 
@@ -331,6 +341,7 @@ impl BuildPair {
             Some(lighter) if reproduces(&lighter)? => lighter,
             Some(_) | None => scenario,
         };
+        let scenario = setup::without_unneeded_groups(scenario, reproduces)?;
         rebound_generate::smallest(scenario, SHRINK_TRIES, reproduces)
     }
 
@@ -396,6 +407,13 @@ impl BuildPair {
             let [server, baseline] = sides.map(|lines| lines.iter().map(quote).collect());
             BuildStories { server, baseline }
         });
+        let diverged_at = other_logs
+            .as_ref()
+            .and_then(|logs| own_logs.divergence_time(logs));
+        let recent_lines = match diverged_at.into_iter().chain(until).min() {
+            Some(at) => recent_lines::describe(self.options, &plan, seed, at)?,
+            None => Vec::new(),
+        };
         let other_logs = other_logs.unwrap_or_default();
         let log = own_logs.excerpt(&other_logs, until).map(quote).collect();
         Ok(repeats.then_some(SymptomExplanation {
@@ -403,6 +421,7 @@ impl BuildPair {
             diagram,
             log,
             stories,
+            recent_lines,
         }))
     }
 }

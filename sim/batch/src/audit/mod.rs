@@ -16,6 +16,7 @@ mod legacy_keys;
 mod logs;
 mod outline;
 pub(crate) mod pinned;
+mod recent_lines;
 mod replies;
 mod report;
 mod search;
@@ -133,8 +134,8 @@ pub fn audit(
     options: &AuditOptions,
     observer: &mut impl ProgressListener<AuditProgress>,
 ) -> Result<AuditResult, Error> {
-    let setups = AuditSetups::new(options)?;
-    let state = AuditCheckpointState::new(options, setups.digest());
+    let setups = AuditSetups::new(options, |warning| observer.warn(warning))?;
+    let state = AuditCheckpointState::new(options, &setups);
     let checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
     let state = &checkpointer.state;
     let seeds = state.remaining_seeds();

@@ -154,6 +154,11 @@ pub struct AuditCoverage {
     pub changed_lines: Vec<SourceFileCoverage>,
     /// The source files that were watched whole.
     pub files: Vec<SourceFileCoverage>,
+    /// The settings and commands that were drawn more often, because the patch mentions them or the
+    /// baseline lacks them. Missing if there are none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub preferred_inputs: Vec<String>,
 }
 
 impl AuditCheckpointState {
@@ -236,6 +241,7 @@ impl AuditCheckpointState {
             unsent_commands: unsent.map(|(command, _)| command.clone()).collect(),
             changed_lines: files(true),
             files: files(false),
+            preferred_inputs: self.preferred_inputs.clone(),
         }
     }
 }

@@ -251,6 +251,9 @@ impl<'a> SetupSearch<'a> {
                 .collect(),
         };
         for difference in differences {
+            if self.setup.builds_may_differ && !difference.1.is_guarantee() {
+                continue;
+            }
             self.suspects.entry(difference).or_insert_with(|| Suspect {
                 scenario: run.clone(),
                 seed,

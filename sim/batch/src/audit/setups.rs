@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
-use rebound_generate::setup::{self, ValkeyRelease};
+use rebound_generate::setup::{self, BuildInputs, ValkeyRelease};
+use rebound_sim::real::catalog::BuildCatalog;
+use rebound_sim::real::{ServerError, launcher_for};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::{Behaviour, ServerBuild};
 use serde_json::Value;
@@ -13,12 +15,11 @@ use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 use super::AuditOptions;
 use crate::error::Error;
 
-/// The runs of a seed that searches a generated setup or one of the user's scenarios.
+/// The runs of a seed that searches one of the user's scenarios.
 const SEARCH_RUNS: usize = 5;
 
-/// One seed in this many searches a generated setup. The others take library scenarios, with fewer
-/// runs each.
-const GENERATED_EVERY: u64 = 3;
+/// The runs of a generated setup. They are fewer, because the next setup has other inputs.
+const GENERATED_RUNS: usize = 3;
 
 /// The source of a setup.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -35,6 +36,8 @@ pub(super) struct AuditSetup {
     pub(super) origin: SetupOrigin,
     /// The number of runs. The first has no injections.
     pub(super) runs: usize,
+    /// `true` if correct builds can differ in it, so that only broken guarantees count.
+    pub(super) builds_may_differ: bool,
 }
 
 impl AuditSetup {
@@ -73,12 +76,16 @@ pub(super) struct AuditSetups {
     library: Vec<Arc<Plan>>,
     /// The older of the builds' releases.
     release: ValkeyRelease,
+    pub(super) inputs: BuildInputs,
 }
 
 impl AuditSetups {
     /// # Errors
     /// If a behaviour has no binary.
-    pub(super) fn new(options: &AuditOptions) -> Result<AuditSetups, Error> {
+    pub(super) fn new(
+        options: &AuditOptions,
+        warn: impl FnOnce(&str),
+    ) -> Result<AuditSetups, Error> {
         let mut release = release_of(options.server)?;
         if let Some(baseline) = options.baseline {
             release = release.min(release_of(baseline)?);
@@ -94,10 +101,18 @@ impl AuditSetups {
         };
         let library = options.library.iter().filter(suits_builds);
         let library = interleave(library.filter_map(lighten).collect());
+        // A build that cannot start is a finding of the runs, so it must not end the audit here.
+        let inputs = query_inputs(options).unwrap_or_else(|error| {
+            warn(&format!(
+                "{error}; the audit draws no settings or commands from the builds"
+            ));
+            BuildInputs::default()
+        });
         Ok(AuditSetups {
             user: options.scenarios.clone(),
             library,
             release,
+            inputs,
         })
     }
 
@@ -106,7 +121,9 @@ impl AuditSetups {
         let mut hasher = Xxh3Default::new();
         let plans = if self.user.is_empty() {
             // One sample stands for the generator, whose setups depend on the release.
-            hasher.update(setup::generated(0, self.release).to_string().as_bytes());
+            let sample = setup::generate(0, self.release, &self.inputs);
+            hasher.update(sample.scenario.to_string().as_bytes());
+            hasher.update(self.inputs.preferred_names().join(",").as_bytes());
             &self.library
         } else {
             &self.user
@@ -122,31 +139,54 @@ impl AuditSetups {
     /// # Errors
     /// If the generator has made an invalid scenario.
     pub(super) fn of_seed(&self, seed: u64) -> Result<AuditSetup, Error> {
+        // Of each two seeds, one takes a library scenario. With this order, the first three seeds have
+        // all kinds of deployment.
+        let takes_library = matches!(seed % 4, 1 | 2);
+        let mut builds_may_differ = false;
         let (plan, origin, runs) = if let Some((plan, pass)) = round_robin(&self.user, seed) {
             // The workload of all commands can hide what the scenario was written to show.
             let loaded = (pass % 2 == 1).then(|| load(&setup::with_workload(plan), &plan.path));
             let plan = loaded.and_then(Result::ok).unwrap_or(Arc::clone(plan));
             (plan, SetupOrigin::User, SEARCH_RUNS)
-        } else if !seed.is_multiple_of(GENERATED_EVERY)
-            // The number counts the earlier seeds that took a library scenario.
-            && let Some((plan, pass)) =
-                round_robin(&self.library, seed - seed / GENERATED_EVERY - 1)
-        {
+        } else if takes_library && let Some((plan, pass)) = round_robin(&self.library, seed / 2) {
             // The first pass is quick, because most scenarios show their hazard unaided.
             let runs = if pass == 0 { 1 } else { 2 };
             (Arc::clone(plan), SetupOrigin::Library, runs)
         } else {
-            let every = if self.library.is_empty() {
-                1
+            let number = if self.library.is_empty() {
+                seed
             } else {
-                GENERATED_EVERY
+                seed / 2
             };
-            let scenario = setup::generated(seed / every, self.release);
-            let plan = load(&scenario, "generated.json")?;
-            (plan, SetupOrigin::Generated, SEARCH_RUNS)
+            let generated = setup::generate(number, self.release, &self.inputs);
+            builds_may_differ = generated.builds_may_differ;
+            let plan = load(&generated.scenario, "generated.json")?;
+            (plan, SetupOrigin::Generated, GENERATED_RUNS)
         };
-        Ok(AuditSetup { plan, origin, runs })
+        Ok(AuditSetup {
+            plan,
+            origin,
+            runs,
+            builds_may_differ,
+        })
     }
+}
+
+/// Asks the builds for their settings and commands, unless the audit generates no setups.
+fn query_inputs(options: &AuditOptions) -> Result<BuildInputs, ServerError> {
+    if !options.scenarios.is_empty() {
+        return Ok(BuildInputs::default());
+    }
+    let query = |build| match launcher_for(build)? {
+        Some(launcher) => launcher.query_catalog(),
+        None => Ok(BuildCatalog::default()),
+    };
+    let audited = query(options.server)?;
+    let baseline = options.baseline.map(query).transpose()?;
+    Ok(BuildInputs::new(
+        &audited,
+        baseline.as_ref().unwrap_or(&audited),
+    ))
 }
 
 /// Returns the plan whose turn is `number`, and how many turns it has had before.
@@ -207,9 +247,10 @@ mod tests {
             user: Vec::new(),
             library: plans(&["x", "y", "z"]),
             release: (9, 1),
+            inputs: BuildInputs::default(),
         };
         let (mixed, digest) = (names(&setups), setups.digest());
-        let expected = "standalone-failover x y cluster-manual-failover z x sentinel-crash";
+        let expected = "standalone-failover x y cluster-manual-failover sentinel-crash z x";
         assert_eq!(mixed.join(" "), expected);
         setups.user = plans(&["p", "q"]);
         assert_eq!(names(&setups).join(" "), "p q p q p q p");

@@ -14,6 +14,7 @@ use super::AuditOptions;
 use super::coverage::WatchedSourceFile;
 use super::evidence::{AuditEvidence, SeedComparison};
 use super::replies::ReplyComparison;
+use super::setups::AuditSetups;
 use super::symptom::{RunOutcome, Symptom};
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
@@ -241,6 +242,8 @@ pub(crate) struct AuditCheckpointState {
     pub(super) baseline: Option<String>,
     /// A hash of the scenarios that the seeds stand for.
     setups: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) preferred_inputs: Vec<String>,
     pub(super) watched: Vec<WatchedSourceFile>,
     pub(super) seeds: Seeds,
     part_of: Option<Seeds>,
@@ -251,11 +254,12 @@ pub(crate) struct AuditCheckpointState {
 
 impl AuditCheckpointState {
     /// Returns the state before the first seed.
-    pub(super) fn new(options: &AuditOptions, setups: String) -> AuditCheckpointState {
+    pub(super) fn new(options: &AuditOptions, setups: &AuditSetups) -> AuditCheckpointState {
         AuditCheckpointState {
             server: options.server.name.to_owned(),
             baseline: options.baseline.map(|baseline| baseline.name.to_owned()),
-            setups,
+            setups: setups.digest(),
+            preferred_inputs: setups.inputs.preferred_names(),
             watched: options.watched.clone(),
             seeds: options.seeds.clone().unwrap_or(Seeds(0..u64::MAX)),
             part_of: options.part_of.clone(),

@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use super::script::SetupScript;
-use super::{NamedScript, SetupDeployment};
+use super::{NamedScript, SetupDeployment, recovery};
 use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
@@ -13,15 +13,19 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("partition", add_partition),
     ("slot-migration", add_slot_migration),
     ("two-elections", add_two_elections),
+    ("new-identity", add_new_identity),
     ("stale-replica", add_stale_replica),
     ("key-migration", add_key_migration),
     ("forced-failover", add_forced_failover),
+    ("failing-migration", add_failing_migration),
     ("replica-migration", add_replica_migration),
     ("shutdown", shutdown),
     ("membership", add_membership_changes),
     ("administration", add_admin_commands),
     ("new-address", add_address_change),
     ("abandoned-migration", add_abandoned_migration),
+    ("failing-transfer", recovery::add_failing_transfer),
+    ("repeated-restarts", recovery::add_repeated_restarts),
 ];
 
 /// The slot of the hash tag `{b}`, which shard `a` owns.
@@ -241,4 +245,42 @@ fn add_abandoned_migration(script: &mut SetupScript<'_>) {
     for node in ["a", "b", replica] {
         script.run(node, &format!("CLUSTER SETSLOT {SLOT} STABLE"));
     }
+}
+
+/// A primary and then a replica get new IDs, by a reset or by losing their volumes. The operator may
+/// add them again.
+fn add_new_identity(script: &mut SetupScript<'_>) {
+    for node in ["a", "b2"] {
+        if script.draw.once_in(2) {
+            script.set_persistence_of(node, "no-volume");
+            script.kill(node, 10, 600);
+        } else {
+            // A primary refuses the reset while it has keys.
+            script.send(node, json!(["FLUSHALL", "CLUSTER RESET HARD"]));
+        }
+        script.wait(1_000, 1_500);
+        if script.draw.once_in(2) {
+            script.run(node, "CLUSTER MEET c 6379");
+            script.wait(1_000, 1_300);
+            script.run(node, "CLUSTER REPLICATE c");
+        }
+    }
+}
+
+/// A slot migration fails while its snapshot is under way, and the operator repeats it.
+fn add_failing_migration(script: &mut SetupScript<'_>) {
+    if script.release < (9, 0) {
+        return recovery::add_failing_transfer(script);
+    }
+    const MIGRATE: &str = "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE b";
+    script.set("snapshot-save", json!("500ms"));
+    script.run("a", MIGRATE);
+    script.wait(50, 700);
+    if script.draw.once_in(4) {
+        script.send("a", json!(["CLUSTER CANCELSLOTMIGRATIONS"]));
+    } else {
+        recovery::interrupt_transfer(script, "a", "b");
+    }
+    script.wait(2_500, 3_500);
+    script.run("a", MIGRATE);
 }

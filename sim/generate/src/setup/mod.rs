@@ -1,11 +1,17 @@
 //! The setups that an audit searches on real servers.
 //!
 //! A setup is a small scenario: a deployment with random settings and lagging replicas, light
-//! clients, often a workload of all commands, and a script of ordinary operations or failures. The fault
-//! search adds its injections to that. Consecutive numbers take the deployments and their scripts
+//! clients, often a workload of all commands, and a script of ordinary operations or failures. It
+//! also has settings and commands from the build's own lists (`inputs`). The fault search adds its
+//! injections to that. Consecutive numbers take the deployments and their scripts
 //! in turn, so a short audit meets each of them.
 
+mod accounts;
 mod cluster;
+mod eviction;
+mod inputs;
+mod recovery;
+mod reduce;
 mod script;
 mod sentinel;
 mod settings;
@@ -15,6 +21,8 @@ use rebound_sim::scenario::{Plan, parse};
 use serde_json::{Value, json};
 
 use crate::draw::Draw;
+pub use inputs::BuildInputs;
+pub use reduce::without_unneeded_groups;
 use script::SetupScript;
 
 /// The major and minor number of a Valkey release. A setup uses only what that release has.
@@ -41,8 +49,18 @@ struct SetupDeployment {
 /// A script's name, and the function that writes its steps.
 type NamedScript = (&'static str, fn(&mut SetupScript<'_>));
 
+/// A generated scenario.
+#[derive(Debug)]
+pub struct GeneratedSetup {
+    /// The scenario's document.
+    pub scenario: Value,
+    /// True if two correct builds can behave differently in it, because it has a memory limit or an
+    /// input that the baseline lacks.
+    pub builds_may_differ: bool,
+}
+
 /// Returns the setup with this `number`, for servers of `release` or later.
-pub fn generated(number: u64, release: ValkeyRelease) -> Value {
+pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> GeneratedSetup {
     // Each part has its own stream, so that a further draw in one leaves the others unchanged.
     let draw = |part| Draw::of(number, part);
     let topology = &mut draw("topology");
@@ -68,15 +86,22 @@ pub fn generated(number: u64, release: ValkeyRelease) -> Value {
     });
     settings::add(&mut scenario, release, &mut draw("settings"));
     settings::delay_replicas(&mut scenario, &mut draw("network"));
-    write(&mut SetupScript::new(
-        &mut scenario,
-        release,
-        &mut draw("script"),
-    ));
+    let script_draw = &mut draw("script");
+    let mut script = SetupScript::new(&mut scenario, release, deployment.faults_until, script_draw);
+    write(&mut script);
+    *script.draw = draw("accounts");
+    accounts::maybe_add(&mut script);
+    *script.draw = draw("eviction");
+    eviction::maybe_add(&mut script);
+    inputs.add_to(&mut script, number);
+    let builds_may_differ = script.builds_may_differ;
     if steps.is_some() {
         rewrite_aof(&mut scenario, deployment.faults_until);
     }
-    scenario
+    GeneratedSetup {
+        scenario,
+        builds_may_differ,
+    }
 }
 
 /// Makes the node `b` rewrite its append-only file, if it has one, once the workload has ended at
@@ -161,6 +186,10 @@ mod tests {
 
     use super::*;
 
+    fn generated(number: u64, release: ValkeyRelease) -> Value {
+        generate(number, release, &BuildInputs::default()).scenario
+    }
+
     #[test]
     fn every_setup_is_valid_and_the_first_ones_have_every_script() {
         let mut names = BTreeSet::new();
@@ -168,7 +197,7 @@ mod tests {
             for release in [(6, 2), (9, 1)] {
                 let text = generated(number, release).to_string();
                 let plan = parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
-                assert!(!names.insert(plan.name) || number < 42, "{number}");
+                assert!(!names.insert(plan.name) || number < 54, "{number}");
             }
         }
         let scripts = [standalone::SCRIPTS, cluster::SCRIPTS, sentinel::SCRIPTS];

@@ -11,7 +11,10 @@ pub(super) struct SetupScript<'a> {
     pub(super) scenario: &'a mut Value,
     pub(super) release: ValkeyRelease,
     pub(super) draw: &'a mut Draw,
+    /// See [`GeneratedSetup`](super::GeneratedSetup).
+    pub(super) builds_may_differ: bool,
     now: u64,
+    faults_until: u64,
 }
 
 impl<'a> SetupScript<'a> {
@@ -19,6 +22,7 @@ impl<'a> SetupScript<'a> {
     pub(super) fn new(
         scenario: &'a mut Value,
         release: ValkeyRelease,
+        faults_until: u64,
         draw: &'a mut Draw,
     ) -> SetupScript<'a> {
         let now = draw.between(700, 1_200);
@@ -26,12 +30,58 @@ impl<'a> SetupScript<'a> {
             scenario,
             release,
             draw,
+            builds_may_differ: false,
             now,
+            faults_until,
         }
     }
 
     pub(super) fn wait(&mut self, least: u64, most: u64) {
         self.now += self.draw.between(least, most);
+    }
+
+    /// Returns to the start of the run.
+    pub(super) fn rewind(&mut self) {
+        self.now = 0;
+    }
+
+    /// Moves to a time at least a second before the faults heal. Half of these times closely follow
+    /// an earlier step, when the servers are most likely to be in a rare state.
+    pub(super) fn jump_to_random_time(&mut self) {
+        let steps = self.scenario["timeline"].as_array().into_iter().flatten();
+        let events = steps.filter(|step| {
+            step["do"].get("send").is_none() && step["do"].get("exercise").is_none()
+        });
+        let times: Vec<u64> = events
+            .filter_map(|step| step["at"].as_str()?.strip_suffix("ms")?.parse().ok())
+            .collect();
+        let latest = self.faults_until - 1_000;
+        self.now = if times.is_empty() || self.draw.once_in(2) {
+            self.draw.between(100, latest)
+        } else {
+            let reach = *self.draw.entry(&[2, 50, 500]);
+            latest.min(self.draw.entry(&times) + self.draw.between(0, reach))
+        };
+    }
+
+    pub(super) fn is_cluster(&self) -> bool {
+        self.scenario.get("cluster").is_some()
+    }
+
+    pub(super) fn has_sentinels(&self) -> bool {
+        self.scenario.get("sentinel").is_some()
+    }
+
+    pub(super) fn node_names(&self) -> Vec<String> {
+        let nodes = self.scenario["nodes"].as_array().into_iter().flatten();
+        nodes
+            .filter_map(|node| Some(node["name"].as_str()?.to_owned()))
+            .collect()
+    }
+
+    pub(super) fn random_node(&mut self) -> String {
+        let names = self.node_names();
+        self.draw.entry(&names).clone()
     }
 
     /// Adds a step. Any step may fail, because an injected fault can get in its way.
@@ -54,6 +104,13 @@ impl<'a> SetupScript<'a> {
     /// Sends raw commands.
     pub(super) fn send(&mut self, node: &str, commands: Value) {
         self.add_action(json!({"send": {"node": node, "run": commands}}));
+    }
+
+    /// Sends raw commands to every node.
+    pub(super) fn send_to_all(&mut self, commands: &Value) {
+        for node in self.node_names() {
+            self.send(&node, commands.clone());
+        }
     }
 
     /// Sends raw commands that not every release has, each as a step with an outcome of its own.
@@ -95,6 +152,26 @@ impl<'a> SetupScript<'a> {
             "wait_for": {"node": node, "is": "stopped"},
             "do": {"restart": {"node": node}},
         }));
+    }
+
+    /// Returns the value that the setup gives a setting of all nodes.
+    pub(super) fn setting(&self, name: &str) -> Option<String> {
+        let value = ["server_config", "config"]
+            .iter()
+            .find_map(|field| self.scenario[field].get(name))?;
+        Some(
+            value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned),
+        )
+    }
+
+    /// Chooses what survives a restart of the node `name`.
+    pub(super) fn set_persistence_of(&mut self, name: &str, persistence: &str) {
+        let mut nodes = self.scenario["nodes"].as_array_mut().into_iter().flatten();
+        if let Some(node) = nodes.find(|node| node["name"] == name) {
+            node["config"]["persistence"] = json!(persistence);
+        }
     }
 
     /// Changes the configuration of all nodes.

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::script::SetupScript;
-use super::{NamedScript, SetupDeployment, ValkeyRelease};
+use super::{NamedScript, SetupDeployment, ValkeyRelease, recovery};
 use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
@@ -11,12 +11,15 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("partition", add_partition),
     ("requested-failover", add_requested_failover),
     ("voter-restart", add_voter_restart),
+    ("failing-transfer", recovery::add_failing_transfer),
     ("minority", add_minority_partition),
     ("two-outages", add_two_outages),
     ("stale-replica", add_stale_replica),
     ("reconfiguration", add_reconfiguration),
     ("administration", add_admin_commands),
     ("reset", reset),
+    ("new-identity", add_new_identity),
+    ("repeated-restarts", recovery::add_repeated_restarts),
 ];
 
 pub(super) fn random_deployment(draw: &mut Draw, release: ValkeyRelease) -> SetupDeployment {
@@ -177,4 +180,13 @@ fn reset(script: &mut SetupScript<'_>) {
         script.wait(1_000, 2_200);
     }
     script.kill("a", 3_000, 3_500);
+}
+
+/// A Sentinel returns with a new ID, shortly before or during an election.
+fn add_new_identity(script: &mut SetupScript<'_>) {
+    script.scenario["sentinel"]["volume"] = json!(false);
+    let sentinel = format!("sentinel/{}", script.draw.between(0, 2));
+    script.kill(&sentinel, 10, 2_000);
+    script.wait(0, 2_500);
+    script.kill("a", 3_500, 5_000);
 }

@@ -3,16 +3,18 @@
 use serde_json::json;
 
 use super::script::SetupScript;
-use super::{NamedScript, SetupDeployment};
+use super::{NamedScript, SetupDeployment, recovery};
 use crate::draw::Draw;
 
 pub(super) const SCRIPTS: &[NamedScript] = &[
     ("failover", add_failover),
     ("broken-links", add_broken_links),
+    ("repeated-restarts", recovery::add_repeated_restarts),
     ("split-brain", add_split_brain),
     ("power-loss", add_power_loss),
     ("full-resync", add_full_resync),
     ("slow-failover", add_slow_failover),
+    ("failing-transfer", recovery::add_failing_transfer),
     ("rolling-restart", add_rolling_restart),
     ("crash", crash),
     ("switch-over", switch_over),

@@ -15,16 +15,22 @@ pub(super) struct ChangedFile {
     pub(super) added_lines: BTreeSet<u32>,
     /// The line after each deletion that nothing replaces.
     pub(super) after_deletions: BTreeSet<u32>,
+    /// The old and new lines of all hunks, with their context and the names of their functions.
+    pub(super) hunk_text: String,
 }
 
 impl ChangedFile {
     fn add_hunk(&mut self, hunk: &Hunk<'_, str>) {
+        self.hunk_text
+            .extend([hunk.function_context().unwrap_or_default(), "\n"]);
         let range = hunk.new_range();
         // An empty range names the line before it.
         let first = range.start().saturating_add(range.is_empty().into());
         let mut number = u32::try_from(first).unwrap_or(u32::MAX);
         let mut lines = hunk.lines().iter().peekable();
         while let Some(line) = lines.next() {
+            let (Line::Context(text) | Line::Delete(text) | Line::Insert(text)) = line;
+            self.hunk_text += text;
             if let Line::Delete(_) = line {
                 if matches!(lines.peek(), None | Some(Line::Context(_))) {
                     self.after_deletions.insert(number);
@@ -72,6 +78,7 @@ impl ChangedLines {
                 path: SourcePath::of_diff(old, new),
                 added_lines: BTreeSet::new(),
                 after_deletions: BTreeSet::new(),
+                hunk_text: String::new(),
             };
             let path = &file.path.text;
             if patch.hunks().is_empty() {

@@ -7,6 +7,8 @@
 
 mod diff;
 mod error;
+mod joins;
+mod patch_words;
 mod source_path;
 mod watched;
 

@@ -7,6 +7,7 @@ use std::path::Path;
 use super::diff::{ChangedFile, ChangedLines};
 use super::error::CoverageError;
 use super::source_path::SourcePath;
+use super::{joins, patch_words};
 use crate::debug_info::{Executable, LineRow, LineTable};
 use crate::program;
 
@@ -82,6 +83,10 @@ pub struct WatchedLines {
     pub(crate) offsets: Vec<i32>,
     /// For each breakpoint, the IDs of the lines that start there.
     pub(crate) lines_at: Vec<Vec<u32>>,
+    /// The indices of the breakpoints at changed lines.
+    pub(crate) changed_breakpoints: Vec<usize>,
+    /// The words in the changed functions.
+    pub(crate) patch_words: BTreeSet<String>,
     files: Vec<WatchedFile>,
 }
 
@@ -98,12 +103,13 @@ fn read_line_table(bytes: &[u8]) -> Result<(LineTable, u64), String> {
         let fix = "for line coverage, run `objcopy --decompress-debug-sections` on it";
         return Err(format!("has compressed debug information; {fix}"));
     }
-    let table = (executable.line_table())
+    let mut table = (executable.line_table())
         .map_err(|error| format!("has debug information that cannot be read: {error}"))?;
     if table.rows.is_empty() {
         let fix = "for line coverage, build it with -g, as `make` does, and do not strip it";
         return Err(format!("has no debug information; {fix}"));
     }
+    joins::remove_ambiguous_rows(&mut table.rows, &executable);
     Ok((table, event_loop))
 }
 
@@ -156,6 +162,13 @@ impl WatchedLines {
         for file in whole_files.chunks(1) {
             require_source(file, "the files to watch")?;
         }
+        let patch_words = (selection.changed.iter())
+            .flat_map(|changed| changed.files.iter().zip(&changes))
+            .filter_map(|(change, file)| {
+                Some(patch_words::of_file(change, &table.files[file.source?]))
+            })
+            .flatten()
+            .collect();
         let mut files: Vec<WatchedFile> = changes.into_iter().chain(whole_files).collect();
         let mut rows_by_line: BTreeMap<SourceLine, Vec<LineRow>> = BTreeMap::new();
         for file in &files {
@@ -184,7 +197,16 @@ impl WatchedLines {
                 *id = ids[&(file.source.expect("a file with lines is a source"), *line)];
             }
         }
+        let changed = files.iter().filter(|file| file.changed);
+        let changed: BTreeSet<&u32> = changed.flat_map(|file| file.lines.values()).collect();
+        let changed_breakpoints = breakpoints
+            .values()
+            .enumerate()
+            .filter_map(|(index, ids)| ids.iter().any(|id| changed.contains(id)).then_some(index))
+            .collect();
         Ok(WatchedLines {
+            changed_breakpoints,
+            patch_words,
             hash: program::binary_hash(bytes).map_err(|error| error.to_string())?,
             offsets: breakpoints.keys().copied().collect(),
             lines_at: breakpoints.into_values().collect(),

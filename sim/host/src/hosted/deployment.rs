@@ -166,6 +166,12 @@ impl RealServerDeployment {
         coverage.exchanges = self.checks.exchanges().recorded().to_vec();
         for server in self.servers.iter() {
             coverage.lines.extend(server.reached_lines());
+            for (id, at) in server.last_line_hits() {
+                let hit = (*at, self.plan.names().party_host(server.id()));
+                let latest = coverage.last_hits.entry(*id).or_insert(hit);
+                *latest = hit.max(*latest);
+                coverage.lines.insert(*id);
+            }
         }
         (coverage.write_commands).clone_from(self.exercise.write_commands());
         coverage

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_net::HostId;
+use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{
     Context, FinalNodeState, Input, RealServerProcesses, ServerError, ServerLauncher, SocketId,
 };
@@ -17,6 +18,10 @@ use super::{inspection, warm_up};
 use crate::kernel::FileId;
 
 impl ServerLauncher for VerifiedBinarySet {
+    fn query_catalog(&self) -> Result<BuildCatalog, ServerError> {
+        self.default.query_catalog()
+    }
+
     fn prepare(
         &self,
         plan: &Arc<Plan>,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::event_kind::EventKinds;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
+use crate::real::waivers::WaivableGuarantee;
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, FindingDetail};
@@ -35,12 +36,9 @@ impl Check for DivergedReplicaCheck {
             }
             !config.replica_read_only
         };
-        let settings = plan.real.node_settings.iter().flatten();
-        let settings = settings.map(|(name, value)| format!("{name} {value}"));
-        let mut lines = settings.chain(plan.real.commands.iter().map(|raw| raw.text.clone()));
         plan.nodes.iter().all(|node| node.config.replica_read_only)
             && !plan.operators_commands().any(makes_writable)
-            && !lines.any(|line| line.to_ascii_lowercase().contains("-read-only no"))
+            && !WaivableGuarantee::ReplicaFollowsPrimary.is_waived_in(plan)
     }
 
     fn observe(&mut self, _: Time, _: &Event, _: &CheckState, _: &mut Findings) {}

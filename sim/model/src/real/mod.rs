@@ -7,6 +7,11 @@
 //! [`register`] turns a [`ServerLauncher`] into a [`Behaviour`]. Everything that runs a scenario under a
 //! behaviour can therefore run it on real servers.
 
+#[doc(hidden)]
+pub mod catalog;
+#[doc(hidden)]
+pub mod waivers;
+
 #[doc(inline)]
 pub use crate::dns::{program_ip, simulated_ip};
 pub use rebound_scenario::results::RealServersReport;
@@ -41,6 +46,15 @@ pub trait ServerLauncher: OpaqueServerBinaries {
         plan: &Arc<Plan>,
         chooser: &mut RandomChooser,
     ) -> Box<dyn RealServerProcesses>;
+
+    /// Asks the default binary for its settings and commands.
+    ///
+    /// # Errors
+    /// If it does not start or does not answer.
+    #[doc(hidden)]
+    fn query_catalog(&self) -> Result<catalog::BuildCatalog, ServerError> {
+        Ok(catalog::BuildCatalog::default())
+    }
 }
 
 /// The concrete type by which [`launcher_for`] recognizes binaries that can be started.
@@ -70,7 +84,8 @@ pub fn register(launcher: impl ServerLauncher) -> &'static Behaviour {
 ///
 /// # Errors
 /// If only stored results name the binaries.
-pub(crate) fn launcher_for(
+#[doc(hidden)]
+pub fn launcher_for(
     behaviour: &Behaviour,
 ) -> Result<Option<&'static dyn ServerLauncher>, ServerError> {
     let Some(binaries) = behaviour.binaries() else {

@@ -52,6 +52,9 @@ pub struct ServerCoverage {
     /// The server's write commands in upper case, each with whether `exercise` has run it without
     /// an error. Empty if the scenario has no such step.
     pub write_commands: BTreeMap<String, bool>,
+    /// The last turn in which each changed line ran, by its ID. Empty unless the plan asks for it.
+    #[doc(hidden)]
+    pub last_hits: BTreeMap<u32, (Time, HostId)>,
 }
 
 /// A period in which a client's reads or writes went unserved.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rebound_engine::Time;
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{Addr, NodeId};
 
@@ -21,6 +22,8 @@ pub struct PlanExtensions {
     pub is_trial: bool,
     /// The value of `cluster.announce_ip`.
     pub announces_cluster_ip: bool,
+    /// The time until which real servers record when each changed line of a patch runs.
+    pub times_lines_until: Option<Time>,
     pub(super) dns: DnsPlan,
     /// The programs that the command line has added.
     pub(super) programs: Option<ProgramPlan>,

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
+use rebound_sim::real::waivers::WaivableGuarantee;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{CommandKind, ReplOp, WriteId};
 
@@ -77,7 +78,7 @@ impl ClientSetCommandTracker {
     }
 }
 
-/// Returns whether the operator may overwrite or remove keys, which no tracker sees.
+/// Returns whether the operator or eviction may overwrite or remove keys, which no tracker sees.
 pub(super) fn operator_changes_keys(plan: &Plan) -> bool {
     let removes = [
         CommandKind::Del,
@@ -89,6 +90,7 @@ pub(super) fn operator_changes_keys(plan: &Plan) -> bool {
     let shares_keys = plan.programs().is_some() && plan.modelled_clients() > 0;
     shares_keys
         || !plan.real.commands.is_empty()
+        || WaivableGuarantee::KeysStay.is_waived_in(plan)
         || (plan.operators_commands()).any(|command| removes.contains(&command.kind()))
 }
 

@@ -19,7 +19,7 @@ use crate::reply::Resp;
 
 /// The connections that stay blocked for as long as the node serves their keys. There is one for
 /// each blocking row.
-pub(super) const PARKED: Range<usize> = 0..8;
+pub(super) const PARKED: Range<usize> = 0..9;
 
 /// The rows that each of the other connections takes. A pause holds up a writer at its first write,
 /// so there are several, and reads have their own.

@@ -139,6 +139,9 @@ pub(super) fn check_blocked_clients(
         let slot = || slot_of(clients.batches[connection].tag);
         let unserved = match server.node().and_then(|node| status.member(node)) {
             Some(own) if own.is_importing => None,
+            // A cluster node releases only the clients that it can redirect by a key
+            // (`disconnectOrRedirectAllBlockedClients`, 9.1.2, blocked.c).
+            Some(_) if clients.batches[connection].last_command == "WAIT" => None,
             _ if status.replication.role != Role::Primary => {
                 Some((Cause::NodeDemoted, "been a replica".to_owned()))
             }

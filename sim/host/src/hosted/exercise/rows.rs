@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use rebound_sim::real::catalog::DocumentedArgument;
 use rebound_sim::scenario::{CommandFamily, Plan};
 use rebound_sim::valkey::WriteEffect;
 
 use super::templates::{self, FLUSH_FUNCTIONS, FLUSH_KEYS, SERVE_BLOCKED};
-use crate::hosted::launch::command_table::{DocumentedArgument, ServerCommand, ServerCommandTable};
+use crate::hosted::launch::command_table::{ServerCommand, ServerCommandTable};
 use crate::hosted::launch::padding::padding_bytes;
 
 /// The alternatives for one position of a command. Each is a list of words.
@@ -19,7 +20,7 @@ pub(super) enum RowKind {
     Write,
     /// A row that also runs on a replica, and during a failover's pause.
     Read,
-    /// A row that ends in a command that blocks on a key.
+    /// A row that ends in a command that blocks on a key, or in a `WAIT` that cannot succeed.
     Block,
     /// A row that ends in `WAIT` or `WAITAOF`.
     Wait,

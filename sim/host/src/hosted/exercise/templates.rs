@@ -246,6 +246,7 @@ const BLOCKING: &[&str] = &[
     "XTRIM $feed MAXLEN 2 ; XREAD BLOCK $block STREAMS $feed $",
     "XGROUP CREATE $feed g $ MKSTREAM ; XGROUP CREATECONSUMER $feed g c1 ; \
      XREADGROUP GROUP g c1 BLOCK $block NOACK| STREAMS $feed >",
+    "INCR $counter ; WAIT 1000 $block",
     // These commands find an element, and do not block.
     "RPUSH $list $value ; BLPOP|BRPOP $list 1",
     "ZADD $zset $score $member ; BZPOPMIN|BZPOPMAX $zset 1",

@@ -10,6 +10,7 @@ use std::time::SystemTime;
 
 use rebound_engine::{Duration, Time};
 use rebound_preload::abi::MAX_BREAKPOINTS;
+use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{ServerBuild, ServerError};
 use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
@@ -17,6 +18,8 @@ use rebound_sim::sentinel::InstanceId;
 use super::command_table::ServerCommandTable;
 use super::kept_logs::KeptLogs;
 use super::log_wording::{LogTopic, reworded_topics};
+use super::probe::ProbedProgram;
+use super::setting_table;
 use crate::coverage::WatchedLines;
 use crate::kernel::directory::{RunTempDir, write_error};
 use crate::kernel::{
@@ -207,18 +210,44 @@ impl VerifiedServerBinary {
     /// the first run does not differ from later ones.
     pub(crate) fn commands(&self) -> Result<Arc<ServerCommandTable>, ServerError> {
         let table = (self.commands).get_or_init(|| {
-            ServerCommandTable::query_server(
-                &self.program,
-                self.sanitizer_runtime.as_deref(),
-                EPOCH,
-            )
-            .map(Arc::new)
+            ServerCommandTable::query_server(self.probed_program(), &[])
+                .map(Arc::new)
+                .map_err(|error| error.to_string())
         });
         table.clone().map_err(|why| {
             ServerError::new(format!(
                 "--server {}: the program did not list its commands: {why}",
                 self.given_path.display()
             ))
+        })
+    }
+
+    fn probed_program(&self) -> ProbedProgram<'_> {
+        ProbedProgram {
+            path: &self.program,
+            sanitizer_runtime: self.sanitizer_runtime.as_deref(),
+            epoch: EPOCH,
+        }
+    }
+
+    /// Asks processes that belong to no run for the build's settings and commands.
+    pub(crate) fn query_catalog(&self) -> Result<BuildCatalog, ServerError> {
+        let program = self.probed_program();
+        let settings = setting_table::query(program).map_err(|why| {
+            let path = self.given_path.display();
+            ServerError::new(format!("{path} did not list its settings: {why}"))
+        })?;
+        // A build that cannot be a Sentinel shows that in the runs that need one.
+        let sentinel =
+            ServerCommandTable::query_server(program, &["--sentinel"]).unwrap_or_default();
+        let watched = self.watched_lines.as_ref();
+        Ok(BuildCatalog {
+            settings,
+            node_commands: self.commands()?.documented(),
+            sentinel_commands: sentinel.documented(),
+            patch_words: watched
+                .map(|lines| lines.patch_words.clone())
+                .unwrap_or_default(),
         })
     }
 

@@ -1,28 +1,13 @@
 //! A server's commands, as its own `COMMAND` and `COMMAND DOCS` describe them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
-use std::path::Path;
 
-use rebound_engine::{Duration, Time};
+use rebound_sim::real::catalog::{DocumentedArgument, DocumentedCommand};
 use rebound_sim::scenario::wire_evidence::{CatalogedRequest, CommandCatalog};
 
 use super::key_specs::ServerKeySpec;
-use crate::hosted::admin::AdminConnection;
-use crate::kernel::directory::RunTempDir;
-use crate::kernel::{EmulatedKernel, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable};
+use super::probe::{ProbedProgram, ServerProbeError};
 use crate::reply::{Resp, field, field_items};
-
-/// An argument in `COMMAND DOCS`.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct DocumentedArgument {
-    pub(crate) name: String,
-    /// The type, such as `key`, `integer`, `oneof` or `block`.
-    pub(crate) kind: String,
-    pub(crate) token: Option<String>,
-    pub(crate) is_optional: bool,
-    pub(crate) children: Vec<DocumentedArgument>,
-}
 
 /// A command or a subcommand.
 #[derive(Clone, Debug, Default)]
@@ -30,6 +15,8 @@ pub(crate) struct ServerCommand {
     /// Its flags, ACL categories and tips, such as `write` and `@dangerous`.
     flags: BTreeSet<String>,
     has_subcommands: bool,
+    /// True if only servers are meant to send it.
+    is_internal: bool,
     key_specs: Vec<ServerKeySpec>,
     /// The group in the documentation, such as `sorted-set`. Redis 6.2 has no documentation.
     pub(crate) group: Option<String>,
@@ -76,51 +63,41 @@ fn parse_arguments(docs: &[Resp]) -> Vec<DocumentedArgument> {
 }
 
 impl ServerCommandTable {
-    /// Starts `program` under the simulated kernel, with its clock at `epoch`, and asks it.
-    pub(crate) fn query_server(
-        program: &Path,
-        sanitizer_runtime: Option<&Path>,
-        epoch: Duration,
-    ) -> Result<ServerCommandTable, String> {
-        const MAX_TURNS: usize = 1_000;
-        let directory = RunTempDir::create().map_err(|error| error.to_string())?;
-        let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
-            program,
-            sanitizer_runtime,
-            arguments: &["--bind", "127.0.0.1", "--jemalloc-bg-thread", "no"],
-            directory: directory.path(),
-            seed: 0,
-            files: OpenFileTable::new(Ipv4Addr::LOCALHOST, FileId(0)),
-            watch_files: false,
-        })
-        .map_err(|error| format!("it {error}"))?;
-        kernel.set_wall_clock(epoch);
-        let mut connection = AdminConnection::new(6379, None);
-        connection.send(&["COMMAND"], ());
-        connection.send(&["COMMAND", "DOCS"], ());
-        let (mut now, mut replies) = (Time::ZERO, Vec::new());
-        for _ in 0..MAX_TURNS {
-            let result = kernel.run(now, &mut |_| Duration::ZERO);
-            result.map_err(|error| format!("it {error}"))?;
-            for output in std::mem::take(&mut kernel.files.output) {
-                if let KernelOutput::Wrote { socket, bytes, .. } = output {
-                    kernel.files.acknowledge(socket, bytes.len());
-                    replies.extend(connection.receive(&bytes)?);
-                }
-            }
-            if let [((), commands), ((), docs)] = &replies[..] {
-                let mut table = ServerCommandTable::default();
-                table.add_commands(commands.items().ok_or("COMMAND failed")?);
-                table.add_docs(docs.items().unwrap_or_default());
-                return Ok(table);
-            }
-            connection.flush(&mut kernel.files);
-            now = now.max(kernel.next_turn());
-            if now == Time::NEVER {
-                break;
-            }
-        }
-        Err("it did not answer COMMAND".to_owned())
+    /// Starts `program` with these command-line `options`, and asks it.
+    pub(super) fn query_server(
+        program: ProbedProgram<'_>,
+        options: &[&str],
+    ) -> Result<ServerCommandTable, ServerProbeError> {
+        let mut server = program.start(options)?;
+        let commands = server.ask(&["COMMAND"])?;
+        let failed = || ServerProbeError::Protocol("COMMAND failed".to_owned());
+        let mut table = ServerCommandTable::default();
+        table.add_commands(commands.items().ok_or_else(failed)?);
+        table.add_docs(
+            server
+                .ask(&["COMMAND", "DOCS"])?
+                .items()
+                .unwrap_or_default(),
+        );
+        Ok(table)
+    }
+
+    /// Returns the documented commands that a client can call.
+    pub(super) fn documented(&self) -> BTreeMap<String, DocumentedCommand> {
+        let callable = self
+            .0
+            .iter()
+            .filter(|(_, command)| !command.has_subcommands && !command.is_internal);
+        callable
+            .filter_map(|(name, command)| {
+                let documented = DocumentedCommand {
+                    group: command.group.clone()?,
+                    flags: command.flags.clone(),
+                    arguments: command.arguments.clone(),
+                };
+                Some((name.clone(), documented))
+            })
+            .collect()
     }
 
     fn add_commands(&mut self, entries: &[Resp]) {
@@ -146,6 +123,8 @@ impl ServerCommandTable {
             let docs = pair[1].items().unwrap_or_default();
             if let Some(command) = name_of(&pair[0]).and_then(|name| self.0.get_mut(&name)) {
                 (command.group, command.arguments) = (field(docs, "group"), parse_arguments(docs));
+                command.is_internal =
+                    to_strings(field_items(docs, "doc_flags")).any(|flag| flag == "syscmd");
             }
             self.add_docs(field_items(docs, "subcommands").unwrap_or_default());
         }

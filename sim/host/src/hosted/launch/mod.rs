@@ -13,9 +13,11 @@ mod key_specs;
 mod log_folding;
 pub(super) mod log_wording;
 pub(super) mod padding;
+mod probe;
 mod routing;
 mod sanitizer;
 mod server;
+mod setting_table;
 
 use std::ops::{Index, IndexMut};
 use std::path::{Path, PathBuf};

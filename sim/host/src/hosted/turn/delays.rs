@@ -1,7 +1,7 @@
 //! Runs a server's kernel with the delays that the scenario gives to snapshots, file writes and
 //! DNS lookups, and suspends a thread that meets a trigger's condition.
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_sim::real::{Context, simulated_ip};
 use rebound_sim::scenario::{Plan, RealServerTrigger};
 use rebound_sim::sentinel::InstanceId;
@@ -118,6 +118,14 @@ pub(super) fn run_kernel(
             prompt_answers += 1;
             kernel.run(now, &mut delays)?;
         }
+    }
+    let at = if in_scenario { context.now } else { Time::ZERO };
+    if plan
+        .extensions()
+        .times_lines_until
+        .is_some_and(|until| at <= until)
+    {
+        server.time_changed_lines(at);
     }
     Ok(())
 }

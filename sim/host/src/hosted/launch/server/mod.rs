@@ -2,6 +2,7 @@
 
 mod scripted;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -103,6 +104,7 @@ pub(crate) struct RealServerInstance {
     log_folder: LogFolder,
     has_listened: bool,
     reached_lines: Vec<u32>,
+    last_line_hits: BTreeMap<u32, Time>,
     /// The disk while no process has it.
     idle_disk: EmulatedDisk,
     disk_faults: DiskFaultState,
@@ -156,6 +158,7 @@ impl RealServerInstance {
             log_folder: LogFolder::default(),
             has_listened: false,
             reached_lines: Vec::new(),
+            last_line_hits: BTreeMap::new(),
             idle_disk: EmulatedDisk::default(),
             disk_faults: DiskFaultState::default(),
             first_file,
@@ -176,6 +179,7 @@ impl RealServerInstance {
         self.script_sockets = 0;
         self.scripted = ScriptedIdentity::default();
         self.reached_lines.clear();
+        self.last_line_hits.clear();
         (self.address, self.binary) = self.initial.clone();
         self.has_moved = false;
         (self.idle_disk, self.disk_faults) = Default::default();
@@ -247,6 +251,24 @@ impl RealServerInstance {
     /// Returns the IDs of the watched lines that its killed processes have reached in this run.
     pub(crate) fn reached_lines(&self) -> &[u32] {
         &self.reached_lines
+    }
+
+    /// Records `now` as the time of the changed lines that have run since the last call.
+    pub(crate) fn time_changed_lines(&mut self, now: Time) {
+        if let Some(process) = &self.process
+            && let Some(lines) = &process.binary.watched_lines
+        {
+            let changed = lines.changed_breakpoints.iter();
+            for index in changed.filter(|index| process.kernel.take_breakpoint_hit(**index)) {
+                self.last_line_hits
+                    .extend(lines.lines_at[*index].iter().map(|id| (*id, now)));
+            }
+        }
+    }
+
+    /// Returns the latest of those times for each line, by its ID.
+    pub(crate) fn last_line_hits(&self) -> &BTreeMap<u32, Time> {
+        &self.last_line_hits
     }
 
     /// Returns a loopback connection to it, which opens when it is first flushed.

@@ -1,0 +1,172 @@
+//! The steps that send documented commands to random nodes and Sentinels, at random times.
+
+use rebound_sim::real::catalog::DocumentedCommand;
+use rebound_sim::scenario::parse;
+use serde_json::{Value, json};
+
+use super::DrawableInput;
+use super::arguments::{ArgumentWriter, CommandCall, key_creations};
+use crate::setup::script::SetupScript;
+
+type DrawableCommand = DrawableInput<DocumentedCommand>;
+
+/// The steps with ordinary commands in one setup, and the commands in each.
+const STEPS: usize = 16;
+const COMMANDS_PER_STEP: usize = 6;
+
+/// The most administrative commands in one setup. Some of them take the deployment apart.
+const MAX_ADMIN_COMMANDS: u64 = 8;
+
+/// The steps with a preferred command in one setup.
+const PREFERRED_STEPS: usize = 6;
+
+/// The commands that only make a context for others, or that would log the operator out.
+const CONNECTION_COMMANDS: [&str; 6] = ["MULTI", "EXEC", "DISCARD", "SELECT", "RESET", "QUIT"];
+
+/// Returns whether a step may send the command `name`.
+pub(super) fn can_be_sent(name: &str) -> bool {
+    let step = json!({"at": "1s", "do": {"send": {"node": "a", "run": [name]}}});
+    let scenario = json!({"name": "trial", "nodes": [{"name": "a"}], "timeline": [step]});
+    !CONNECTION_COMMANDS.contains(&name) && parse(&scenario.to_string(), "trial.json").is_ok()
+}
+
+/// Returns a hash tag whose slot the shard of `node` has at first, and that no script moves alone.
+fn hash_tag(script: &SetupScript<'_>, node: &str) -> &'static str {
+    match node.chars().next().filter(|_| script.is_cluster()) {
+        Some('b') => "{c}",
+        Some('c') => "{a}",
+        _ => "{f}",
+    }
+}
+
+fn has_flag(command: &DrawableCommand, flag: &str) -> bool {
+    command.definition.flags.contains(flag)
+}
+
+/// Adds the steps to two setups in three. Raw commands may delete any key, so the checks that follow
+/// single keys need the third.
+pub(super) fn add_steps(
+    script: &mut SetupScript<'_>,
+    for_nodes: &[&DrawableCommand],
+    for_sentinels: &[&DrawableCommand],
+) {
+    if for_nodes.is_empty() || script.draw.once_in(3) {
+        return;
+    }
+    script.rewind();
+    let primaries: &[&str] = if script.is_cluster() {
+        &["a", "b", "c"]
+    } else {
+        &["a"]
+    };
+    for primary in primaries {
+        script.send(primary, json!(key_creations(hash_tag(script, primary))));
+    }
+    let mut for_nodes = for_nodes.to_vec();
+    for_nodes.retain(|command| script.is_cluster() || command.definition.group != "cluster");
+    add_steps_at(script, &script.node_names(), &for_nodes, STEPS);
+    if script.has_sentinels() {
+        let sentinels = [0, 1, 2].map(|index| format!("sentinel/{index}"));
+        add_steps_at(script, &sentinels, for_sentinels, 1);
+    }
+}
+
+fn add_steps_at(
+    script: &mut SetupScript<'_>,
+    processes: &[String],
+    commands: &[&DrawableCommand],
+    ordinary_steps: usize,
+) {
+    let commands = commands.iter().copied();
+    let preferred: Vec<_> = commands
+        .clone()
+        .filter(|command| command.is_preferred)
+        .collect();
+    let (admin, ordinary): (Vec<_>, Vec<_>) =
+        commands.partition(|command| has_flag(command, "admin") || has_flag(command, "@dangerous"));
+    let admin_steps = script.draw.between(0, MAX_ADMIN_COMMANDS) as usize;
+    for (pool, steps, size) in [
+        (ordinary, ordinary_steps, COMMANDS_PER_STEP),
+        (admin, admin_steps, 1),
+        (preferred, PREFERRED_STEPS, 1),
+    ] {
+        for _ in (0..steps).filter(|_| !pool.is_empty()) {
+            let drawn: Vec<_> = (0..size).map(|_| *script.draw.entry(&pool)).collect();
+            let process = script.draw.entry(processes);
+            add_step(script, process, &drawn);
+        }
+    }
+}
+
+fn add_step(script: &mut SetupScript<'_>, process: &str, commands: &[&DrawableCommand]) {
+    let is_node = !process.starts_with("sentinel/");
+    let mut run = Vec::new();
+    for command in commands {
+        let peer = script.random_node();
+        let writer = ArgumentWriter {
+            tag: hash_tag(script, process),
+            draw: script.draw,
+            name: &command.name,
+            command: &command.definition,
+            peer: &peer,
+        };
+        let Some(call) = writer.write_call() else {
+            continue;
+        };
+        script.builds_may_differ |= command.is_new;
+        if is_node {
+            run.extend(in_random_context(script, command, call));
+        } else {
+            run.push(to_step_entry(&call.words));
+        }
+    }
+    if run.is_empty() {
+        return;
+    }
+    if script.is_cluster() && script.draw.once_in(2) {
+        // Without this, a replica only redirects.
+        run.insert(0, json!("READONLY"));
+    }
+    script.jump_to_random_time();
+    script.send(process, Value::Array(run));
+    if commands.iter().any(|command| command.name == "SHUTDOWN") {
+        script.restart_once_stopped(process);
+    }
+}
+
+/// Returns the commands that make the call directly, in a transaction, in a script or in another
+/// database, as far as its flags allow.
+fn in_random_context(
+    script: &mut SetupScript<'_>,
+    command: &DrawableCommand,
+    call: CommandCall,
+) -> Vec<Value> {
+    let direct = to_step_entry(&call.words);
+    match script.draw.between(0, 7) {
+        0 | 1 if !has_flag(command, "no_multi") => vec![json!("MULTI"), direct, json!("EXEC")],
+        // The checks must see a command that changes the topology, and do not look into scripts.
+        2 | 3 if !has_flag(command, "noscript") && !has_flag(command, "admin") => {
+            let eval = [
+                "EVAL",
+                "return redis.call(unpack(ARGV))",
+                &call.keys.len().to_string(),
+            ]
+            .map(str::to_owned);
+            vec![json!([&eval[..], &call.keys, &call.words].concat())]
+        }
+        4 if !script.is_cluster() => vec![json!("SELECT 1"), direct, json!("SELECT 0")],
+        _ => vec![direct],
+    }
+}
+
+/// Returns a command as one line, unless splitting that line would give other words.
+fn to_step_entry(words: &[String]) -> Value {
+    if words
+        .iter()
+        .any(|word| word.is_empty() || word.contains(' '))
+    {
+        json!(words)
+    } else {
+        json!(words.join(" "))
+    }
+}

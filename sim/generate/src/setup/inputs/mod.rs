@@ -1,0 +1,156 @@
+//! The settings and commands that a setup draws from the builds under audit.
+
+mod arguments;
+mod commands;
+mod patch;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use rebound_sim::real::catalog::{BuildCatalog, DocumentedCommand, ProbedSetting};
+
+use super::script::SetupScript;
+use crate::draw::Draw;
+use patch::PatchMentions;
+
+/// One setup in this many has the inputs that the baseline lacks, if there are any.
+const NEW_INPUTS_ONCE_IN: u64 = 4;
+
+/// A setting or a command that a setup can draw.
+#[derive(Clone, Debug)]
+struct DrawableInput<T> {
+    name: String,
+    definition: T,
+    /// True if the patch mentions it, or if it is new.
+    is_preferred: bool,
+    /// True if the baseline lacks it, or lacks these values or arguments.
+    is_new: bool,
+}
+
+/// The inputs of an audit. The default has none.
+#[derive(Clone, Debug, Default)]
+pub struct BuildInputs {
+    settings: Vec<DrawableInput<ProbedSetting>>,
+    node_commands: Vec<DrawableInput<DocumentedCommand>>,
+    sentinel_commands: Vec<DrawableInput<DocumentedCommand>>,
+}
+
+impl BuildInputs {
+    /// Combines the catalogs of the audited build and its baseline, which may be the same.
+    pub fn new(audited: &BuildCatalog, baseline: &BuildCatalog) -> BuildInputs {
+        let mentions = PatchMentions::new(&audited.patch_words);
+        BuildInputs {
+            settings: drawable_settings(&audited.settings, &baseline.settings, &mentions),
+            node_commands: drawable_commands(
+                &audited.node_commands,
+                &baseline.node_commands,
+                &mentions,
+            ),
+            sentinel_commands: drawable_commands(
+                &audited.sentinel_commands,
+                &baseline.sentinel_commands,
+                &mentions,
+            ),
+        }
+    }
+
+    /// Returns the names of the settings and commands that are drawn more often than others.
+    pub fn preferred_names(&self) -> Vec<String> {
+        let settings = self
+            .settings
+            .iter()
+            .map(|input| (&input.name, input.is_preferred));
+        let commands = self.node_commands.iter().chain(&self.sentinel_commands);
+        let mut names = Vec::new();
+        for (name, is_preferred) in
+            settings.chain(commands.map(|input| (&input.name, input.is_preferred)))
+        {
+            if is_preferred && !names.contains(name) {
+                names.push(name.clone());
+            }
+        }
+        names
+    }
+
+    /// Adds settings and commands to the setup with this `number`.
+    pub(super) fn add_to(&self, script: &mut SetupScript<'_>, number: u64) {
+        let with_new = Draw::of(number, "new inputs").once_in(NEW_INPUTS_ONCE_IN);
+        for setting in available(&self.settings, with_new) {
+            // With a stream for each name, a further setting leaves the others unchanged.
+            *script.draw = Draw::of(number, &setting.name);
+            settings::maybe_add(script, setting);
+        }
+        *script.draw = Draw::of(number, "commands");
+        commands::add_steps(
+            script,
+            &available(&self.node_commands, with_new),
+            &available(&self.sentinel_commands, with_new),
+        );
+    }
+}
+
+fn available<T>(inputs: &[DrawableInput<T>], with_new: bool) -> Vec<&DrawableInput<T>> {
+    inputs
+        .iter()
+        .filter(|input| with_new || !input.is_new)
+        .collect()
+}
+
+fn drawable_settings(
+    audited: &BTreeMap<String, ProbedSetting>,
+    baseline: &BTreeMap<String, ProbedSetting>,
+    mentions: &PatchMentions,
+) -> Vec<DrawableInput<ProbedSetting>> {
+    let mut inputs = Vec::new();
+    for (name, setting) in audited {
+        let old = baseline.get(name);
+        let (common, new): (Vec<_>, Vec<_>) = setting.values.iter().cloned().partition(|value| {
+            old.is_some_and(|old| old.default == *value || old.values.contains(value))
+        });
+        for (values, is_new) in [(common, false), (new, true)] {
+            let is_mutable =
+                setting.is_mutable && (is_new || old.is_some_and(|old| old.is_mutable));
+            // The baseline would not start with a new value in its configuration file.
+            if !values.is_empty() && (is_mutable || !is_new) {
+                inputs.push(DrawableInput {
+                    name: name.clone(),
+                    definition: ProbedSetting {
+                        default: setting.default.clone(),
+                        values,
+                        is_mutable,
+                    },
+                    is_preferred: is_new || mentions.has_setting(name),
+                    is_new,
+                });
+            }
+        }
+    }
+    inputs
+}
+
+fn drawable_commands(
+    audited: &BTreeMap<String, DocumentedCommand>,
+    baseline: &BTreeMap<String, DocumentedCommand>,
+    mentions: &PatchMentions,
+) -> Vec<DrawableInput<DocumentedCommand>> {
+    let mut inputs = Vec::new();
+    for (name, command) in audited
+        .iter()
+        .filter(|(name, _)| commands::can_be_sent(name))
+    {
+        let input = |definition: &DocumentedCommand, is_new| DrawableInput {
+            name: name.clone(),
+            definition: definition.clone(),
+            is_preferred: is_new || mentions.has_command(name),
+            is_new,
+        };
+        let old = baseline.get(name);
+        inputs.extend(old.map(|old| input(old, false)));
+        if old.is_none_or(|old| old.arguments != command.arguments) {
+            inputs.push(input(command, true));
+        }
+    }
+    inputs
+}

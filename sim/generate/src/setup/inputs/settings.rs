@@ -1,0 +1,88 @@
+//! The choice of a setting's value, of the nodes that get it, and of the time.
+
+use rebound_sim::real::catalog::ProbedSetting;
+use serde_json::json;
+
+use super::DrawableInput;
+use crate::setup::script::SetupScript;
+
+/// The settings that can stop a deployment from working, or turn a check off. They are drawn rarely,
+/// and hold only for a part of the run.
+const DISRUPTIVE: [&str; 14] = [
+    "cluster-link-sendbuf-limit",
+    "cluster-manual-failover-timeout",
+    "cluster-node-timeout",
+    "cluster-preferred-endpoint-type",
+    "cluster-replica-no-failover",
+    "hz",
+    "import-mode",
+    "loglevel",
+    "min-replicas-to-write",
+    "repl-timeout",
+    "replica-announced",
+    "replica-ignore-maxmemory",
+    "replica-read-only",
+    "timeout",
+];
+
+/// The settings whose small values would lock out Rebound's own connections or its workload. The
+/// module `eviction` sets the memory limits.
+const NEVER_DRAWN: [&str; 4] = ["databases", "maxclients", "maxmemory", "maxmemory-clients"];
+
+/// Decides whether the setup has `setting`, and adds it to the configuration or the timeline.
+pub(super) fn maybe_add(script: &mut SetupScript<'_>, setting: &DrawableInput<ProbedSetting>) {
+    let (name, definition) = (setting.name.as_str(), &setting.definition);
+    let is_disruptive = DISRUPTIVE.contains(&name);
+    let is_number = definition.default.parse::<i64>().is_ok();
+    // A switch selects other code, whereas a number mostly moves a threshold.
+    let once_in = match (setting.is_preferred, is_disruptive, is_number) {
+        (true, false, _) => 2,
+        (true, true, _) | (false, false, false) => 4,
+        (false, false, true) => 12,
+        (false, true, _) => 40,
+    };
+    let is_idle = name.starts_with("cluster-") && !script.is_cluster();
+    if !script.draw.once_in(once_in) || is_idle || NEVER_DRAWN.contains(&name) {
+        return;
+    }
+    let value = script.draw.entry(&definition.values);
+    let change = |value: &str| json!(["CONFIG", "SET", name, value]);
+    let own_value = script.setting(name);
+    if setting.is_new {
+        script.builds_may_differ = true;
+        script.rewind();
+        // The rewrite makes the value survive restarts.
+        script.send_to_all(&json!([change(value), "CONFIG REWRITE"]));
+    } else if is_disruptive && definition.is_mutable {
+        let node = script.random_node();
+        script.jump_to_random_time();
+        script.send(&node, json!([change(value)]));
+        script.wait(100, 900);
+        let restored = own_value
+            .as_deref()
+            .map_or(definition.default.clone(), |own| in_server_units(name, own));
+        script.send(&node, json!([change(&restored)]));
+    } else if definition.is_mutable
+        && script
+            .draw
+            .once_in(if setting.is_preferred { 3 } else { 10 })
+    {
+        let node = script.random_node();
+        script.jump_to_random_time();
+        script.send(&node, json!([change(value)]));
+    } else if own_value.is_none() {
+        script.set_unmodelled(name, value);
+    }
+}
+
+/// Converts a duration in a scenario's `config` to the number that `CONFIG SET` takes.
+fn in_server_units(name: &str, value: &str) -> String {
+    let nanos_per_unit = if name.starts_with("cluster-") {
+        1_000_000
+    } else {
+        1_000_000_000
+    };
+    rebound_engine::Duration::parse(value).map_or(value.to_owned(), |span| {
+        (span.as_nanos() / nanos_per_unit).to_string()
+    })
+}

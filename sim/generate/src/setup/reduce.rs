@@ -1,0 +1,85 @@
+//! The removal of a setup's steps and settings in large groups.
+
+use rebound_sim::scenario::parse;
+use serde_json::Value;
+
+/// The most candidates that are run for the steps, and again for the settings.
+const MAX_TRIES: u32 = 24;
+
+/// Removes halves of the steps and of the settings, then quarters and so on, while `reproduces`
+/// returns `true`. A setup has too many of them to try each one alone.
+///
+/// # Errors
+/// The first error of `reproduces`.
+pub fn without_unneeded_groups<E>(
+    mut scenario: Value,
+    mut reproduces: impl FnMut(&Value) -> Result<bool, E>,
+) -> Result<Value, E> {
+    for field in ["timeline", "server_config"] {
+        let (mut size, mut tries) = (length(&scenario[field]), 0);
+        while size > 2 {
+            size = size.div_ceil(2);
+            // The drawn steps are at the end, and are the least likely to matter.
+            let mut end = length(&scenario[field]);
+            while end > 0 && tries < MAX_TRIES {
+                let start = end.saturating_sub(size);
+                let mut smaller = scenario.clone();
+                remove_range(&mut smaller[field], start, end);
+                if parse(&smaller.to_string(), "smaller.json").is_ok() {
+                    tries += 1;
+                    if reproduces(&smaller)? {
+                        scenario = smaller;
+                    }
+                }
+                end = start;
+            }
+        }
+    }
+    Ok(scenario)
+}
+
+fn length(collection: &Value) -> usize {
+    let members = || collection.as_object().map_or(0, |members| members.len());
+    collection.as_array().map_or_else(members, Vec::len)
+}
+
+fn remove_range(collection: &mut Value, start: usize, end: usize) {
+    if let Value::Array(elements) = collection {
+        elements.drain(start..end);
+    } else if let Value::Object(members) = collection {
+        let names: Vec<String> = members.keys().take(end).skip(start).cloned().collect();
+        members.retain(|name, _| !names.contains(name));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn one_step_and_one_setting_among_many_are_found_in_few_runs() {
+        let step = |index| json!({"at": "1s", "do": {"send": {"node": "a", "run": [format!("ECHO {index}")]}}});
+        let scenario = json!({
+            "name": "many",
+            "nodes": [{"name": "a"}],
+            "timeline": Value::from_iter((0..60).map(step)),
+            "server_config": Value::from_iter((0..30).map(|index| (format!("setting-{index}"), "1"))),
+        });
+        let has_both = |scenario: &Value| {
+            ["ECHO 37", "setting-11"]
+                .iter()
+                .all(|part| scenario.to_string().contains(part))
+        };
+        let mut runs = 0;
+        let Ok(small) = without_unneeded_groups(scenario, |candidate| {
+            runs += 1;
+            Ok::<_, Infallible>(has_both(candidate))
+        });
+        assert!(has_both(&small) && runs <= 20, "{runs}");
+        assert!(length(&small["timeline"]) <= 2 && length(&small["server_config"]) <= 2);
+    }
+}
