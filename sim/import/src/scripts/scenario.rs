@@ -1,4 +1,4 @@
-//! Fits a drill to pods that run their own scripts: DNS names, shared machines and start times.
+//! Fits a drill to pods that run their own scripts: DNS names and start times.
 
 use std::collections::BTreeMap;
 
@@ -15,15 +15,6 @@ const LATEST_END: u64 = 3_450;
 pub(super) fn adapt(plan: &Plan, pods: &[ManifestPod<'_>]) -> Result<Plan, String> {
     let mut document = Value::clone(&plan.written);
     document["dns"]["records"] = dns_records(pods).into();
-    for pod in pods.iter().filter(|pod| pod.members.len() > 1) {
-        for (name, _) in &pod.members {
-            if let Some(entry) = entry_of(&mut document, plan, name)
-                && entry["machine"].is_null()
-            {
-                entry["machine"] = pod.name.into();
-            }
-        }
-    }
     let ready = pods
         .iter()
         .map(ManifestPod::ready_after_seconds)
@@ -38,11 +29,11 @@ pub(super) fn adapt(plan: &Plan, pods: &[ManifestPod<'_>]) -> Result<Plan, Strin
         .any(|step| terminates(step) && step["then"] == true);
     let mut steps = Vec::new();
     for mut step in written.iter().cloned() {
-        if terminates(&step) && step["then"] == true {
+        // The containers of one pod are terminated together.
+        if terminates(&step) && step["then"] == true && !steps.last().is_some_and(terminates) {
             step["after"] = format!("{ready}s").into();
         }
-        let is_alone = is_rolling && plan.written["nodes"][0]["machine"].is_null();
-        steps.extend(with_sidecars(step, if is_alone { pods } else { &[] }));
+        steps.push(step);
     }
     document["timeline"] = steps.into();
     let is_sequential = is_rolling
@@ -65,45 +56,6 @@ pub(super) fn adapt(plan: &Plan, pods: &[ManifestPod<'_>]) -> Result<Plan, Strin
             error.path, error.message
         )
     })
-}
-
-/// Returns the entry of a node or a Sentinel.
-fn entry_of<'d>(document: &'d mut Value, plan: &Plan, name: &str) -> Option<&'d mut Value> {
-    let Some(number) = name.strip_prefix("sentinel/") else {
-        return document["nodes"]
-            .as_array_mut()?
-            .iter_mut()
-            .find(|node| node["name"] == name);
-    };
-    let instances = &mut document["sentinel"]["instances"];
-    if instances.is_null() {
-        *instances = plan.sentinels().map(|_| json!({})).collect();
-    }
-    instances.get_mut(number.parse::<usize>().ok()?)
-}
-
-/// Makes a step that terminates or restarts a node do so for its whole pod.
-fn with_sidecars(step: Value, pods: &[ManifestPod<'_>]) -> Vec<Value> {
-    let mut steps = vec![step.clone()];
-    for pod in pods {
-        for (sidecar, _) in &pod.members[1..] {
-            for kind in ["terminate", "restart"]
-                .into_iter()
-                .filter(|kind| step["do"][kind]["node"] == pod.members[0].0)
-            {
-                let mut action = step["do"].clone();
-                action[kind]["node"] = json!(sidecar);
-                steps.push(json!({"then": true, "do": action}));
-                if kind == "restart" {
-                    steps.insert(
-                        0,
-                        json!({"then": true, "wait_for": {"node": sidecar, "is": "stopped"}}),
-                    );
-                }
-            }
-        }
-    }
-    steps
 }
 
 /// Returns a record for each pod and Service. A Service of several pods leads only to the ready ones.
