@@ -73,9 +73,16 @@ impl Check for ErrorSurfacedCheck {
                 } else {
                     ("application", "")
                 };
+                let recording = self
+                    .plan
+                    .visit
+                    .as_ref()
+                    .filter(|_| kind.text == ErrorKind::Other.text());
+                let reply =
+                    recording.and_then(|clients| clients.command_error(command.0, command.1));
                 let why = format!(
                     "{more}: the {subject} got \"{}\"{}{end}.",
-                    kind.text.trim_start_matches('-'),
+                    reply.unwrap_or(kind.text.trim_start_matches('-')),
                     from.unwrap_or_default()
                 );
                 RawFinding::of_command(cause, at, command, why)

@@ -202,6 +202,12 @@ pub trait RecordedClients: Debug + Send + Sync {
         None
     }
 
+    /// Returns the text of the error reply that ended a client's command.
+    #[doc(hidden)]
+    fn command_error(&self, _client: ClientId, _command: u32) -> Option<&str> {
+        None
+    }
+
     /// Returns the slot of a client's command, which its trace events do not show.
     #[doc(hidden)]
     fn command_slot(&self, _client: ClientId, _command: u32) -> Option<HashSlot> {

@@ -16,7 +16,7 @@ use rebound_sim::valkey::{CommandKind, ExternalRequestId};
 use super::clients::InferredClients;
 use super::history::SessionOperationHistory;
 use super::resends::{self, MAX_RESEND_DELAY, Resend};
-use super::{senders, unanswered};
+use super::{scripts, senders, unanswered};
 use crate::config::SessionConfig;
 use crate::observer::{
     AttemptId, AttemptOutcome, ObservedConnection, RequestAttempt, TrafficObserver,
@@ -59,6 +59,7 @@ pub(crate) struct ClientCommands {
 impl ClientCommands {
     pub(super) fn of(config: &SessionConfig, mut facts: TrafficObserver) -> ClientCommands {
         unanswered::settle(&mut facts);
+        scripts::fail_unloaded(&mut facts);
         let senders = senders::identify_senders(&facts);
         let resends = resends::find(&facts, &senders);
         let clients = InferredClients::of(&facts, config.program_count(), &senders, &resends);

@@ -4,6 +4,8 @@
 //! Only executions that the final data contains count. If a failover has undone the first one, the
 //! resend was needed, and a popped element is back in its list.
 
+use std::collections::BTreeMap;
+
 use rebound_engine::CompactSort;
 use rebound_sim::check::{NodeAtEnd, RawFinding};
 use rebound_sim::observed::UnjudgedRun;
@@ -126,6 +128,30 @@ impl<'a> SurvivingWrites<'a> {
             }
         }
         records
+    }
+
+    /// Maps each write of a resend that a failover has undone to a surviving write of an earlier
+    /// attempt. Such a command took effect once, so it is not lost.
+    pub(super) fn surviving_originals(&self) -> BTreeMap<WriteId, WriteId> {
+        let (facts, mut originals) = (&self.all.facts, BTreeMap::new());
+        let survives =
+            |attempt: &&RequestAttempt| self.holders.iter().any(|node| contains(node, attempt));
+        for command in self.all.resent_commands() {
+            let last = facts.attempt(command.last);
+            if survives(&last) || last.repeat_effect.consumes() {
+                continue;
+            }
+            let earlier = |id: &AttemptId| {
+                let resend = self.all.resends.get(id)?;
+                resend.is_certain.then_some(resend.earlier)
+            };
+            let attempts = std::iter::successors(earlier(&command.last), earlier);
+            if let Some(original) = attempts.map(|id| facts.attempt(id)).find(survives) {
+                let kept = WriteId(original.writes.start);
+                originals.extend(last.writes.clone().map(|write| (WriteId(write), kept)));
+            }
+        }
+        originals
     }
 
     fn describe_duplicate(

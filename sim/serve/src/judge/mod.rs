@@ -3,6 +3,7 @@
 //! | Module | Conclusion |
 //! |---|---|
 //! | `unanswered` | The outcome of each attempt that got no reply |
+//! | `scripts` | The outcome of each attempt that got `NOSCRIPT` |
 //! | `senders`, `clients` | The connections that belong to one client |
 //! | `resends`, `commands` | The attempts that belong to one command, and its hops |
 //! | `outages`, `consumers` | The periods without service |
@@ -21,6 +22,7 @@ mod messages;
 mod outages;
 mod recording;
 mod resends;
+mod scripts;
 mod senders;
 mod unanswered;
 

@@ -33,6 +33,8 @@ pub(crate) struct JudgedRecording {
     stalls: Vec<ClientStall>,
     /// See [`confirmations`].
     confirmations: BTreeMap<(u32, AttemptId), bool>,
+    /// See [`SurvivingWrites::surviving_originals`].
+    surviving_originals: BTreeMap<WriteId, WriteId>,
     ordinary_dial_counts: Vec<u32>,
     channels: BTreeMap<u32, String>,
     unmodelled_commands: Option<String>,
@@ -71,6 +73,7 @@ impl JudgedRecording {
         let writes = SurvivingWrites::new(plan, &all, &run);
         let repetitions = writes.find_duplicates(&mut findings);
         findings.extend(writes.find_lost_pops());
+        let surviving_originals = writes.surviving_originals();
         all.add_records(repetitions);
         let missed = messages::find_missed(plan, &all);
         findings.extend(missed.findings);
@@ -88,6 +91,7 @@ impl JudgedRecording {
             cut_short: coverage::describe_early_end(config, &commands),
             stalls,
             confirmations: confirmations(&commands.facts),
+            surviving_originals,
             ordinary_dial_counts: coverage::ordinary_dial_counts(plan, &commands, &outages),
             channels: model
                 .store
@@ -144,7 +148,8 @@ impl RecordedClients for JudgedRecording {
     }
 
     fn stored(&self, write: WriteId) -> Option<WriteId> {
-        self.commands.history.to_server_write_id(write)
+        let write = self.commands.history.to_server_write_id(write)?;
+        Some(*self.surviving_originals.get(&write).unwrap_or(&write))
     }
 
     fn is_confirmed_by_wait(&self, client: ClientId, command: u32) -> Option<bool> {
@@ -175,6 +180,11 @@ impl RecordedClients for JudgedRecording {
             .texts
             .key(attempt.request)
             .filter(|_| is_key)
+    }
+
+    fn command_error(&self, client: ClientId, command: u32) -> Option<&str> {
+        self.reply(self.last_attempt(client, command)?.request)?
+            .strip_prefix('-')
     }
 
     fn command_slot(&self, client: ClientId, command: u32) -> Option<HashSlot> {

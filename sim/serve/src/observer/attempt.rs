@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rebound_engine::Time;
 use rebound_sim::client::CommandOutcome;
-use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot};
+use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, HashSlot};
 
 use crate::classify::{RepeatEffect, is_subscription};
 
@@ -82,4 +82,10 @@ pub(crate) enum AttemptOutcome {
     /// It got the redirect with this index.
     Redirected(u32),
     Failed(CommandOutcome),
+}
+
+impl AttemptOutcome {
+    /// A failure with an error that the model does not have. Findings quote the reply.
+    pub(crate) const OTHER_ERROR: AttemptOutcome =
+        AttemptOutcome::Failed(CommandOutcome::Error(ErrorKind::Other));
 }

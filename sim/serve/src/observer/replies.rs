@@ -18,6 +18,10 @@ const USAGE_ERRORS: [ErrorKind; 9] = [
     ErrorKind::WatchInTransaction,
 ];
 
+/// The errors that depend on a server's state or configuration, and that the model does not have.
+/// They count only for commands, because libraries ignore them in optional parts of a handshake.
+const SERVER_STATE_ERRORS: [&str; 5] = ["BUSY", "MISCONF", "NOAUTH", "NOPERM", "OOM"];
+
 impl TrafficObserver {
     /// Records that bytes have reached a client's socket.
     pub(crate) fn on_delivered(&mut self, connection: u32, bytes: usize) {
@@ -66,6 +70,8 @@ impl TrafficObserver {
             }
             return;
         };
+        let is_refused = code.is_some_and(|code| SERVER_STATE_ERRORS.contains(&code));
+        let failure = failure.or(is_refused.then_some(AttemptOutcome::OTHER_ERROR));
         let attempt = &mut self.attempts[id as usize];
         if awaited.ends_attempt {
             // The reads of a client in real time cannot be seen.

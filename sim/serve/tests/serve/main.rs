@@ -1,7 +1,7 @@
 //! Sessions of given steps, without sockets or a clock. `tests/cli/serve` has those with both.
 
 mod dialogues;
+mod judging;
 mod queues;
-mod reconstruct;
 mod script;
 mod topology;

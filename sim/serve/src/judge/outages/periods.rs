@@ -30,6 +30,8 @@ pub(super) struct UnservedPeriod {
     refused_by: Option<NodeId>,
     /// The longest time between two of its setbacks.
     retry_interval: Duration,
+    /// True if one of its commands was still waiting for a reply when the client stopped.
+    is_still_waiting: bool,
 }
 
 /// The time between two served commands.
@@ -145,7 +147,8 @@ impl OutagePeriodFinder<'_> {
                 .times(2 * period.failed_attempts.min(1));
             let ended = self.end_if_idle(gap, period, left, quiet);
             period.until = left;
-            ended
+            // A final check of the data on a new connection is no recovery.
+            ended.filter(|_| !period.is_still_waiting)
         };
         periods.push(ended.unwrap_or(period));
     }
@@ -183,6 +186,7 @@ impl OutagePeriodFinder<'_> {
             example: gap.neighbour,
             refused_by: None,
             retry_interval: Duration::ZERO,
+            is_still_waiting: false,
         });
         period.retry_interval = period.retry_interval.max(since.since(period.until));
         (period.since, period.until) = (period.since.min(since), period.until.max(setback.until));
@@ -193,6 +197,12 @@ impl OutagePeriodFinder<'_> {
                 AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(CommandOutcome::Error(_))
             );
             period.refused_by = self.all.connection_of(attempt).node.filter(|_| is_refusal);
+            let is_given_up_at_end = attempt.outcome
+                == AttemptOutcome::Failed(CommandOutcome::TimedOut)
+                && attempt.ended >= self.plan.limits.load_until
+                && attempt.ended.since(since) > MAX_RESEND_DELAY;
+            period.is_still_waiting |=
+                is_given_up_at_end || attempt.outcome == AttemptOutcome::Unanswered;
             if period.failed_attempts == 0 {
                 period.example = id;
             }

@@ -1,4 +1,4 @@
-//! Reconstruction of clients, commands and findings from the wire.
+//! The clients, commands and findings that the wire shows.
 
 use rebound_serve::{ClientAction, ServeEndReason};
 use rebound_sim::results::{RunReport, Verdict};
@@ -328,4 +328,70 @@ fn a_client_that_repeats_itself_retries_only_at_once_or_beside_other_work() {
         let (run, _) = script.judge();
         assert_eq!(run.commands.failed, failed, "{between} {again}");
     }
+}
+
+#[test]
+fn a_write_is_not_lost_if_only_its_resend_is_undone() {
+    let clog = json!({"from": "clients", "to": "old", "direction": "backward", "lasts": "1s"});
+    let timeline = [
+        json!({"at": "1s", "do": {"clog": clog}}),
+        operator("2s", "new", "REPLICAOF NO ONE"),
+        operator("3s", "old", "REPLICAOF new 6379"),
+    ];
+    for (second, lost) in [("RPUSH jobs 1", 0), ("RPUSH jobs 2", 1)] {
+        let mut script = Script::of(json!({"clients": [{"name": "app"}], "timeline": timeline}));
+        let on = script.open(0, "");
+        script
+            .at(1_100)
+            .say(on, "RPUSH jobs 1")
+            .at(1_900)
+            .act(ClientAction::Close { on });
+        script.at(2_500).open(0, second);
+        assert_eq!(script.judge().0.writes.lost, lost, "{second}");
+    }
+}
+
+#[test]
+fn noscript_is_a_failure_unless_the_client_loads_the_script() {
+    let source = "return redis.call('INCR', KEYS[1])";
+    let call = format!("EVALSHA {} 1 k", sha1_smol::Sha1::from(source).digest());
+    for (next, failed) in [
+        (format!("EVAL \"{source}\" 1 k"), 0),
+        ("SET k v".to_owned(), 1),
+    ] {
+        let mut script = Script::of(json!({}));
+        let on = script.open(0, &call);
+        let (run, _) = script.say(on, &next).judge();
+        let quotes = run
+            .findings
+            .iter()
+            .filter(|finding| finding.why.contains("got \"NOSCRIPT"));
+        assert_eq!(
+            [run.commands.failed, quotes.count() as u64],
+            [failed; 2],
+            "{run:?}"
+        );
+    }
+}
+
+#[test]
+fn a_final_read_does_not_end_the_outage_of_a_write_that_hung() {
+    let timeline = [operator("1s", "old", "CLIENT PAUSE 60000 WRITE")];
+    let mut script = Script::of(
+        json!({"timeline": timeline, "phases": {"faults_until": "2s", "load_until": "5s"}}),
+    );
+    let on = script.open(0, "CLIENT SETNAME app\nSET k 1");
+    script
+        .at(1_100)
+        .say(on, "SET k 2")
+        .at(5_100)
+        .act(ClientAction::Close { on });
+    script.open(0, "CLIENT SETNAME app\nGET k");
+    let (run, _) = script.judge();
+    assert!(
+        run.findings
+            .iter()
+            .any(|finding| finding.cause == "never-recovered"),
+        "{run:?}"
+    );
 }
