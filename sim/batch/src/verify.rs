@@ -223,7 +223,7 @@ impl RunSpec {
 
     /// Repeats the run concurrently if it fits in `memory` bytes, and afterwards otherwise.
     fn reproduce_within(&self, memory: u64) -> impl FnOnce(&RunReport) -> Result<(), Error> {
-        // The memory estimate does not include the transcript of real clients.
+        // The memory estimate does not include the recording of real clients.
         let is_small = self.plan.peak_memory() <= memory && !self.plan.has_external_clients();
         let ahead = (is_small && crate::pool::available_threads() > 1).then(|| {
             let mut case = self.clone();

@@ -78,11 +78,12 @@ impl Check for DivergedReplicaCheck {
                 "{lead}{} is {at_primary} on {primary} and {at_replica} on {replica}.{more}",
                 first.key
             );
-            let found = RawFinding::of_nodes(Cause::DifferentData, at, why)
-                .with_details(first.details.clone())
-                .with_details((offset == 0).then_some(FindingDetail::OffsetZero));
-            findings.add(found.cause, || {
-                found.about_node(node).during(Time::ZERO, at)
+            let offset_zero = (offset == 0).then_some(FindingDetail::OffsetZero);
+            findings.add(Cause::DifferentData, || {
+                RawFinding::of_nodes(Cause::DifferentData, at, why)
+                    .about_node(node)
+                    .during(Time::ZERO, at)
+                    .with_details(first.details.iter().cloned().chain(offset_zero))
             });
         }
     }

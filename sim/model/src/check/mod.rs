@@ -6,6 +6,7 @@
 mod bounce;
 mod chains;
 mod connection_storm;
+mod detailed_finding;
 mod diverged_replica;
 mod duplicate_write;
 mod early_unblock;
@@ -43,8 +44,9 @@ mod undone_migration;
 mod unvoted_election;
 mod write_provenance;
 
-#[doc(hidden)]
 pub use crate::compat::check::*;
+#[doc(hidden)]
+pub(crate) use detailed_finding::DetailedFinding;
 pub(crate) use event_kind::EventKind;
 pub use linearizability::OperationHistorySink;
 pub use primaries::PrimaryTracker;
@@ -85,7 +87,7 @@ use crate::inspection::InspectedNodeState;
 use crate::trace::{Event, LostWritesByTime};
 use rebound_client::{ClientId, WaitReason};
 use rebound_engine::Time;
-use rebound_scenario::results::FindingDetail;
+
 use rebound_scenario::results::{
     Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, RedirectChainHop,
 };
@@ -115,8 +117,6 @@ pub struct RawFinding {
     pub period: (Time, Time),
     /// The failover events of that period, filled in by [`Checks::take_findings`].
     pub events: Vec<FailoverEvent>,
-    /// The facts that are more specific than the cause.
-    pub details: Vec<FindingDetail>,
 }
 
 impl RawFinding {
@@ -133,7 +133,6 @@ impl RawFinding {
             node: None,
             period: (at, at),
             events: Vec::new(),
-            details: Vec::new(),
         }
     }
 
@@ -141,15 +140,6 @@ impl RawFinding {
     fn about_node(self, node: impl Into<Option<NodeId>>) -> RawFinding {
         let node = node.into();
         RawFinding { node, ..self }
-    }
-
-    /// Adds facts that are more specific than the cause.
-    pub(crate) fn with_details(
-        mut self,
-        details: impl IntoIterator<Item = FindingDetail>,
-    ) -> RawFinding {
-        self.details.extend(details);
-        self
     }
 
     /// Sets the period that the finding covers.
@@ -207,7 +197,7 @@ struct CauseFindings {
     total: u64,
     /// The affected clients, one bit each.
     affected_clients: Vec<u64>,
-    kept_findings: Vec<RawFinding>,
+    kept_findings: Vec<DetailedFinding>,
 }
 
 impl Findings {
@@ -231,7 +221,11 @@ impl Findings {
     }
 
     /// Counts a finding. Calls `found`, which formats it, only if it is kept.
-    pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> RawFinding) {
+    pub(crate) fn add<F: Into<DetailedFinding>>(
+        &mut self,
+        cause: Cause,
+        found: impl FnOnce() -> F,
+    ) {
         if self.is_disabled(cause) {
             return;
         }
@@ -239,7 +233,7 @@ impl Findings {
         let by_cause = self.by_cause(cause);
         by_cause.total += 1;
         if by_cause.total <= kept {
-            by_cause.kept_findings.push(found());
+            by_cause.kept_findings.push(found().into());
         }
     }
 
@@ -309,13 +303,13 @@ impl Findings {
 
     /// Removes the kept findings, sorted by the severity of check and cause, then by time. The
     /// counts stay.
-    fn take(&mut self) -> Vec<RawFinding> {
+    fn take(&mut self) -> Vec<DetailedFinding> {
         let kept = self
             .by_cause
             .iter_mut()
             .map(|by_cause| &mut by_cause.kept_findings);
-        let mut kept: Vec<RawFinding> = kept.flat_map(std::mem::take).collect();
-        kept.sort_by_key(|found| (found.cause.check(), found.cause, found.at));
+        let mut kept: Vec<_> = kept.flat_map(std::mem::take).collect();
+        kept.sort_by_key(|DetailedFinding { raw, .. }| (raw.cause.check(), raw.cause, raw.at));
         kept
     }
 }
@@ -664,9 +658,15 @@ impl Checks {
 
     /// Removes and returns the first few findings of each cause, the most severe check first.
     pub fn take_findings(&mut self) -> Vec<RawFinding> {
+        let kept = self.take_detailed_findings().into_iter();
+        kept.map(|finding| finding.raw).collect()
+    }
+
+    /// Like [`Checks::take_findings`], but keeps the details.
+    pub(crate) fn take_detailed_findings(&mut self) -> Vec<DetailedFinding> {
         let mut kept = self.findings.take();
-        for found in &mut kept {
-            found.events = self.state.failovers.explain(found, &self.state.primaries);
+        for DetailedFinding { raw, .. } in &mut kept {
+            raw.events = self.state.failovers.explain(raw, &self.state.primaries);
         }
         kept
     }

@@ -9,7 +9,7 @@ use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, T
 use super::dispatch::ReceivingEndpoint;
 use super::process::{HostOwner, Process, SocketOwner};
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState};
-use crate::check::RawFinding;
+use crate::check::{DetailedFinding, RawFinding};
 use crate::dns::DnsResolver;
 use crate::real::{
     ConnectDestination, Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError,
@@ -208,11 +208,11 @@ impl SocketOwner for RealProcess {
 }
 
 /// Returns the finding that an effect reports, if it reports one.
-fn to_finding(effect: Effect, now: Time) -> Option<RawFinding> {
+fn to_finding(effect: Effect, now: Time) -> Option<DetailedFinding> {
     if let Effect::Crashed(why) = effect {
-        Some(RawFinding::of_nodes(Cause::ServerCrashed, now, why))
+        Some(RawFinding::of_nodes(Cause::ServerCrashed, now, why).into())
     } else if let Effect::Violation(cause, why) = effect {
-        Some(RawFinding::of_nodes(cause, now, why))
+        Some(RawFinding::of_nodes(cause, now, why).into())
     } else if let Effect::DetailedViolation(cause, why, details) = effect {
         Some(RawFinding::of_nodes(cause, now, why).with_details(details))
     } else {
@@ -312,8 +312,8 @@ impl ActiveRun<'_> {
         self.sink.server_coverage(&coverage);
         for effect in effects {
             if let Some(mut found) = to_finding(effect, sched.now()) {
-                if found.cause == Cause::ServerCrashed {
-                    found.why.insert_str(0, "During the final inspection: ");
+                if found.raw.cause == Cause::ServerCrashed {
+                    found.raw.why.insert_str(0, "During the final inspection: ");
                 }
                 self.report_violation(found);
             }
@@ -321,12 +321,12 @@ impl ActiveRun<'_> {
         Ok(())
     }
 
-    fn report_violation(&mut self, found: RawFinding) {
+    fn report_violation(&mut self, found: DetailedFinding) {
         let findings = &mut self.state.recorder.checks.findings;
-        if found.cause == Cause::MissingFile {
-            findings.missing_file = Some(found.why);
+        if found.raw.cause == Cause::MissingFile {
+            findings.missing_file = Some(found.raw.why);
         } else {
-            findings.add(found.cause, || found);
+            findings.add(found.raw.cause, || found);
         }
     }
 

@@ -14,7 +14,7 @@ use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
 use super::recorder::TraceRecorder;
-use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
+use crate::check::{DetailedFinding, NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
 use crate::observed::{ObservedRun, RunConclusion};
 use crate::real::RealServersReport;
 
@@ -147,8 +147,8 @@ impl TraceRecorder {
             (false, false) => Verdict::Clean,
         };
         let causes = self.checks.causes();
-        let mut found = self.checks.take_findings();
-        found.sort_by_key(|found| harm::finding_sort_key(found, conclusion.at));
+        let mut found = self.checks.take_detailed_findings();
+        found.sort_by_key(|found| harm::finding_sort_key(&found.raw, conclusion.at));
         let mut commands = self.counters.commands.clone();
         commands.unfinished = self.counters.open_commands();
         let groups = self.metrics.groups();
@@ -214,14 +214,23 @@ fn resyncs_by_name(
 }
 
 /// Formats a finding for the report.
-fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFinding) -> Finding {
+fn format_finding(
+    plan: &Plan,
+    behaviour: &Behaviour,
+    seed: u64,
+    found: DetailedFinding,
+) -> Finding {
+    let DetailedFinding {
+        raw: found,
+        details,
+    } = found;
     let mut data = FindingCauseAndSubjects::new(found.cause);
     data.node = found.node;
     data.client = found.command.map(|(client, _, _)| client).or(found.client);
     data.command = found.command.map(|(_, number, kind)| (number, kind));
     data.period = Some(found.period).filter(|(since, until)| since < until);
     data.events = found.events;
-    data.details = found.details;
+    data.details = details;
     let client = data.client.map(|client| plan.client_name(client));
     let whose = client
         .as_ref()
