@@ -16,22 +16,18 @@
 //! # }
 //! ```
 //!
-//! The crate has two layers. `kernel` serves one server's system calls in virtual time. `hosted`
-//! configures the servers, connects them to the simulated network, and derives trace events from
-//! their replies and logs. Both need Linux on x86-64; elsewhere `behaviour` returns an error.
+//! `rebound-kernel` serves each server's system calls in virtual time. This crate configures the
+//! servers, connects them to the simulated network, and derives trace events from their replies and
+//! logs. That needs Linux on x86-64; elsewhere `behaviour` returns an error.
 
 #[doc(hidden)]
 pub mod cluster_nodes;
 pub mod config_files;
-#[doc(hidden)]
-pub mod container;
 pub mod coverage;
 mod debug_info;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod hosted;
 pub mod info;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod kernel;
 mod program;
 #[doc(hidden)]
 pub mod programs;
@@ -53,7 +49,7 @@ pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinar
 #[doc(hidden)]
 pub fn remove_run_directories_before_exit() {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    kernel::directory::remove_all_before_exit();
+    rebound_kernel::directory::remove_all_before_exit();
 }
 
 impl ServerBinarySelection {

@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
+use rebound_kernel::{FileId, OpenFileTable};
+
 use super::command_names::CommandNames;
-use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
 

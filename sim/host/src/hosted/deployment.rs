@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
+use rebound_kernel::{EmulatedKernel, FileId};
 use rebound_net::HostId;
 use rebound_sim::real::{
     Context, Effect, FinalNodeState, Input, ServerError, SocketId, simulated_ip,
@@ -23,7 +24,6 @@ use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{OperatorCommand, OperatorCommandSource, OperatorConnection, Relay};
 use super::scripts::{AfterScript, NodeScriptRunner, ScriptHost};
 use super::turn::Turn;
-use crate::kernel::{EmulatedKernel, FileId};
 use crate::reply::Resp;
 
 /// The servers of one scenario, for one run after another. A server is known by its index in

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, Time};
+use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{
@@ -15,7 +16,6 @@ use rebound_sim::trace::ServerCoverage;
 use super::deployment::RealServerDeployment;
 use super::launch::{VerifiedBinarySet, is_script_socket, owning_server};
 use super::{inspection, warm_up};
-use crate::kernel::FileId;
 
 impl ServerLauncher for VerifiedBinarySet {
     fn query_catalog(&self) -> Result<BuildCatalog, ServerError> {

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::real::SocketId;
 
 use super::launch::{is_script_socket, owning_server};
-use crate::kernel::FileId;
 
 /// A loop is this many attempts, each within [`LOOP_GAP`] of the last. No cron reconnects that fast.
 const LOOP_ATTEMPTS: u32 = 20;

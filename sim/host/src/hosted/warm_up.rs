@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::FileId;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::real::{ConnectDestination, Context, Effect, Input, ServerError, SocketId};
 use rebound_sim::results::Cause;
@@ -23,7 +24,6 @@ use super::observe::ObserverQuery;
 use super::redials::{RedialThrottle, WarmUpDial};
 use super::scripts::initial_start_error;
 use crate::NodeScriptKind;
-use crate::kernel::FileId;
 
 /// The timeout for the initial synchronization, in addition to the configured delays.
 const SYNC_TIMEOUT: Duration = Duration::secs(60);

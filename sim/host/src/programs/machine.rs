@@ -2,23 +2,24 @@
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
-use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use rebound_engine::Time;
+use rebound_kernel::traced::{
+    FilePolicy, HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, TracedKernel,
+    TracedKernelError, TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
+};
+use rebound_kernel::{FileId, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
 use rebound_sim::scenario::programs::ProgramExecution;
 
+use super::history::ProgramHistory;
 use super::{
     ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramMachineOptions,
     ProgramOutput, ProgramSocket,
 };
-use crate::kernel::traced::{
-    HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, TracedKernel, TracedKernelError,
-    TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
-};
-use crate::kernel::{FileId, KernelOutput};
 
 const SERVER_NAMES: &[&str] = &[
     "valkey-server",
@@ -26,6 +27,28 @@ const SERVER_NAMES: &[&str] = &[
     "redis-server",
     "redis-sentinel",
 ];
+
+const FILE_POLICY: FilePolicy = FilePolicy {
+    is_unlisted: holds_only_reports,
+    // The files of other runs, and of a server that is installed on the real machine.
+    hidden_from_containers: &["/dev/shm", "/etc/redis", "/etc/valkey", "/usr/local/etc"],
+    // The accounts of the official images.
+    container_files: &[
+        (
+            "/etc/passwd",
+            "root:x:0:0::/:/bin/sh\nredis:x:999:999::/:/bin/sh\nvalkey:x:999:999::/:/bin/sh\n",
+        ),
+        ("/etc/group", "root:x:0:\nredis:x:999:\nvalkey:x:999:\n"),
+    ],
+};
+
+/// Returns whether a directory exists only because Rebound has written to `reports/out`. Python lists
+/// a script's directory, so writing the report of a seed would otherwise move that seed's heap.
+fn holds_only_reports(path: &Path) -> bool {
+    path.ends_with("reports")
+        && path.join("out").is_dir()
+        && fs::read_dir(path).is_ok_and(|entries| entries.count() == 1)
+}
 
 impl From<TracedKernelError> for ProgramError {
     fn from(error: TracedKernelError) -> ProgramError {
@@ -79,6 +102,7 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
 /// or drop it.
 pub struct ProgramMachine {
     kernel: TracedKernel,
+    history: ProgramHistory,
     /// The sockets that the caller knows from [`ProgramOutput::Connect`] or from `accept`.
     connections: BTreeSet<FileId>,
     /// The socket whose close, which is the next output, sends a reset.
@@ -107,6 +131,7 @@ impl ProgramMachine {
                 volume: options.volume.as_deref(),
             },
             container: options.container.as_ref(),
+            file_policy: &FILE_POLICY,
             seed: options.seed,
             address: options.address,
             host_name: &options.host_name,
@@ -119,6 +144,7 @@ impl ProgramMachine {
         })?;
         Ok(ProgramMachine {
             kernel,
+            history: ProgramHistory::default(),
             connections: BTreeSet::new(),
             resetting: None,
         })
@@ -166,7 +192,10 @@ impl ProgramMachine {
                         outputs.push(ProgramActivity::TimeLimits(ProgramSocket(socket.0), limits));
                     }
                 }
-                TracedOutput::Line(line) => outputs.push(ProgramOutput::Line(line).into()),
+                TracedOutput::Line { process, bytes } => {
+                    outputs.push(ProgramOutput::Line(self.history.on_line(process, &bytes)).into())
+                }
+                TracedOutput::Process(pid, change) => self.history.on_change(pid, change),
                 TracedOutput::InterceptedExec(arguments) => {
                     outputs.push(ProgramOutput::ServerExec { arguments }.into())
                 }
@@ -355,12 +384,20 @@ impl ProgramMachine {
         self.kernel.is_mounted(path.as_ref())
     }
 
+    fn record_remaining_lines(&mut self) {
+        for output in self.kernel.take_remaining_output() {
+            if let TracedOutput::Line { process, bytes } = output {
+                self.history.on_line(process, &bytes);
+            }
+        }
+    }
+
     /// Adds the end of the output to an error, because the run will have no report that shows it.
     fn with_output(&mut self, error: &TracedKernelError) -> ProgramError {
         const LINES: usize = 5;
         const LINE_CHARS: usize = 120;
-        self.kernel.flush_standard_output();
-        ProgramError(match &self.kernel.history.tail(LINES, LINE_CHARS)[..] {
+        self.record_remaining_lines();
+        ProgramError(match &self.history.tail(LINES, LINE_CHARS)[..] {
             [] => error.to_string(),
             lines => format!("{error}. Its output ends: {}", lines.join(" | ")),
         })
@@ -368,19 +405,19 @@ impl ProgramMachine {
 
     /// Returns the line of its output that best explains a failure.
     pub fn last_message(&self) -> Option<String> {
-        self.kernel.history.last_message()
+        self.history.last_message()
     }
 
     /// Returns the end of its output and its failed children. Call this after its last turn.
     pub fn summarize(&mut self) -> ProgramExecution {
-        self.kernel.flush_standard_output();
-        self.kernel.history.summarize()
+        self.record_remaining_lines();
+        self.history.summarize()
     }
 
     /// Copies its output and the files that it has written to `directory`, with secrets masked. Returns
     /// each copy that could not be made, with the reason.
     pub fn export_files(&self, directory: &Path) -> Vec<(PathBuf, io::Error)> {
-        self.kernel.export_files(directory)
+        super::export::export_files(&self.kernel, self.history.output(), directory)
     }
 
     /// Returns the system calls that have failed because Rebound does not simulate them.

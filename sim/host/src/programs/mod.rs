@@ -4,6 +4,10 @@
 //! the caller gives it turns and inputs, and carries out its [`ProgramOutput`].
 
 mod command;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod export;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod history;
 #[cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64")),
     path = "unavailable.rs"
@@ -19,7 +23,6 @@ use std::path::PathBuf;
 use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
 
-use crate::container::ContainerView;
 pub use command::ProgramCommand;
 pub use machine::ProgramMachine;
 
@@ -42,7 +45,8 @@ pub struct ProgramMachineOptions {
     /// If true, executing a server yields [`ProgramOutput::ServerExec`].
     pub intercepts_servers: bool,
     /// Replaces the caller's directories and account.
-    pub container: Option<ContainerView>,
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    pub container: Option<rebound_kernel::container::ContainerView>,
 }
 
 impl ProgramMachineOptions {
@@ -56,6 +60,7 @@ impl ProgramMachineOptions {
             wall_clock: Duration::secs(1_750_000_000),
             volume: None,
             intercepts_servers: false,
+            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
             container: None,
         }
     }

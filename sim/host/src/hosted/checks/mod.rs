@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_kernel::{DiskChangeId, DiskEvent, FileId, KernelOutput};
 use rebound_sim::inspection::WaitReply;
 use rebound_sim::real::{Context, Effect, FinalNodeState};
 use rebound_sim::scenario::Plan;
@@ -40,7 +41,6 @@ use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{Delivery, OperatorCommand, Relay};
 use crate::info;
-use crate::kernel::{DiskChangeId, DiskEvent, FileId, KernelOutput};
 use crate::reply::Resp;
 
 /// Returns whether a primary that loses a slot loses its writes too. No tracker sees the keys

@@ -9,13 +9,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::Time;
+use rebound_kernel::DiskChangeId;
 use rebound_sim::valkey::{
     AddressBook, Dataset, DroppedWrites, HashSlot, LinkState, NodeId, ReplOp, Role,
     WriteDuplicateStatus, WriteId, WriteLossCause,
 };
 
 use crate::hosted::observe::status::{ClusterMember, NodeStatus};
-use crate::kernel::DiskChangeId;
 
 /// Returns the operation of a write that has no modelled effect. Deleting a key that no client has
 /// changes nothing but the set of applied writes.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::{FileId, OpenFileTable};
 
 use super::batch::CommandWords;
 use super::rows::RowKind;
@@ -14,7 +15,6 @@ use crate::hosted::admin::AdminConnection;
 use crate::hosted::launch::RealServerInstance;
 use crate::hosted::launch::command_table::ServerCommandTable;
 use crate::hosted::relay::OtherBlockedClients;
-use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
 
 /// The connections that stay blocked for as long as the node serves their keys. There is one for

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::OpenFileTable;
 use rebound_sim::scenario::{CommandFamily, Plan};
 use rebound_sim::valkey::LinkState;
 
@@ -10,7 +11,6 @@ use super::batch::{BatchWriter, CommandWords, SeededSequence, hash_tag};
 use super::clients::{BatchPart, BatchProgress, ExerciseClients, PARKED};
 use super::rows::{ExerciseRows, RowKind, TemplateRow};
 use crate::hosted::observe::{ObserverQuery, ProcessObserver};
-use crate::kernel::OpenFileTable;
 
 /// The rows that a primary gets in one period.
 const ROWS_PER_BATCH: usize = 3;

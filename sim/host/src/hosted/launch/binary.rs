@@ -9,6 +9,10 @@ use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::{
+    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
+    OpenFileTable, ProcessExit,
+};
 use rebound_preload::abi::MAX_BREAKPOINTS;
 use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{ServerBuild, ServerError};
@@ -19,13 +23,9 @@ use super::command_table::ServerCommandTable;
 use super::kept_logs::KeptLogs;
 use super::log_wording::{LogTopic, reworded_topics};
 use super::probe::ProbedProgram;
+use super::run_files::{self, write_error};
 use super::setting_table;
 use crate::coverage::WatchedLines;
-use crate::kernel::directory::{RunTempDir, write_error};
-use crate::kernel::{
-    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
-    OpenFileTable, ProcessExit,
-};
 use crate::program::{binary_hash, find};
 use crate::script_folder::ScriptFolder;
 use crate::{DebuggerAttachPoint, NodeScript, ServerBinarySelection};
@@ -116,7 +116,7 @@ impl VerifiedServerBinary {
             ServerError::new(format!("--server {}: the program {why}", given.display()))
         };
         let program = find(given).map_err(problem)?;
-        let directory = RunTempDir::create()?;
+        let directory = run_files::create_directory()?;
         let failed = |error: EmulatedKernelError| {
             if let EmulatedKernelError::NotHosted { output, .. } = &error {
                 let is_server = output.lines().any(|line| parse_version(line).is_some());

@@ -1,11 +1,11 @@
 //! Applies power losses and disk faults to the machine of a real server.
 
 use rebound_engine::{StreamId, Time};
+use rebound_kernel::{DiskChangeId, EmulatedDisk, ProcessExit};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::DiskFault;
 
-use crate::kernel::directory::write_error;
-use crate::kernel::{DiskChangeId, EmulatedDisk, ProcessExit};
+use crate::hosted::launch::run_files::write_error;
 
 /// A disk that fills up has less room than this, so that a write can end anywhere in a command.
 const LAST_BYTES: u64 = 128;

@@ -15,6 +15,7 @@ pub(super) mod log_wording;
 pub(super) mod padding;
 mod probe;
 mod routing;
+pub(super) mod run_files;
 mod sanitizer;
 mod server;
 mod setting_table;
@@ -24,6 +25,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
+use rebound_kernel::affinity::CpuPin;
+use rebound_kernel::directory::RunTempDir;
+use rebound_kernel::{FileId, OpenFileTable};
 use rebound_net::HostId;
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, no_such};
@@ -36,9 +40,6 @@ pub(super) use self::server::{
     RealServerInstance, StartMethod, StartedProcess, is_script_socket, owning_server,
 };
 use super::addresses;
-use crate::kernel::affinity::CpuPin;
-use crate::kernel::directory::RunTempDir;
-use crate::kernel::{FileId, OpenFileTable};
 use crate::{DebuggerAttachPoint, NodeScript, NodeScriptKind};
 
 /// The operating system resources of one run.
@@ -176,7 +177,7 @@ impl RealServers {
         self.clock = RunClock::new(date.map_or(EPOCH, |date| date.max(EPOCH)) + fraction);
         self.resources = Some(RunOsResources {
             logs: (self.binaries.logs.as_ref()).and_then(|logs| logs.claim(&self.plan, seed)),
-            directory: RunTempDir::create()?,
+            directory: run_files::create_directory()?,
             _processor: CpuPin::to_idlest_processor(),
         });
         Ok(())

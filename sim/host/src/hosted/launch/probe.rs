@@ -5,12 +5,12 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use rebound_engine::{Duration, Time};
-
-use crate::hosted::admin::AdminConnection;
-use crate::kernel::directory::RunTempDir;
-use crate::kernel::{
+use rebound_kernel::directory::RunTempDir;
+use rebound_kernel::{
     EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable,
 };
+
+use crate::hosted::admin::AdminConnection;
 use crate::reply::Resp;
 
 const PORT: u16 = 6379;
@@ -51,8 +51,8 @@ impl ProbedProgram<'_> {
     pub(super) fn start(self, options: &[&str]) -> Result<ServerProbe, ServerProbeError> {
         // A Sentinel does not start without a file.
         const FILE: &str = "probe.conf";
-        let directory =
-            RunTempDir::create().map_err(|error| ServerProbeError::Directory(error.to_string()))?;
+        let directory = super::run_files::create_directory()
+            .map_err(|error| ServerProbeError::Directory(error.to_string()))?;
         let config = format!(
             "bind 127.0.0.1\nport {PORT}\njemalloc-bg-thread no\ncrash-memcheck-enabled no\n"
         );

@@ -1,5 +1,6 @@
 //! The observer of one process: its loopback connection, and the state that it has reported.
 
+use rebound_kernel::{EmulatedKernel, FileId, OpenFileTable};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
@@ -11,7 +12,6 @@ use super::status::{self, NodeStatus};
 use crate::hosted::admin::AdminConnection;
 use crate::hosted::launch::log_wording::LogTopic;
 use crate::hosted::launch::{RealServerInstance, RealServers};
-use crate::kernel::{EmulatedKernel, FileId, OpenFileTable};
 use crate::reply::Resp;
 use crate::server_log::{SentinelLogEvent, SentinelLogSubject};
 

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use rebound_engine::Duration;
+use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
@@ -18,7 +19,6 @@ use super::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::translation::{
     can_write, is_refusal, parse_push, to_repl_op, translate, translate_failover_error, verdict,
 };
-use crate::kernel::FileId;
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::Context;
@@ -14,7 +15,6 @@ use super::client_connection::ServerSideClientConnection;
 use super::replies::DecodedReplyBatch;
 use super::translation::{can_write, command_words};
 use crate::hosted::launch::{RealServers, owning_server};
-use crate::kernel::FileId;
 use crate::resp::encode;
 
 /// The requests that one process has yet to answer.

@@ -8,6 +8,7 @@ use std::net::SocketAddrV4;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::real::{ConnectDestination, Effect};
 use rebound_sim::results::Cause;
@@ -26,7 +27,6 @@ use super::stream_arrivals::StreamArrivals;
 
 use crate::hosted::launch::{RealServers, is_script_socket, owning_server};
 use crate::hosted::observe::{Observers, ReplIdAndShardMap};
-use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
 
 /// A long write arrives in pieces of this size, one byte per nanosecond.

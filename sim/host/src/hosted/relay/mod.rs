@@ -18,6 +18,7 @@ mod translation;
 use std::sync::Arc;
 
 use rebound_engine::{Probability, Time};
+use rebound_kernel::{FileId, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
@@ -34,7 +35,6 @@ pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::addresses;
 use super::launch::{RealServers, is_script_socket, owning_server};
 use super::observe::Observers;
-use crate::kernel::{FileId, KernelOutput};
 
 /// The probability that a delivery is split across two reads.
 const SPLIT_READ: Probability = Probability::per_million(10_000);

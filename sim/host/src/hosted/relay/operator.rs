@@ -1,5 +1,6 @@
 //! The operator's connection to one server, which carries the commands of a scenario's steps.
 
+use rebound_kernel::{FileId, OpenFileTable};
 use rebound_sim::inspection::RawCommandReply;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::{Plan, is_unprintable, split_config_line, truncate};
@@ -13,7 +14,6 @@ use crate::hosted::addresses;
 use crate::hosted::admin::AdminConnection;
 use crate::hosted::launch::RealServerInstance;
 use crate::hosted::observe::ProcessObserver;
-use crate::kernel::{FileId, OpenFileTable};
 use crate::reply::Resp;
 
 /// The part of a scenario that a command comes from.

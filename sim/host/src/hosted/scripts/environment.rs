@@ -3,12 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use rebound_kernel::container::ContainerView;
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 
 use super::pod::{ContainerCommand, RunningPod};
 use super::process::ScriptHost;
-use crate::container::ContainerView;
 use crate::hosted::launch::{RealServerInstance, RealServers};
 use crate::program::find;
 use crate::programs::{ProgramCommand, ProgramMachineOptions};

@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::FileId;
 use rebound_sim::real::{Context, Effect, Input, ServerError};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
@@ -27,8 +28,7 @@ pub(super) use self::process::ScriptHost;
 use self::process::{ScriptPhase, ScriptProcess};
 use self::rewrites::RewriteTarget;
 use super::launch::{RealServers, RunClock, StartMethod, is_script_socket};
-use crate::kernel::FileId;
-use crate::kernel::directory::write_error;
+use crate::hosted::launch::run_files::write_error;
 use crate::programs::{ProgramCommand, ProgramMachine, ProgramMachineOptions};
 use crate::selection::NodeScriptKind;
 

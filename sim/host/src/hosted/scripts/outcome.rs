@@ -9,7 +9,7 @@ use super::process::{ScriptEnd, ScriptHost, ScriptPhase, ScriptProcess};
 use super::rewrites::{RewriteTarget, write_config_file};
 use super::{AfterScript, NodeScriptRunner, cannot_run};
 use crate::hosted::launch::RealServers;
-use crate::kernel::directory::write_error;
+use crate::hosted::launch::run_files::write_error;
 use crate::programs::ProgramExit;
 
 /// The delay before a failed start script runs again: the first of Kubernetes' back-off.

@@ -8,8 +8,8 @@ use rebound_sim::scenario::{Plan, quoted};
 
 use super::pod_files::PodFiles;
 use super::process::ScriptPhase;
+use crate::hosted::launch::run_files::write_error;
 use crate::hosted::launch::{RealServers, StartMethod};
-use crate::kernel::directory::write_error;
 use crate::script_folder::{ScriptContainerRole, ScriptFolder, ScriptPod, VolumeLifetime};
 
 /// A container's command, or one of its hooks.

@@ -6,8 +6,9 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::container::VolumeBinding;
-use crate::kernel::directory::{create_subdirectories, require_no_symlinks};
+use rebound_kernel::container::VolumeBinding;
+use rebound_kernel::directory::{create_subdirectories, require_no_symlinks};
+
 use crate::script_folder::{
     IMAGE_DIRECTORY, ScriptFolder, ScriptFolderEntry, ScriptMount, ScriptMountSource,
     VOLUMES_DIRECTORY,

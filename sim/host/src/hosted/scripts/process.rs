@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 
 use rebound_engine::Time;
+use rebound_kernel::FileId;
 use rebound_net::ConnectFailure;
 use rebound_sim::real::{Context, Effect, Input};
 use rebound_sim::scenario::{Plan, truncate};
@@ -14,7 +15,6 @@ use crate::hosted::addresses;
 use crate::hosted::launch::{RealServers, RunClock};
 use crate::hosted::observe::Observers;
 use crate::hosted::relay::Relay;
-use crate::kernel::FileId;
 use crate::programs::{ProgramError, ProgramExit, ProgramMachine, ProgramOutput, ProgramSocket};
 use crate::script_folder::IMAGE_DIRECTORY;
 

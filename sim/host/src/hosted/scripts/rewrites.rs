@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
 
+use rebound_kernel::directory::require_no_symlinks;
+
 use crate::hosted::launch::config::CONFIG_FILE;
-use crate::kernel::directory::require_no_symlinks;
 
 /// Replaces a file, and does not follow a link that a script has put in its place.
 fn replace(volume: &Path, path: &Path, contents: &[u8]) -> io::Result<()> {

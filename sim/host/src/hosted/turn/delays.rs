@@ -2,6 +2,7 @@
 //! DNS lookups, and suspends a thread that meets a trigger's condition.
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
 use rebound_sim::real::{Context, simulated_ip};
 use rebound_sim::scenario::{Plan, RealServerTrigger};
 use rebound_sim::sentinel::InstanceId;
@@ -14,7 +15,6 @@ use crate::hosted::launch::padding::{
 };
 use crate::hosted::launch::{RealServerInstance, RunClock};
 use crate::hosted::observe::ProcessObserver;
-use crate::kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
 use crate::server_log::LogLine;
 
 /// A server that resolves more names at one instant continues in its next turn.

@@ -8,6 +8,7 @@
 mod delays;
 
 use rebound_engine::Duration;
+use rebound_kernel::{EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, Trigger};
 use rebound_sim::text::mask_secrets;
@@ -22,7 +23,6 @@ use super::launch::{RealServerInstance, RealServers};
 use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{DecodedReplyBatch, OperatorCommand, OperatorConnection, Relay, ReplyOutcome};
-use crate::kernel::{EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit};
 use crate::reply::Resp;
 use crate::server_log::LogLine;
 

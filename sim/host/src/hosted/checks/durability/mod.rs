@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_kernel::{DiskChangeId, DiskEvent, KernelOutput};
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::request::key;
@@ -32,7 +33,6 @@ use super::set_commands::operator_changes_keys;
 use crate::hosted::launch::config::reloads_aof;
 use crate::hosted::launch::{RealServerInstance, RealServers, StartedProcess};
 use crate::hosted::observe::{ObserverQuery, ProcessObserver};
-use crate::kernel::{DiskChangeId, DiskEvent, KernelOutput};
 use crate::reply::Resp;
 
 /// The check's state for one server.

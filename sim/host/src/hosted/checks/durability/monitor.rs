@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::{DiskChangeId, DiskEvent, FileId, InodeNumber, KernelOutput, RenamedFile};
 use rebound_sim::results::Cause;
 
 use super::renames::must_be_durable;
 use super::replies::{DurabilityClaim, ReplyPairing, RequestArrival};
 use super::settings::{FsyncPolicy, PersistenceSettings};
-use crate::kernel::{DiskChangeId, DiskEvent, FileId, InodeNumber, KernelOutput, RenamedFile};
 
 /// A longer gap between two iterations of the event loop counts as this, because the process may
 /// have been stopped.

@@ -1,8 +1,9 @@
 //! Decides which renames a server must make durable.
 
+use rebound_kernel::RenamedFile;
+
 use super::settings::PersistenceSettings;
 use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
-use crate::kernel::RenamedFile;
 
 /// Returns whether the server must sync the file before this rename, and its directory after it.
 ///
@@ -58,7 +59,7 @@ impl SavedEpochs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kernel::DiskChangeId;
+    use rebound_kernel::DiskChangeId;
 
     fn is_promised(to: &str, versions: [String; 2]) -> bool {
         let file = RenamedFile {

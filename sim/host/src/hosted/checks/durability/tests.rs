@@ -1,9 +1,9 @@
 //! Tests of the rules on sequences of system calls.
 
 use rebound_engine::Duration;
+use rebound_kernel::{DiskChangeId, DiskEvent, FileId, InodeNumber, RenamedFile};
 
 use super::*;
-use crate::kernel::{DiskChangeId, DiskEvent, FileId, InodeNumber, RenamedFile};
 use crate::resp::encode;
 
 /// Returns the causes that a server with this `appendfsync` is flagged for after `calls`.

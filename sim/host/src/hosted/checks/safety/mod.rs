@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::{FileId, KernelOutput};
 use rebound_sim::real::Effect;
 use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, truncate};
@@ -44,7 +45,6 @@ use crate::hosted::launch::{RealServers, owning_server};
 use crate::hosted::observe::ProcessObserver;
 use crate::hosted::observe::status::NodeStatus;
 use crate::hosted::relay::Relay;
-use crate::kernel::{FileId, KernelOutput};
 use crate::server_log::{LogLine, NodeLogEvent, ReplicationLogEvent};
 
 /// A server may miss this many announcements of a newer configuration, because it drops the rest of

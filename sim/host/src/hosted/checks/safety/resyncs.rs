@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_kernel::FileId;
 use rebound_sim::valkey::Resync;
 
 use super::failover::command_lines;
 use crate::hosted::observe::status::NodeStatus;
-use crate::kernel::FileId;
 
 #[derive(Debug)]
 struct ArrivedPsync {

@@ -10,6 +10,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
+use rebound_kernel::{
+    DiskChangeId, EmulatedDisk, EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId,
+    OpenFileTable, ProcessExit,
+};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{DiskFault, Plan, truncate};
@@ -35,11 +39,7 @@ use super::padding::{
 use super::{crash_report, sanitizer};
 use crate::hosted::addresses;
 use crate::hosted::admin::AdminConnection;
-use crate::kernel::directory::write_error;
-use crate::kernel::{
-    DiskChangeId, EmulatedDisk, EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId,
-    OpenFileTable, ProcessExit,
-};
+use crate::hosted::launch::run_files::write_error;
 use crate::server_log::LogLine;
 
 /// A file's ID has the index of its server above this many bits.

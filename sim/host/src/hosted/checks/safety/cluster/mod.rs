@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::FileId;
 use rebound_sim::valkey::Config;
 
 pub(in crate::hosted::checks) use self::bus::SIGNATURE;
@@ -31,7 +32,6 @@ use self::unlogged::UnloggedClusterEvents;
 use self::voter::ReadVoteRequest;
 use self::writes::WriteGateState;
 use super::context::RuleContext;
-use crate::kernel::FileId;
 use crate::server_log::{ClusterLogEvent, NodeLogEvent, ReplicationLogEvent};
 
 /// `CLUSTER_WRITABLE_DELAY` (9.1.2, cluster_legacy.c).

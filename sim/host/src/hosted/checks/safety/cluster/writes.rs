@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::FileId;
 use rebound_sim::results::Cause;
 
 use super::bus::{BusGossipEntry, ClusterNodeName, ParsedBusMessage};
@@ -13,7 +14,6 @@ use super::unlogged::WitnessedAction;
 use super::{ClusterNodeRules, WRITABLE_DELAY};
 use crate::hosted::checks::safety::context::{RuleContext, majority};
 use crate::hosted::checks::safety::failover::has_writes_between;
-use crate::kernel::FileId;
 
 /// The pause that a replica has requested with `MFSTART`.
 #[derive(Debug)]

@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 
 use rebound_engine::Time;
+use rebound_kernel::FileId;
 
 use self::config_file::SavedSentinelState;
 use self::configuration::ConfigurationState;
@@ -25,7 +26,6 @@ use self::links::{SentinelLinkDecoder, SentinelLinkMessage};
 pub(super) use self::node_addresses::NodeAddressMap;
 use self::replicas::MonitoredInstanceState;
 use super::context::RuleContext;
-use crate::kernel::FileId;
 
 /// The promises that a Sentinel has made to its peers. They outlast its process.
 #[derive(Debug, Default)]

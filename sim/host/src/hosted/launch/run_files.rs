@@ -1,0 +1,15 @@
+//! The private directory of a run, with errors that a user can act on.
+
+use std::io;
+
+use rebound_kernel::directory::{RunFileError, RunTempDir};
+use rebound_sim::real::ServerError;
+
+pub(super) fn create_directory() -> Result<RunTempDir, ServerError> {
+    RunTempDir::create().map_err(|error| write_error(&error))
+}
+
+/// Describes a failure to write below the temporary directory.
+pub(crate) fn write_error(error: &io::Error) -> ServerError {
+    ServerError::new(RunFileError(error).to_string())
+}

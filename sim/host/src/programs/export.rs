@@ -1,0 +1,51 @@
+//! Copies a program's output and files out of its machine, with secrets masked.
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use rebound_kernel::traced::TracedKernel;
+use rebound_sim::text::mask_secret_bytes;
+
+/// A file is masked in memory, and a sparse one can have any size.
+const MAX_MEBIBYTES: u64 = 64;
+
+fn write_masked(path: &Path, contents: &[u8]) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let mut file = BufWriter::new(File::create(path)?);
+    for line in contents.split_inclusive(|byte| *byte == b'\n') {
+        file.write_all(&mask_secret_bytes(line))?;
+    }
+    file.flush()
+}
+
+fn copy_masked(source: &Path, copy: &Path) -> io::Result<()> {
+    if source.metadata()?.len() > MAX_MEBIBYTES << 20 {
+        return Err(io::Error::other(format!(
+            "it has more than {MAX_MEBIBYTES} MiB"
+        )));
+    }
+    write_masked(copy, &fs::read(source)?)
+}
+
+/// Writes `output` and the new and changed files below `directory`. Returns each copy that could
+/// not be made, with the reason.
+pub(super) fn export_files(
+    kernel: &TracedKernel,
+    output: &str,
+    directory: &Path,
+) -> Vec<(PathBuf, io::Error)> {
+    let log = directory.join("output.log");
+    let logged = write_masked(&log, output.as_bytes());
+    let mut failures = Vec::from_iter(logged.err().map(|error| (log, error)));
+    for (name, source) in kernel.written_files() {
+        let copy = directory.join(OsStr::from_bytes(&mask_secret_bytes(
+            name.as_os_str().as_bytes(),
+        )));
+        let copied = source.and_then(|source| copy_masked(&source, &copy));
+        failures.extend(copied.err().map(|error| (copy, error)));
+    }
+    failures
+}

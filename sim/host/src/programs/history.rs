@@ -1,0 +1,149 @@
+//! The output of a traced program and the failures of its child processes, kept for reports.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::Path;
+
+use rebound_engine::Time;
+use rebound_kernel::traced::ProcessChange;
+use rebound_sim::scenario::programs::{FailedChild, ProgramExecution};
+use rebound_sim::text::{mask_secret_bytes, mask_secrets, shell_word, truncate};
+
+const TAIL_LINES: usize = 20;
+const MAX_LINE_CHARS: usize = 300;
+const MAX_COMMAND_CHARS: usize = 100;
+const MAX_FAILED_COMMANDS: usize = 20;
+
+/// The signals with which a parent or a pipeline ends a healthy process.
+const ORDERLY_SIGNALS: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGPIPE, libc::SIGTERM];
+/// A shell or a JVM that a signal ends exits with this code plus the signal's number.
+const SIGNAL_EXIT_BASE: i32 = 128;
+
+/// Returns false for the lines with which runtimes follow an uncaught error: stack frames, the
+/// error's fields and a closing note. A report quotes the error itself.
+fn is_quotable(line: &str) -> bool {
+    const TRAILERS: [&str; 5] = [" ", "\t", "}", "Node.js v", "note: run with"];
+    !line.is_empty() && !TRAILERS.iter().any(|start| line.starts_with(start))
+}
+
+/// The history of one machine. All its text is masked.
+#[derive(Default)]
+pub(super) struct ProgramHistory {
+    /// The limit on a program's output bounds its size.
+    output: String,
+    /// The command and the last message of each living process.
+    commands: BTreeMap<u32, String>,
+    messages: BTreeMap<u32, String>,
+    failed_children: Vec<FailedChild>,
+    failed_children_total: u64,
+}
+
+impl ProgramHistory {
+    pub(super) fn on_change(&mut self, pid: u32, change: ProcessChange) {
+        match change {
+            ProcessChange::Forked { parent } => self.on_fork(parent, pid),
+            ProcessChange::Executed(arguments) => self.on_exec(pid, &arguments),
+            ProcessChange::Exited {
+                at,
+                wait_status,
+                is_foreground,
+            } => self.on_child_exit(at, pid, wait_status, is_foreground),
+        }
+    }
+
+    fn on_exec(&mut self, pid: u32, arguments: &[OsString]) {
+        // The directory of an interpreter differs between machines.
+        let name = arguments
+            .first()
+            .and_then(|path| Path::new(path).file_name());
+        let words = name
+            .into_iter()
+            .chain(arguments.iter().skip(1).map(OsString::as_os_str));
+        let words: Vec<_> = words
+            .map(|word| shell_word(&mask_secrets(&word.to_string_lossy())))
+            .collect();
+        self.commands
+            .insert(pid, truncate(&words.join(" "), MAX_COMMAND_CHARS));
+    }
+
+    fn on_fork(&mut self, parent: u32, child: u32) {
+        let command = self.commands.get(&parent).cloned().unwrap_or_default();
+        self.commands.insert(child, command);
+    }
+
+    /// Records a line of output, and returns it as masked text.
+    pub(super) fn on_line(&mut self, pid: u32, bytes: &[u8]) -> String {
+        let line = String::from_utf8_lossy(mask_secret_bytes(bytes).trim_ascii_end()).into_owned();
+        self.output.extend([&line, "\n"]);
+        if is_quotable(&line) {
+            line.clone_into(self.messages.entry(pid).or_default());
+        }
+        line
+    }
+
+    /// `is_foreground` says that the parent is a shell which waits for the child.
+    fn on_child_exit(&mut self, now: Time, pid: u32, wait_status: i32, is_foreground: bool) {
+        let command = self.commands.remove(&pid).unwrap_or_default();
+        let message = self.messages.remove(&pid);
+        let exit_code = libc::WIFEXITED(wait_status).then(|| libc::WEXITSTATUS(wait_status));
+        let signal = exit_code.is_none().then(|| libc::WTERMSIG(wait_status));
+        let is_ended_by =
+            |orderly| signal == Some(orderly) || exit_code == Some(SIGNAL_EXIT_BASE + orderly);
+        // Scripts and launchers such as pyenv test conditions with commands like `grep -q`.
+        let is_condition = is_foreground && exit_code == Some(1) && message.is_none();
+        if exit_code == Some(0) || is_condition || ORDERLY_SIGNALS.into_iter().any(is_ended_by) {
+            return;
+        }
+        self.failed_children_total += 1;
+        let last_message = message.map(|line| truncate(&line, MAX_LINE_CHARS));
+        let failed = &mut self.failed_children;
+        let kind = (&command, exit_code, signal);
+        match failed
+            .iter_mut()
+            .find(|child| (&child.command, child.exit_code, child.signal) == kind)
+        {
+            Some(same) => {
+                same.count += 1;
+                same.last_message = last_message.or(same.last_message.take());
+            }
+            None => failed.push(FailedChild {
+                command,
+                exit_code,
+                signal,
+                count: 1,
+                first_at_ns: now.nanos(),
+                last_message,
+            }),
+        }
+        // Silent failures must not crowd out a crash.
+        failed.sort_by_key(|child| child.signal.is_none() && child.last_message.is_none());
+        failed.truncate(MAX_FAILED_COMMANDS);
+    }
+
+    pub(super) fn output(&self) -> &str {
+        &self.output
+    }
+
+    /// Returns the last line of any process that is not part of a stack trace.
+    pub(super) fn last_message(&self) -> Option<String> {
+        let line = self.output.lines().rfind(|line| is_quotable(line))?;
+        Some(truncate(line, MAX_LINE_CHARS))
+    }
+
+    /// Returns the last `count` lines, each cut to `chars` characters.
+    pub(super) fn tail(&self, count: usize, chars: usize) -> Vec<String> {
+        let last = self.output.lines().rev().take(count);
+        let mut lines: Vec<_> = last.map(|line| truncate(line, chars)).collect();
+        lines.reverse();
+        lines
+    }
+
+    pub(super) fn summarize(&self) -> ProgramExecution {
+        ProgramExecution {
+            output_lines: self.output.lines().count() as u64,
+            output_tail: self.tail(TAIL_LINES, MAX_LINE_CHARS),
+            failed_children_total: self.failed_children_total,
+            failed_children: self.failed_children.clone(),
+        }
+    }
+}

@@ -1,0 +1,762 @@
+//! The simulated kernel's open sockets, pipes and epoll instances. This module does no real I/O.
+
+mod counters;
+mod datagrams;
+mod epoll;
+mod options;
+mod send_buffer;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use rebound_net::{CloseReason, ConnectFailure, TcpKeepalive, TcpTimeLimits};
+use rebound_preload::abi::JOURNAL_BYTES;
+use rustix::io::Errno;
+
+pub(crate) use self::counters::EmulatedCounter;
+use self::datagrams::EmulatedDatagramSocket;
+pub(crate) use self::epoll::{EmulatedEpoll, EpollInterest};
+use self::options::StoredSocketOptions;
+use super::keepalive::KeepaliveSocketOptions;
+use super::{DiskEvent, ProcessExit};
+
+pub(crate) const READABLE: u32 = 0x01;
+pub(crate) const WRITABLE: u32 = 0x04;
+const ERROR: u32 = 0x08;
+const HANG_UP: u32 = 0x10;
+const PEER_HANG_UP: u32 = 0x2000;
+/// `POLLRDNORM` and `POLLWRNORM` are `READABLE` and `WRITABLE`, shifted by this.
+const NORMAL_DATA_SHIFT: u32 = 6;
+/// The send buffer is empty. Linux has no such event; a lingering `close` waits for it.
+pub(crate) const DRAINED: u32 = 1 << 20;
+
+/// The bytes that a socket may have sent and its peer not yet read. This is the default maximum of
+/// Linux's send buffer (`tcp_wmem`).
+pub(crate) const SOCKET_WINDOW: usize = 4 << 20;
+/// The default capacity of a Linux pipe.
+const PIPE_WINDOW: usize = 1 << 16;
+
+/// The state of a TCP socket that has no connection.
+pub(crate) const TCP_CLOSE: u8 = 7;
+
+/// An open file description. An ID is never reused within a run.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FileId(pub(crate) u32);
+
+/// Something that a machine has done, in the order in which it happened.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KernelOutput {
+    /// It accepts connections on a port, or has stopped doing so.
+    Listening {
+        port: u16,
+        up: bool,
+    },
+    /// It wants a connection.
+    Connect {
+        socket: FileId,
+        to: SocketAddrV4,
+    },
+    /// It has written to a socket. With `TCP_NODELAY`, consecutive writes are one item.
+    Wrote {
+        socket: FileId,
+        bytes: Vec<u8>,
+        nodelay: bool,
+    },
+    /// It has read this many bytes, which opens the sender's window.
+    Read {
+        socket: FileId,
+        count: usize,
+    },
+    /// Bytes have arrived on an accepted connection. See [`OpenFileTable::input_report_port`].
+    Received {
+        socket: FileId,
+        bytes: Vec<u8>,
+    },
+    /// It has changed a socket's keepalive options.
+    Keepalive(FileId, Option<TcpKeepalive>),
+    /// It has ended its own direction of a connection, and can still read.
+    HalfClosed(FileId),
+    /// The `Closed` that follows sends a reset instead of a FIN.
+    Reset(FileId),
+    Closed(FileId),
+    /// It has sent a datagram to a name server. [`OpenFileTable::receive_datagram`] answers.
+    DnsQuery {
+        socket: FileId,
+        bytes: Vec<u8>,
+    },
+    Log(String),
+    /// It has replaced a file by renaming another.
+    Renamed,
+    Disk(DiskEvent),
+    /// The server or, if `child` is set, one of its children has ended.
+    Exited {
+        child: bool,
+        exit: ProcessExit,
+    },
+}
+
+/// The outcome of a connection attempt, as far as `connect` has returned it.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+enum ReportedConnectOutcome {
+    Pending,
+    #[default]
+    Connected,
+    Failed,
+}
+
+/// One end of a TCP connection or of a pipe.
+#[derive(Debug, Default)]
+pub(crate) struct EmulatedStreamEnd {
+    pub(crate) peer: Option<SocketAddrV4>,
+    /// The other end, if this is a pipe.
+    pub(crate) pipe: Option<FileId>,
+    pub(crate) is_read_end_of_pipe: bool,
+    pub(crate) connecting: bool,
+    reported: ReportedConnectOutcome,
+    inbox: VecDeque<u8>,
+    /// The length at which the next read stops, to split a message over two reads.
+    split: Option<usize>,
+    /// Bytes that this end has written and the other end has not read.
+    unread_bytes: usize,
+    /// The capacity of the send buffer, if `unread_bytes` counts unacknowledged bytes instead.
+    send_buffer: Option<usize>,
+    /// The other end has closed.
+    peer_closed: bool,
+    /// No more bytes will arrive.
+    input_ended: bool,
+    /// No more bytes can be written.
+    output_ended: bool,
+    /// This end has been shut down in both directions.
+    shut_down: bool,
+    /// The connection has been reset, or has failed in another way.
+    pub(crate) failed: bool,
+    /// The error that the next call reports, and thereby clears.
+    error: Option<Errno>,
+}
+
+impl EmulatedStreamEnd {
+    fn free_capacity(&self) -> usize {
+        let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
+        self.send_buffer
+            .unwrap_or(window)
+            .saturating_sub(self.unread_bytes)
+    }
+
+    /// A third of a send buffer must be free (`sk_stream_is_writeable`).
+    fn is_writable(&self) -> bool {
+        self.free_capacity() > self.send_buffer.unwrap_or(0) / 3
+    }
+
+    /// Returns the state of the connection as `TCP_INFO` numbers it.
+    pub(crate) fn tcp_state(&self) -> u8 {
+        const ESTABLISHED: u8 = 1;
+        const SYN_SENT: u8 = 2;
+        const FIN_WAIT2: u8 = 5;
+        const CLOSE_WAIT: u8 = 8;
+        match (self.peer_closed, self.output_ended) {
+            _ if self.connecting => SYN_SENT,
+            _ if self.failed => TCP_CLOSE,
+            (true, true) => TCP_CLOSE,
+            (true, false) => CLOSE_WAIT,
+            (false, true) => FIN_WAIT2,
+            (false, false) => ESTABLISHED,
+        }
+    }
+
+    fn is_over(&self) -> bool {
+        self.input_ended || self.output_ended
+    }
+
+    fn fail(&mut self, error: Errno) {
+        if !std::mem::replace(&mut self.failed, true) {
+            self.error = Some(error);
+        }
+        (self.connecting, self.input_ended, self.output_ended) = (false, true, true);
+    }
+
+    /// Returns how many bytes a read can return now.
+    pub(crate) fn readable_bytes(&self) -> usize {
+        self.split.unwrap_or(self.inbox.len())
+    }
+
+    /// Returns the first `count` bytes of the inbox, in two parts.
+    pub(crate) fn peek(&self, count: usize) -> [&[u8]; 2] {
+        let (front, back) = self.inbox.as_slices();
+        let in_front = count.min(front.len());
+        [&front[..in_front], &back[..count - in_front]]
+    }
+
+    /// Returns the events of `tcp_poll` or `pipe_poll` (Linux 6.18).
+    fn readiness(&self) -> u32 {
+        let when = |condition: bool, events: u32| if condition { events } else { 0 };
+        let has_data = when(!self.inbox.is_empty(), READABLE);
+        let has_room = when(!self.connecting && self.is_writable(), WRITABLE);
+        match self.pipe {
+            Some(_) if self.is_read_end_of_pipe => has_data | when(self.peer_closed, HANG_UP),
+            Some(_) => has_room | when(self.peer_closed, ERROR),
+            None => {
+                has_data
+                    | has_room
+                    | when(self.input_ended, READABLE | PEER_HANG_UP)
+                    | when(self.peer_closed || self.output_ended, WRITABLE)
+                    | when(self.input_ended && self.output_ended, HANG_UP)
+                    | when(self.error.is_some(), ERROR)
+                    | when(self.unread_bytes == 0, DRAINED)
+            }
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) enum EmulatedFileKind {
+    /// A socket that is neither listening nor connected.
+    Socket,
+    /// A listening socket with the connections that have not been accepted.
+    Listener(VecDeque<FileId>),
+    Stream(EmulatedStreamEnd),
+    Datagram(EmulatedDatagramSocket),
+    Epoll(EmulatedEpoll),
+    /// An eventfd or a timerfd.
+    Counter(EmulatedCounter),
+    Random,
+}
+
+#[derive(Debug)]
+pub(crate) struct File {
+    pub(crate) kind: EmulatedFileKind,
+    /// The descriptors, over all processes, that refer to it.
+    pub(crate) references: u32,
+    /// A socket's `AF_` constant.
+    pub(crate) family: i32,
+    pub(crate) local: SocketAddrV4,
+    pub(crate) nonblocking: bool,
+    pub(crate) nodelay: bool,
+    pub(crate) keepalive: KeepaliveSocketOptions,
+    pub(crate) options: StoredSocketOptions,
+    /// The second argument of `listen`.
+    backlog: usize,
+    /// `SO_RCVTIMEO` and `SO_SNDTIMEO` in nanoseconds; 0 means no timeout.
+    pub(crate) timeouts: [u64; 2],
+    /// Its descriptor in the server's own process.
+    pub(crate) server_fd: Option<usize>,
+    /// The epoll instances that watch it, each with the descriptor that it uses.
+    watchers: Vec<(FileId, u32)>,
+}
+
+/// The open files of a machine.
+#[derive(Debug)]
+pub struct OpenFileTable {
+    address: Ipv4Addr,
+    /// Every file that the machine has had, indexed by its ID minus `first_id`.
+    files: Vec<Option<Box<File>>>,
+    listeners: BTreeMap<u16, FileId>,
+    first_id: FileId,
+    /// Files whose cached state in the channel may be out of date.
+    pub(crate) changed_files: Vec<FileId>,
+    /// The socket that epoll reports before all others.
+    pub priority_socket: Option<FileId>,
+    /// The port whose connections, except `priority_socket`, yield [`KernelOutput::Received`].
+    pub input_report_port: Option<u16>,
+    pub output: Vec<KernelOutput>,
+}
+
+impl OpenFileTable {
+    /// Creates the table of a machine at `address`. IDs count up from `first_id`.
+    pub fn new(address: Ipv4Addr, first_id: FileId) -> OpenFileTable {
+        OpenFileTable {
+            address,
+            files: Vec::new(),
+            listeners: BTreeMap::new(),
+            first_id,
+            changed_files: Vec::new(),
+            priority_socket: None,
+            input_report_port: None,
+            output: Vec::new(),
+        }
+    }
+
+    /// Returns the first ID that has not been used.
+    pub fn next_id(&self) -> FileId {
+        FileId(self.first_id.0 + self.files.len() as u32)
+    }
+
+    fn index(&self, id: FileId) -> usize {
+        // The ID of an earlier process's file wraps to an index beyond the table.
+        id.0.wrapping_sub(self.first_id.0) as usize
+    }
+
+    pub(crate) fn open(&self, id: FileId) -> Option<&File> {
+        self.files.get(self.index(id))?.as_deref()
+    }
+
+    fn open_mut(&mut self, id: FileId) -> Option<&mut File> {
+        let index = self.index(id);
+        self.files.get_mut(index)?.as_deref_mut()
+    }
+
+    pub(crate) fn create(&mut self, kind: EmulatedFileKind) -> FileId {
+        let id = self.next_id();
+        let file = File {
+            kind,
+            references: 1,
+            family: libc::AF_INET,
+            local: SocketAddrV4::new(self.address, ephemeral_port(id)),
+            nonblocking: false,
+            nodelay: false,
+            keepalive: KeepaliveSocketOptions::default(),
+            options: StoredSocketOptions::default(),
+            backlog: 0,
+            timeouts: [0; 2],
+            server_fd: None,
+            watchers: Vec::new(),
+        };
+        self.files.push(Some(Box::new(file)));
+        id
+    }
+
+    /// Returns a file that a descriptor refers to.
+    pub(crate) fn get(&mut self, id: FileId) -> &mut File {
+        self.open_mut(id).expect("a descriptor keeps it open")
+    }
+
+    /// Returns the keepalive of a socket, if it is open and has any.
+    pub fn keepalive(&self, id: FileId) -> Option<TcpKeepalive> {
+        self.open(id)?.keepalive.timers_if_enabled()
+    }
+
+    pub fn time_limits(&self, id: FileId) -> TcpTimeLimits {
+        let limits = self.open(id).map(|file| file.options.time_limits);
+        limits.unwrap_or_default()
+    }
+
+    /// Returns the linger time of a TCP socket, if `SO_LINGER` is on.
+    pub(crate) fn linger_seconds(&self, id: FileId) -> Option<u32> {
+        let file = self.open(id).filter(|file| file.family == libc::AF_INET)?;
+        file.options.linger_seconds
+    }
+
+    pub(crate) fn stream(&self, id: FileId) -> Option<&EmulatedStreamEnd> {
+        let EmulatedFileKind::Stream(stream) = &self.open(id)?.kind else {
+            return None;
+        };
+        Some(stream)
+    }
+
+    /// Changes a stream, if it is still open, and tells the epoll instances that watch it.
+    fn update<T>(
+        &mut self,
+        id: FileId,
+        change: impl FnOnce(&mut EmulatedStreamEnd) -> T,
+    ) -> Option<T> {
+        let EmulatedFileKind::Stream(stream) = &mut self.open_mut(id)?.kind else {
+            return None;
+        };
+        let result = change(stream);
+        self.notify(id);
+        Some(result)
+    }
+
+    /// Returns which of `events` a file is ready for. Errors and hang-ups always count.
+    pub(crate) fn poll(&self, id: FileId, events: u32) -> u32 {
+        let ready = match self.open(id).map(|file| &file.kind) {
+            Some(EmulatedFileKind::Stream(stream)) => stream.readiness(),
+            Some(EmulatedFileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
+            Some(EmulatedFileKind::Datagram(socket)) if socket.inbox.is_empty() => WRITABLE,
+            Some(EmulatedFileKind::Datagram(_)) => READABLE | WRITABLE,
+            Some(EmulatedFileKind::Counter(EmulatedCounter { value: 0, .. })) => WRITABLE,
+            Some(EmulatedFileKind::Counter(_)) => READABLE | WRITABLE,
+            Some(EmulatedFileKind::Epoll(_)) if self.has_events(id) => READABLE,
+            Some(EmulatedFileKind::Random) => READABLE,
+            Some(
+                EmulatedFileKind::Socket
+                | EmulatedFileKind::Listener(_)
+                | EmulatedFileKind::Epoll(_),
+            ) => 0,
+            // Another thread has closed it.
+            None => HANG_UP,
+        };
+        let normal_data = (ready & (READABLE | WRITABLE)) << NORMAL_DATA_SHIFT;
+        (ready | normal_data) & (events | ERROR | HANG_UP)
+    }
+
+    /// Returns the server's descriptor for a file, and whether writes to it may be journaled.
+    pub(crate) fn journal_permit(&self, id: FileId) -> Option<(usize, bool)> {
+        let fd = self.open(id)?.server_fd?;
+        let permitted = self.stream(id).is_some_and(|stream| {
+            // The permit must hold for whatever the guest journals before its next forwarded call.
+            !stream.connecting && !stream.is_over() && stream.free_capacity() >= JOURNAL_BYTES
+        });
+        Some((fd, permitted))
+    }
+
+    /// Returns the peer of a connected socket.
+    pub(crate) fn peer(&self, id: FileId) -> Option<SocketAddrV4> {
+        if let EmulatedFileKind::Datagram(socket) = &self.open(id)?.kind {
+            return socket.peer;
+        }
+        let stream = self.stream(id)?;
+        stream.peer.filter(|_| !stream.connecting && !stream.failed)
+    }
+
+    /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
+    pub(crate) fn would_drain(&self, id: FileId) -> bool {
+        let ends = |stream: &EmulatedStreamEnd| stream.split.is_none() && !stream.is_over();
+        self.stream(id).is_some_and(ends) && self.open(id).is_some_and(|file| file.nonblocking)
+    }
+
+    /// Creates a pipe and returns its two ends.
+    pub(crate) fn create_pipe(&mut self) -> [FileId; 2] {
+        let ends =
+            [(); 2].map(|()| self.create(EmulatedFileKind::Stream(EmulatedStreamEnd::default())));
+        self.update(ends[0], |stream| stream.pipe = Some(ends[1]));
+        self.update(ends[0], |stream| stream.is_read_end_of_pipe = true);
+        self.update(ends[1], |stream| stream.pipe = Some(ends[0]));
+        ends
+    }
+
+    pub(crate) fn listen(&mut self, id: FileId, backlog: usize) -> Result<(), Errno> {
+        /// The default of `net.core.somaxconn`.
+        const MAX_BACKLOG: usize = 4_096;
+        self.get(id).backlog = backlog.min(MAX_BACKLOG);
+        let port = self.get(id).local.port();
+        match self.listeners.get(&port) {
+            Some(listener) if *listener == id => return Ok(()),
+            Some(_) => return Err(Errno::ADDRINUSE),
+            None => {}
+        }
+        self.listeners.insert(port, id);
+        self.get(id).kind = EmulatedFileKind::Listener(VecDeque::new());
+        self.output.push(KernelOutput::Listening { port, up: true });
+        Ok(())
+    }
+
+    pub(crate) fn connect(&mut self, id: FileId, to: SocketAddrV4) {
+        self.get(id).kind = EmulatedFileKind::Stream(EmulatedStreamEnd {
+            peer: Some(to),
+            connecting: true,
+            reported: ReportedConnectOutcome::Pending,
+            ..EmulatedStreamEnd::default()
+        });
+        self.output.push(KernelOutput::Connect { socket: id, to });
+    }
+
+    /// Returns the result of another `connect` on a socket, or `None` if that starts an attempt. The
+    /// outcome of an attempt is reported once (`__inet_stream_connect`).
+    pub(crate) fn take_connect_result(&mut self, id: FileId) -> Option<Result<(), Errno>> {
+        let EmulatedFileKind::Stream(stream) = &mut self.get(id).kind else {
+            return None;
+        };
+        Some(match stream.reported {
+            ReportedConnectOutcome::Failed => return None,
+            ReportedConnectOutcome::Connected => Err(Errno::ISCONN),
+            ReportedConnectOutcome::Pending if stream.connecting => Err(Errno::ALREADY),
+            ReportedConnectOutcome::Pending if stream.failed => {
+                stream.reported = ReportedConnectOutcome::Failed;
+                Err(self.take_error(id).unwrap_or(Errno::CONNABORTED))
+            }
+            ReportedConnectOutcome::Pending => {
+                stream.reported = ReportedConnectOutcome::Connected;
+                Ok(())
+            }
+        })
+    }
+
+    /// Removes `count` bytes that the server has read from a stream.
+    pub(crate) fn consume(&mut self, id: FileId, count: usize) {
+        let pipe = self.update(id, |stream| {
+            let count = count.min(stream.readable_bytes());
+            stream.inbox.drain(..count);
+            stream.split = stream.split.map(|at| at - count).filter(|at| *at > 0);
+            stream.pipe
+        });
+        match pipe.flatten() {
+            Some(writer) => drop(self.acknowledge(writer, count)),
+            None => self.output.push(KernelOutput::Read { socket: id, count }),
+        }
+    }
+
+    /// Returns what [`read`](Self::read) would, and leaves the bytes in the stream.
+    pub(crate) fn peek(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
+        if let Some(socket) = self.datagram_socket(id) {
+            let datagram = socket.inbox.front().ok_or(Errno::AGAIN)?;
+            return Ok(datagram[..capacity.min(datagram.len())].to_vec());
+        }
+        let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
+        if stream.readable_bytes() > 0 {
+            return Ok(stream.peek(capacity.min(stream.readable_bytes())).concat());
+        }
+        // A FIN hides a later error from the reader.
+        let (peer_closed, ended) = (stream.peer_closed, stream.input_ended);
+        match (!peer_closed).then(|| self.take_error(id)).flatten() {
+            Some(error) => Err(error),
+            None if ended => Ok(Vec::new()),
+            None => Err(Errno::AGAIN),
+        }
+    }
+
+    /// Reads up to `capacity` bytes from a stream. No bytes mean the end of the stream.
+    pub(crate) fn read(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
+        let bytes = self.peek(id, capacity)?;
+        if let Some(socket) = self.datagram_socket(id) {
+            socket.inbox.pop_front();
+        } else if !bytes.is_empty() {
+            self.consume(id, bytes.len());
+        }
+        Ok(bytes)
+    }
+
+    /// Returns and clears a socket's pending error.
+    pub(crate) fn take_error(&mut self, id: FileId) -> Option<Errno> {
+        self.stream(id)?.error?;
+        self.update(id, |stream| stream.error.take())?
+    }
+
+    /// Writes as many bytes as the window allows, and returns how many.
+    pub(crate) fn write(&mut self, id: FileId, bytes: &[u8]) -> Result<usize, Errno> {
+        if self.datagram_socket(id).is_some() {
+            return self.send_datagram(id, bytes);
+        }
+        let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
+        let (pipe, failed) = (stream.pipe, stream.failed);
+        let over = failed || stream.peer_closed;
+        if stream.shut_down || (stream.output_ended && !failed) || (over && pipe.is_some()) {
+            return Err(Errno::PIPE);
+        }
+        if !over && (stream.connecting || stream.free_capacity() == 0) {
+            return Err(Errno::AGAIN);
+        }
+        let room = if over {
+            bytes.len()
+        } else {
+            stream.free_capacity()
+        };
+        let bytes = &bytes[..bytes.len().min(room)];
+        let error = failed.then(|| self.take_error(id).unwrap_or(Errno::PIPE));
+        self.update(id, |stream| {
+            stream.unread_bytes += bytes.len();
+            if over {
+                // The closed peer answers the first write with a reset, which fails the next.
+                stream.fail(Errno::PIPE);
+            }
+        });
+        let nodelay = self.get(id).nodelay;
+        // A failed write is still output: a reply that is never sent shows what the server executed.
+        if let Some(reader) = pipe {
+            self.receive(reader, bytes, None);
+        } else if let Some(KernelOutput::Wrote {
+            socket,
+            bytes: all,
+            nodelay: true,
+        }) = self.output.last_mut()
+            && *socket == id
+            && nodelay
+        {
+            all.extend_from_slice(bytes);
+        } else {
+            let (socket, bytes) = (id, bytes.to_vec());
+            self.output.push(KernelOutput::Wrote {
+                socket,
+                bytes,
+                nodelay,
+            });
+        }
+        error.map_or(Ok(bytes.len()), Err)
+    }
+
+    /// Ends one or both directions of a connection, even if a forked child still has it open.
+    pub(crate) fn shut_down(&mut self, id: FileId, input: bool, output: bool) {
+        // With `SO_LINGER`, `close` has yet to decide what becomes of unsent data.
+        let closes = input && output && self.linger_seconds(id).is_none();
+        // Any `shutdown` gives up an attempt.
+        let closes = closes || self.stream(id).is_some_and(|stream| stream.connecting);
+        let announced = self.update(id, |stream| {
+            let is_first_fin = output && !stream.output_ended;
+            stream.input_ended |= input || closes;
+            stream.output_ended |= output || closes;
+            stream.unread_bytes += usize::from(is_first_fin && stream.send_buffer.is_some());
+            if closes {
+                (!std::mem::replace(&mut stream.shut_down, true))
+                    .then_some(KernelOutput::Closed(id))
+            } else {
+                is_first_fin.then_some(KernelOutput::HalfClosed(id))
+            }
+        });
+        self.output.extend(announced.flatten());
+    }
+
+    /// Drops one reference to a file, and closes the file with the last.
+    pub(crate) fn release(&mut self, id: FileId) {
+        let file = self.get(id);
+        file.references -= 1;
+        if file.references > 0 {
+            return;
+        }
+        for (epoll, fd) in file.watchers.clone() {
+            self.watch(epoll, fd, id, None);
+        }
+        let (index, aborts) = (self.index(id), self.linger_seconds(id) == Some(0));
+        let file = self.files[index].take().expect("it was open");
+        match file.kind {
+            EmulatedFileKind::Stream(stream) => match stream.pipe {
+                Some(other) => self.finish(other),
+                None if stream.shut_down => {}
+                None => {
+                    // Linux resets a connection that is closed with unread input.
+                    let reset =
+                        (aborts || !stream.inbox.is_empty()).then_some(KernelOutput::Reset(id));
+                    self.output.extend(reset);
+                    self.output.push(KernelOutput::Closed(id));
+                }
+            },
+            EmulatedFileKind::Listener(backlog) => {
+                let port = file.local.port();
+                self.listeners.remove(&port);
+                self.output
+                    .push(KernelOutput::Listening { port, up: false });
+                for socket in backlog {
+                    self.output.push(KernelOutput::Reset(socket));
+                    self.release(socket);
+                }
+            }
+            EmulatedFileKind::Socket
+            | EmulatedFileKind::Datagram(_)
+            | EmulatedFileKind::Counter(_)
+            | EmulatedFileKind::Epoll(_)
+            | EmulatedFileKind::Random => {}
+        }
+    }
+
+    /// Returns whether `port` drops SYNs, because too many connections wait to be accepted. Linux
+    /// queues one more than the backlog (`sk_acceptq_is_full`, 6.18).
+    pub fn is_backlog_full(&self, port: u16) -> bool {
+        let listener = self.listeners.get(&port).and_then(|id| self.open(*id));
+        listener.is_some_and(|file| {
+            matches!(&file.kind, EmulatedFileKind::Listener(queue) if queue.len() > file.backlog)
+        })
+    }
+
+    /// Returns whether another machine can connect to `port`.
+    pub fn listens_on_network(&self, port: u16) -> bool {
+        let listener = self.listeners.get(&port).and_then(|id| self.open(*id));
+        listener.is_some_and(|file| file.family == libc::AF_INET && !file.local.ip().is_loopback())
+    }
+
+    /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
+    pub fn queue_incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
+        let listener = *self.listeners.get(&port)?;
+        let id = self.create(EmulatedFileKind::Stream(EmulatedStreamEnd {
+            peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id()))),
+            ..EmulatedStreamEnd::default()
+        }));
+        let inherited = (
+            self.get(listener).keepalive,
+            self.get(listener).options.clone(),
+        );
+        let File {
+            local,
+            keepalive,
+            options,
+            ..
+        } = self.get(id);
+        (*keepalive, *options) = inherited;
+        local.set_port(port);
+        if peer.is_loopback() {
+            local.set_ip(peer);
+        }
+        if let EmulatedFileKind::Listener(backlog) = &mut self.get(listener).kind {
+            backlog.push_back(id);
+        }
+        self.notify(listener);
+        Some(id)
+    }
+
+    /// Returns whether a socket has bytes that the server has not read.
+    pub fn has_input(&self, id: FileId) -> bool {
+        self.stream(id)
+            .is_some_and(|stream| stream.readable_bytes() > 0)
+    }
+
+    /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input or a
+    /// linger time of zero, or still waits to be accepted.
+    pub fn resets_on_close(&self, id: FileId) -> bool {
+        let mut listeners = self.listeners.values().filter_map(|id| self.open(*id));
+        self.has_input(id)
+|| self.linger_seconds(id) == Some(0)
+            || listeners.any(|listener| {
+                matches!(&listener.kind, EmulatedFileKind::Listener(queue) if queue.contains(&id))
+            })
+    }
+
+    /// Completes a connection attempt.
+    pub fn complete_connect(&mut self, id: FileId) {
+        self.update(id, |stream| stream.connecting = false);
+    }
+
+    /// Delivers bytes. With `split`, a read stops after that many of them.
+    pub fn receive(&mut self, id: FileId, bytes: &[u8], split: Option<usize>) {
+        if let Some(port) = self.input_report_port
+            && self.priority_socket != Some(id)
+            && self.open(id).is_some_and(|file| file.local.port() == port)
+        {
+            let (socket, bytes) = (id, bytes.to_vec());
+            self.output.push(KernelOutput::Received { socket, bytes });
+        }
+        self.update(id, |stream| {
+            let split = split.filter(|at| (1..bytes.len()).contains(at));
+            stream.split = stream.split.or(split.map(|at| stream.inbox.len() + at));
+            stream.inbox.extend(bytes);
+        });
+    }
+
+    /// Records that the peer has read `count` bytes. Returns whether the window was full.
+    pub fn acknowledge(&mut self, id: FileId, count: usize) -> bool {
+        let was_full = self.update(id, |stream| {
+            let was_full = stream.free_capacity() == 0;
+            stream.unread_bytes = stream.unread_bytes.saturating_sub(count);
+            was_full
+        });
+        was_full == Some(true)
+    }
+
+    /// Records that the peer has closed the connection.
+    pub fn finish(&mut self, id: FileId) {
+        self.update(id, |stream| {
+            (stream.peer_closed, stream.input_ended) = (true, true)
+        });
+    }
+
+    /// Records that the peer has ended its direction of the connection, and still reads.
+    pub fn end_input(&mut self, id: FileId) {
+        self.update(id, |stream| stream.input_ended = true);
+    }
+
+    /// Records that the network has failed a connection attempt.
+    pub fn fail_connect(&mut self, id: FileId, why: ConnectFailure) {
+        match why {
+            ConnectFailure::Refused => self.fail(id, Errno::CONNREFUSED),
+            ConnectFailure::TimedOut => self.fail(id, Errno::TIMEDOUT),
+        }
+    }
+
+    /// Records that the peer or the network has ended a connection.
+    pub fn close_remotely(&mut self, id: FileId, how: CloseReason) {
+        match how {
+            CloseReason::Fin => self.finish(id),
+            CloseReason::Reset => self.fail(id, Errno::CONNRESET),
+            CloseReason::TimedOut => self.fail(id, Errno::TIMEDOUT),
+        }
+    }
+
+    /// Fails a connection or a connection attempt.
+    pub fn fail(&mut self, id: FileId, error: Errno) {
+        self.update(id, |stream| stream.fail(error));
+    }
+}
+
+/// Returns a port in Linux's default `ip_local_port_range`.
+fn ephemeral_port(id: FileId) -> u16 {
+    32_768 + (id.0 % 28_232) as u16
+}
+
+#[cfg(test)]
+mod tests;

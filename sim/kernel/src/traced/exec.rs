@@ -1,0 +1,296 @@
+//! Loads programs, and replaces the clock and the entropy that Linux gives each new image.
+
+use std::ffi::{OsStr, OsString};
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use rebound_preload::traced::{Registers, TraceeStatus, VirtualClockImage};
+use rustix::fs::{Access, MemfdFlags, access, memfd_create};
+use rustix::io::Errno;
+use syscalls::Sysno;
+
+use super::calls::{CallDisposition, TracedCallResult};
+use super::filesystem::{LastSymlink, OverlayFileSystem};
+use super::scheduler::TracedThreadState;
+use super::timers::KernelTimerId;
+use super::tracer::unexpected_stop;
+use super::{ProcessChange, TracedKernel, TracedKernelError, TracedOutput};
+use crate::memory::ProcessMemory;
+use crate::system::words_to_bytes;
+
+/// The address of the shared memory in every process: above Linux's own choices for executables,
+/// and below those for libraries.
+const SHARED_ADDRESS: u64 = 0x7e90_0000_0000;
+const SHARED_BYTES: u64 = 4 << 20;
+const SCRATCH_ADDRESS: u64 = SHARED_ADDRESS + VirtualClockImage::BYTES;
+
+/// The memory that all processes of a machine map: the vDSO, its clock, and scratch space for the
+/// arguments of rewritten calls.
+pub(super) struct SharedProgramMemory {
+    file: File,
+    pub(super) clock: VirtualClockImage,
+}
+
+impl SharedProgramMemory {
+    pub(super) fn create(wall_offset: u64) -> io::Result<SharedProgramMemory> {
+        let file = File::from(memfd_create("rebound-vdso", MemfdFlags::CLOEXEC)?);
+        let clock = VirtualClockImage::create(&file, wall_offset)?;
+        file.set_len(SHARED_BYTES)?;
+        Ok(SharedProgramMemory { file, clock })
+    }
+
+    /// Stores a C string, and returns its address. It stays there until the next call.
+    pub(super) fn stage_string(&self, text: &[u8]) -> io::Result<u64> {
+        self.file
+            .write_all_at(&[text, &[0]].concat(), VirtualClockImage::BYTES)?;
+        Ok(SCRATCH_ADDRESS)
+    }
+
+    /// Stores the path and the argument vector of an `execve`, and returns their addresses.
+    fn stage_exec(&self, path: &Path, arguments: &[OsString]) -> io::Result<[u64; 2]> {
+        let (mut bytes, mut pointers) = (path.as_os_str().as_bytes().to_vec(), Vec::new());
+        for argument in arguments {
+            bytes.push(0);
+            pointers.push(SCRATCH_ADDRESS + bytes.len() as u64);
+            bytes.extend(argument.as_bytes());
+        }
+        bytes.push(0);
+        pointers.push(0);
+        let vector = SCRATCH_ADDRESS + bytes.len() as u64;
+        bytes.extend(words_to_bytes(&pointers));
+        Ok([self.stage_string(&bytes)?, vector])
+    }
+}
+
+/// The ELF file that runs when a program is executed.
+pub(super) struct ExecutableImage {
+    /// Its path as the program sees it.
+    pub(super) path: PathBuf,
+    pub(super) real_path: PathBuf,
+    /// For a script, the interpreters and the script's own path, which replace the first argument.
+    script_arguments: Vec<OsString>,
+}
+
+impl ExecutableImage {
+    pub(super) fn arguments(&self, given: &[OsString]) -> Vec<OsString> {
+        let kept = given.iter().skip(self.script_arguments.len().min(1));
+        self.script_arguments.iter().chain(kept).cloned().collect()
+    }
+}
+
+/// Returns the interpreter of a script, followed by its argument if it has one.
+fn parse_shebang(head: &[u8]) -> Option<Vec<OsString>> {
+    let line = head
+        .strip_prefix(b"#!")?
+        .split(|byte| *byte == b'\n')
+        .next()?;
+    let mut words = line
+        .trim_ascii_start()
+        .splitn(2, |byte| matches!(byte, b' ' | b'\t'));
+    let words = [words.next()?, words.next().unwrap_or_default().trim_ascii()];
+    let words = words.into_iter().filter(|word| !word.is_empty());
+    Some(
+        words
+            .map(|word| OsStr::from_bytes(word).to_owned())
+            .collect(),
+    )
+}
+
+/// Follows the `#!` lines from `program`. Linux would pass the script's real path to its interpreter.
+pub(super) fn find_image(
+    filesystem: &OverlayFileSystem,
+    directory: &Path,
+    program: &Path,
+) -> io::Result<ExecutableImage> {
+    const MAX_INTERPRETERS: usize = 4;
+    /// Linux copies the path to the stack, so its length would move all addresses there.
+    const PADDED_PATH_BYTES: usize = 1_024;
+    let mut command = vec![program.as_os_str().to_owned()];
+    for depth in 0..=MAX_INTERPRETERS {
+        let file = filesystem.resolve(&directory.join(&command[0]), LastSymlink::Follow)?;
+        if !file.metadata()?.is_file() {
+            return Err(Errno::ACCESS.into());
+        }
+        access(&file.real_path, Access::EXEC_OK)?;
+        let mut head = Vec::new();
+        File::open(&file.real_path)?
+            .take(256)
+            .read_to_end(&mut head)?;
+        if head.starts_with(b"\x7fELF\x02") {
+            let padding = PADDED_PATH_BYTES.saturating_sub(file.real_path.as_os_str().len());
+            let mut real_path = OsString::from("/".repeat(padding));
+            real_path.push(&file.real_path);
+            let script_arguments = if depth == 0 { Vec::new() } else { command };
+            return Ok(ExecutableImage {
+                path: file.path,
+                real_path: real_path.into(),
+                script_arguments,
+            });
+        }
+        let interpreter = parse_shebang(&head).filter(|words| !words.is_empty());
+        command.splice(..0, interpreter.ok_or(Errno::NOEXEC)?);
+    }
+    Err(Errno::LOOP.into())
+}
+
+/// Reads a null-terminated array of pointers.
+fn read_pointers(memory: &ProcessMemory, address: u64) -> io::Result<Vec<u64>> {
+    (address..)
+        .step_by(8)
+        .map(|entry| memory.read_words(entry).map(|[pointer]| pointer))
+        .take_while(|pointer| !matches!(pointer, Ok(0)))
+        .collect()
+}
+
+impl TracedKernel {
+    pub(super) fn execve(
+        &mut self,
+        [path, arguments, environment, ..]: [u64; 6],
+    ) -> TracedCallResult {
+        let (memory, pid) = (self.memory(), self.current_pid);
+        let read = |address| memory.read_string(address).map(OsString::from_vec);
+        let arguments: Vec<OsString> = read_pointers(memory, arguments)?
+            .into_iter()
+            .map(read)
+            .collect::<io::Result<_>>()?;
+        let program = self.substitute_own_executable(read(path)?.into());
+        if self
+            .intercepted_programs
+            .iter()
+            .any(|name| program.ends_with(name))
+        {
+            let arguments = arguments.iter().map(|text| text.display().to_string());
+            self.output
+                .push(TracedOutput::InterceptedExec(arguments.collect()));
+            self.release_vfork_parent(pid);
+            self.thread().state = TracedThreadState::SuspendedFor(pid);
+            return Ok(CallDisposition::Reschedule);
+        }
+        let image = find_image(
+            &self.filesystem,
+            &self.process().working_directory,
+            &program,
+        )?;
+        let [path, staged] = self
+            .shared
+            .stage_exec(&image.real_path, &image.arguments(&arguments))?;
+        let status = self.start_on_linux(Sysno::execve, [path, staged, environment])?;
+        if status != TraceeStatus::Executed {
+            return self.result_from_linux(status).map(CallDisposition::Return);
+        }
+        self.output.push(TracedOutput::Process(
+            pid,
+            ProcessChange::Executed(arguments),
+        ));
+        self.discard_old_image()?;
+        self.prepare_image(image.path)?;
+        Ok(CallDisposition::Reschedule)
+    }
+
+    /// Drops the state that does not survive a successful `execve`.
+    fn discard_old_image(&mut self) -> Result<(), TracedKernelError> {
+        let (pid, leader) = (self.current_pid, self.process().leader);
+        self.tracer.continue_call(leader)?;
+        let mut thread = self
+            .threads
+            .remove(&self.current_tid)
+            .expect("the caller is alive");
+        (thread.tracee, thread.clear_child_tid, self.current_tid) = (leader, 0, pid);
+        self.threads.retain(|_, other| other.pid != pid);
+        self.threads.insert(pid, thread);
+        self.futex_waiters.retain(|waiter| waiter.pid != pid);
+        self.timers
+            .retain(|id, _| !id.belongs_to(pid) || *id == KernelTimerId::Alarm(pid));
+        self.process_mut().memory = ProcessMemory::open(leader.real_id())?;
+        self.process_mut().signal_actions.reset_handlers();
+        self.forget_closed_descriptors();
+        self.release_vfork_parent(pid);
+        Ok(())
+    }
+
+    /// Maps the shared memory into an image that has not run yet, and traps its `cpuid`.
+    pub(super) fn prepare_image(&mut self, executable: PathBuf) -> Result<(), TracedKernelError> {
+        const SYSCALL_THEN_BREAKPOINT: &[u8] = &[0x0f, 0x05, 0xcc];
+        const ARCH_SET_CPUID: u64 = 0x1012;
+        const ALL_ACCESS: u64 = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
+        const SHARED_FIXED: u64 = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
+        let tracee = self.thread().tracee;
+        let entry = tracee.registers()?;
+        let path = format!(
+            "/proc/{}/fd/{}\0",
+            std::process::id(),
+            self.shared.file.as_raw_fd()
+        );
+        let patch = [SYSCALL_THEN_BREAKPOINT, path.as_bytes()].concat();
+        let original = self.memory().read(entry.rip, patch.len())?;
+        self.memory().write(entry.rip, &patch)?;
+        let path = entry.rip + SYSCALL_THEN_BREAKPOINT.len() as u64;
+        let fd = self.inject(entry, Sysno::open, [path, libc::O_RDWR as u64])?;
+        self.inject(
+            entry,
+            Sysno::mmap,
+            [SHARED_ADDRESS, SHARED_BYTES, ALL_ACCESS, SHARED_FIXED, fd],
+        )?;
+        self.inject(entry, Sysno::close, [fd])?;
+        if self
+            .inject(entry, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])
+            .is_err()
+        {
+            self.warnings.insert(
+                "this processor cannot trap cpuid, so a seed does not reproduce a program that \
+                 takes random numbers from the RDRAND instruction",
+            );
+        }
+        self.memory().write(entry.rip, &original)?;
+        tracee.set_registers(&entry)?;
+        self.process_mut().auxiliary_vector = self.patch_auxiliary_vector(entry.rsp)?;
+        self.process_mut().executable = executable;
+        Ok(())
+    }
+
+    /// Makes a call through the instructions that `prepare_image` has put at the entry point.
+    fn inject<const N: usize>(
+        &mut self,
+        entry: Registers,
+        number: Sysno,
+        arguments: [u64; N],
+    ) -> Result<u64, TracedKernelError> {
+        let tracee = self.thread().tracee;
+        tracee.set_registers(&entry.with_call(number.id() as u64, arguments))?;
+        let mut status = TraceeStatus::CallEntry;
+        while status == TraceeStatus::CallEntry {
+            status = self.tracer.resume(tracee, 0)?;
+        }
+        if status != TraceeStatus::Signal(libc::SIGTRAP) {
+            return Err(unexpected_stop(status));
+        }
+        let result = tracee.registers()?.rax as i64;
+        u64::try_from(result)
+            .map_err(|_| TracedKernelError::Spawn(io::Error::from_raw_os_error(-result as i32)))
+    }
+
+    /// Replaces the vDSO and the random bytes on a new stack. Returns the auxiliary vector.
+    fn patch_auxiliary_vector(&mut self, stack: u64) -> io::Result<Vec<u8>> {
+        let random = self.entropy.next_bytes(16);
+        let memory = self.memory();
+        let [argument_count] = memory.read_words(stack)?;
+        let environment = stack + 8 * (argument_count + 2);
+        let start = environment + 8 * (read_pointers(memory, environment)?.len() as u64 + 1);
+        let mut entry = start;
+        loop {
+            match memory.read_words(entry)? {
+                [libc::AT_NULL, _] => return memory.read(start, (entry + 16 - start) as usize),
+                [libc::AT_SYSINFO_EHDR, _] => {
+                    memory.write(entry + 8, &SHARED_ADDRESS.to_le_bytes())?
+                }
+                [libc::AT_RANDOM, address] => memory.write(address, &random)?,
+                _ => {}
+            }
+            entry += 16;
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Lists the files that a program has written.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::{
+    HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY, WORKING_DIRECTORY, machine_files,
+};
+use crate::traced::TracedKernel;
+
+/// Virtual directories with the names of their copies. The first that contains a file applies.
+const COPIES: [(&str, &str); 4] = [
+    (TEMPORARY_DIRECTORY, "tmp"),
+    (WORKING_DIRECTORY, "work"),
+    (HOME_DIRECTORY, "home"),
+    ("/", "root"),
+];
+
+impl OverlayFileSystem {
+    /// Returns the relative path for the copy of a file.
+    fn name_of_copy(&self, host_path: &Path) -> PathBuf {
+        let name = COPIES.iter().find_map(|(directory, name)| {
+            let rest = host_path.strip_prefix(self.host_path(directory.as_ref()));
+            Some(Path::new(name).join(rest.ok()?))
+        });
+        name.expect("a host path is absolute")
+    }
+}
+
+impl TracedKernel {
+    /// Returns a relative name and the real path for each new or changed regular file. A directory
+    /// that cannot be listed has an error. A link could lead anywhere, so it is left out.
+    pub fn written_files(&self) -> Vec<(PathBuf, io::Result<PathBuf>)> {
+        let (mut pending, mut files) = (vec![PathBuf::from("/")], Vec::new());
+        while let Some(host_path) = pending.pop() {
+            let source = self.filesystem.private_path(&host_path);
+            let name = self.filesystem.name_of_copy(&host_path);
+            match source.symlink_metadata() {
+                Ok(metadata) if metadata.is_dir() => match fs::read_dir(source) {
+                    Ok(entries) => pending.extend(
+                        entries
+                            .flatten()
+                            .map(|entry| host_path.join(entry.file_name())),
+                    ),
+                    Err(error) => files.push((name, Err(error))),
+                },
+                Ok(metadata) if !metadata.is_file() || machine_files::is_generated(&host_path) => {}
+                result => files.push((name, result.map(|_| source))),
+            }
+        }
+        files
+    }
+}

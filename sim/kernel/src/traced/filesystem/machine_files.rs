@@ -1,0 +1,191 @@
+//! The files that describe a machine. A traced program sees simulated ones instead of the real ones.
+
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
+use crate::traced::{TracedKernel, TracedKernelOptions};
+
+/// The starts of the paths that are hidden. The last holds the IDs of the real machine's JVMs.
+const HIDDEN_PREFIXES: [&str; 8] = [
+    "/proc/",
+    "/sys/",
+    "/dev/",
+    "/etc/localtime",
+    "/etc/timezone",
+    "/etc/gai.conf",
+    "/etc/host.conf",
+    "/tmp/hsperfdata_",
+];
+const VISIBLE_DEVICES: [&str; 6] = [
+    "/dev/null",
+    "/dev/zero",
+    "/dev/full",
+    "/dev/random",
+    "/dev/urandom",
+    "/dev/shm",
+];
+
+const HOSTS_FILE: &str = "/etc/hosts";
+const HOST_NAME_FILE: &str = "/etc/hostname";
+
+/// These agree with the results of `sysinfo` and `sched_getaffinity`.
+const FIXED_FILES: [(&str, &str); 9] = [
+    ("/etc/resolv.conf", "nameserver 127.0.0.53\n"),
+    (
+        "/etc/nsswitch.conf",
+        "passwd: files\ngroup: files\nhosts: files dns\n",
+    ),
+    (
+        "/proc/cpuinfo",
+        "processor\t: 0\nmodel name\t: Rebound\ncpu MHz\t\t: 1000.000\n\n",
+    ),
+    ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),
+    (
+        "/proc/meminfo",
+        "MemTotal: 16777216 kB\nMemFree: 16777216 kB\nMemAvailable: 16777216 kB\n",
+    ),
+    (
+        "/proc/stat",
+        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n",
+    ),
+    ("/proc/self/statm", "16384 16384 0 0 0 0 0\n"),
+    ("/sys/devices/system/cpu/online", "0\n"),
+    ("/sys/devices/system/cpu/possible", "0\n"),
+];
+
+/// Returns whether the real machine's file at `host_path` is invisible.
+pub(super) fn is_hidden(host_path: &Path) -> bool {
+    let bytes = host_path.as_os_str().as_bytes();
+    HIDDEN_PREFIXES
+        .iter()
+        .any(|prefix| bytes.starts_with(prefix.as_bytes()))
+        && !VISIBLE_DEVICES
+            .iter()
+            .any(|device| host_path.starts_with(device))
+}
+
+/// Returns whether Rebound, and not the program, has written the file at `host_path`.
+pub(super) fn is_generated(host_path: &Path) -> bool {
+    let mut paths = FIXED_FILES
+        .iter()
+        .map(|(path, _)| *path)
+        .chain([HOSTS_FILE, HOST_NAME_FILE]);
+    is_hidden(host_path) || paths.any(|path| host_path == Path::new(path))
+}
+
+/// Returns the descriptor that a path such as `/dev/stderr` or `/dev/fd/63` stands for.
+pub(super) fn descriptor_named(path: &Path) -> Option<u64> {
+    match path.to_str()? {
+        "/dev/stdin" => Some(0),
+        "/dev/stdout" => Some(1),
+        "/dev/stderr" => Some(2),
+        path => path
+            .strip_prefix("/dev/fd/")
+            .or_else(|| path.strip_prefix("/proc/self/fd/"))?
+            .parse()
+            .ok(),
+    }
+}
+
+/// Removes the devices, inodes and real paths from the text of `/proc/PID/maps`.
+fn anonymize_mappings(maps: &str) -> String {
+    let anonymize = |line: &str| {
+        let fields: Vec<&str> = line.split_whitespace().take(3).collect();
+        let name = if line.ends_with("[stack]") {
+            "[stack]"
+        } else {
+            ""
+        };
+        format!("{} 00:00 0 {name}\n", fields.join(" "))
+    };
+    maps.lines().map(anonymize).collect()
+}
+
+impl OverlayFileSystem {
+    /// Creates or replaces the file at a virtual path, and returns its real path.
+    pub(super) fn write_machine_file(&self, path: &Path, contents: &[u8]) -> io::Result<PathBuf> {
+        let file = self.resolve(path, super::LastSymlink::Keep)?;
+        let real_path = self.prepare_private_path(&file.host_path)?;
+        if file.is_private && file.metadata.is_some() {
+            fs::remove_file(&real_path)?;
+        }
+        fs::write(&real_path, contents).map(|()| real_path)
+    }
+
+    pub(super) fn create_machine_files(&self, options: &TracedKernelOptions<'_>) -> io::Result<()> {
+        for directory in [
+            HOME_DIRECTORY,
+            TEMPORARY_DIRECTORY,
+            "/proc/self",
+            "/sys/devices/system/cpu",
+        ] {
+            // Preparing any name in the directory creates it.
+            self.prepare_private_path(&Path::new(directory).join("file"))?;
+        }
+        let host_name = format!("{}\n", options.host_name);
+        let dns_name = options
+            .container
+            .and_then(|container| container.dns_name.as_ref());
+        let canonical = dns_name.map(|name| format!("{name} ")).unwrap_or_default();
+        let hosts = format!(
+            "127.0.0.1 localhost\n{} {canonical}{host_name}",
+            options.address
+        );
+        let own = [(HOSTS_FILE, &*hosts), (HOST_NAME_FILE, &*host_name)];
+        for (path, text) in FIXED_FILES.into_iter().chain(own) {
+            self.write_machine_file(path.as_ref(), text.as_bytes())?;
+        }
+        // A shell looks for a program in `PATH` before it calls `execve`.
+        for name in options.intercepted_programs {
+            let placeholder = self.write_machine_file(&Path::new("/usr/bin").join(name), b"")?;
+            fs::set_permissions(placeholder, Permissions::from_mode(0o755))?;
+        }
+        Ok(())
+    }
+}
+
+impl TracedKernel {
+    /// Replaces `/proc/self/exe` by the path to which it points.
+    pub(in crate::traced) fn substitute_own_executable(&self, path: PathBuf) -> PathBuf {
+        if path.as_os_str() == "/proc/self/exe" {
+            self.process().executable.clone()
+        } else {
+            path
+        }
+    }
+
+    /// Regenerates the file at `path` if it describes the calling process.
+    pub(super) fn refresh_process_file(&self, path: &Path) -> io::Result<()> {
+        let real = |entry| fs::read(self.process().real_proc_path(entry));
+        let (pid, parent) = (self.current_pid, self.process().parent);
+        let contents = match path.to_str() {
+            // Runtimes find the bounds of the main thread's stack here.
+            Some("/proc/self/maps") => {
+                anonymize_mappings(&String::from_utf8_lossy(&real("maps")?)).into_bytes()
+            }
+            Some("/proc/self/stat") => {
+                const UP_TO_MEMORY: &str = "1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 16384";
+                format!(
+                    "{pid} (program) R {parent} {UP_TO_MEMORY}{}\n",
+                    " 0".repeat(28)
+                )
+                .into()
+            }
+            Some("/proc/self/status") => {
+                const USAGE: &str = "VmRSS:\t65536 kB\nThreads:\t1\n";
+                format!("Name:\tprogram\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n{USAGE}")
+                    .into()
+            }
+            Some("/proc/self/cmdline") => real("cmdline")?,
+            Some("/proc/self/auxv") => self.process().auxiliary_vector.clone(),
+            _ => return Ok(()),
+        };
+        self.filesystem
+            .write_machine_file(path, &contents)
+            .map(drop)
+    }
+}

@@ -1,0 +1,98 @@
+//! Splits a traced program's standard output and standard error into lines.
+
+use std::collections::BTreeMap;
+
+use super::descriptors::DescriptorTarget;
+use super::filesystem::OpenRealFile;
+use super::{TracedKernel, TracedKernelError, TracedOutput};
+use crate::{FileId, OpenFileTable};
+
+const MAX_MEBIBYTES: usize = 8;
+const MAX_LINES: usize = 100_000;
+
+/// The read ends of the two pipes.
+pub(super) struct StandardOutputReader {
+    /// Each pipe with its incomplete last line.
+    pipes: [(FileId, Vec<u8>); 2],
+    total_bytes: usize,
+    total_lines: usize,
+}
+
+impl StandardOutputReader {
+    /// Creates the pipes. Also returns the descriptors of the first process.
+    pub(super) fn create(
+        files: &mut OpenFileTable,
+    ) -> (StandardOutputReader, BTreeMap<i32, DescriptorTarget>) {
+        let pipes = [files.create_pipe(), files.create_pipe()];
+        let input = DescriptorTarget::Real(OpenRealFile::new("/dev/null".into(), false));
+        let [output, error] = pipes.map(|[_, writer]| DescriptorTarget::Emulated(writer));
+        let reader = StandardOutputReader {
+            pipes: pipes.map(|[reader, _]| (reader, Vec::new())),
+            total_bytes: 0,
+            total_lines: 0,
+        };
+        (reader, (0..).zip([input, output, error]).collect())
+    }
+
+    fn read_lines(
+        &mut self,
+        files: &mut OpenFileTable,
+        output: &mut Vec<Vec<u8>>,
+    ) -> Result<(), TracedKernelError> {
+        for (pipe, line) in &mut self.pipes {
+            let bytes = files.read(*pipe, usize::MAX).unwrap_or_default();
+            self.total_bytes += bytes.len();
+            for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+                line.extend_from_slice(part);
+                if part.ends_with(b"\n") {
+                    self.total_lines += 1;
+                    output.push(std::mem::take(line));
+                }
+            }
+        }
+        if self.total_bytes > MAX_MEBIBYTES << 20 {
+            Err(TracedKernelError::OutputFlood(format!(
+                "{MAX_MEBIBYTES} MiB"
+            )))
+        } else if self.total_lines > MAX_LINES {
+            Err(TracedKernelError::OutputFlood(format!("{MAX_LINES} lines")))
+        } else {
+            Ok(())
+        }
+    }
+}
+
+impl TracedKernel {
+    /// Reports the lines that the current process has completed, even if they exceed a limit.
+    pub(super) fn read_standard_output(&mut self) -> Result<(), TracedKernelError> {
+        let mut lines = Vec::new();
+        let result = self.standard_output.read_lines(&mut self.files, &mut lines);
+        self.report_lines(lines);
+        result
+    }
+
+    /// Reports the last lines, which have no line feed.
+    pub(super) fn flush_standard_output(&mut self) {
+        let rests = self.standard_output.pipes.iter_mut().map(|(_, line)| line);
+        let lines = rests
+            .filter(|line| !line.is_empty())
+            .map(std::mem::take)
+            .collect();
+        self.report_lines(lines);
+    }
+
+    fn report_lines(&mut self, lines: Vec<Vec<u8>>) {
+        let process = self.current_pid;
+        self.output.extend(
+            lines
+                .into_iter()
+                .map(|bytes| TracedOutput::Line { process, bytes }),
+        );
+    }
+
+    /// Returns the output that no turn has returned, such as that of a failed one.
+    pub fn take_remaining_output(&mut self) -> Vec<TracedOutput> {
+        self.flush_standard_output();
+        std::mem::take(&mut self.output)
+    }
+}
