@@ -258,6 +258,7 @@ fn add_body(
     layout.required(programs::rows(&context.extensions.programs));
     layout.required(unused_choices_row(&report.unmet_choices));
     if out.verbose() {
+        layout.required(programs::approximations_row(&context.extensions.programs));
         layout.required(verbose_details(report));
     } else {
         layout.optional(4, latency::outages(&report.groups));

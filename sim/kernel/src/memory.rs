@@ -4,13 +4,16 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 
+/// A pointer in a process's memory.
+pub(crate) type Address = u64;
+
 /// The most bytes that one call copies from or to a process's memory.
 pub(crate) const TRANSFER_LIMIT: usize = 4 << 20;
 
 /// A buffer in a process's memory: a `struct iovec`.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct RemoteBuffer {
-    pub(crate) address: u64,
+    pub(crate) address: Address,
     pub(crate) length: usize,
 }
 
@@ -28,27 +31,27 @@ impl ProcessMemory {
     }
 
     /// Reads `length` bytes of the process's memory.
-    pub(crate) fn read(&self, address: u64, length: usize) -> io::Result<Vec<u8>> {
+    pub(crate) fn read(&self, address: Address, length: usize) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; length];
         self.0.read_exact_at(&mut bytes, address)?;
         Ok(bytes)
     }
 
     /// Reads `N` consecutive 64-bit words.
-    pub(crate) fn read_words<const N: usize>(&self, address: u64) -> io::Result<[u64; N]> {
+    pub(crate) fn read_words<const N: usize>(&self, address: Address) -> io::Result<[u64; N]> {
         let mut words = [[0; 8]; N];
         self.0.read_exact_at(words.as_flattened_mut(), address)?;
         Ok(words.map(u64::from_le_bytes))
     }
 
-    pub(crate) fn read_u32(&self, address: u64) -> io::Result<u32> {
+    pub(crate) fn read_u32(&self, address: Address) -> io::Result<u32> {
         let mut bytes = [0; 4];
         self.0.read_exact_at(&mut bytes, address)?;
         Ok(u32::from_le_bytes(bytes))
     }
 
     /// Reads a C string, without its terminator.
-    pub(crate) fn read_string(&self, address: u64) -> io::Result<Vec<u8>> {
+    pub(crate) fn read_string(&self, address: Address) -> io::Result<Vec<u8>> {
         let (mut text, mut chunk) = (Vec::new(), [0; 256]);
         loop {
             let length = self.0.read_at(&mut chunk, address + text.len() as u64)?;
@@ -61,12 +64,12 @@ impl ProcessMemory {
     }
 
     /// Reads a path as text.
-    pub(crate) fn read_path(&self, address: u64) -> io::Result<String> {
+    pub(crate) fn read_path(&self, address: Address) -> io::Result<String> {
         Ok(String::from_utf8_lossy(&self.read_string(address)?).into_owned())
     }
 
     /// Writes to the process's memory, unless `address` is null.
-    pub(crate) fn write(&self, address: u64, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn write(&self, address: Address, bytes: &[u8]) -> io::Result<()> {
         if address == 0 {
             return Ok(());
         }
@@ -76,7 +79,7 @@ impl ProcessMemory {
     /// Reads an array of `struct iovec`.
     pub(crate) fn read_buffer_list(
         &self,
-        address: u64,
+        address: Address,
         count: u64,
     ) -> io::Result<Vec<RemoteBuffer>> {
         const IOV_MAX: u32 = 1_024;
@@ -117,4 +120,11 @@ impl ProcessMemory {
         }
         Ok(bytes)
     }
+}
+
+pub(crate) fn words_to_bytes(values: &[u64]) -> Vec<u8> {
+    values
+        .iter()
+        .flat_map(|value| value.to_le_bytes())
+        .collect()
 }

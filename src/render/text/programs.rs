@@ -47,6 +47,19 @@ pub fn rows(programs: &[ProgramReport]) -> String {
         .collect()
 }
 
+/// Returns a row with the calls and options that Rebound has only approximated, if there are any.
+pub fn approximations_row(programs: &[ProgramReport]) -> String {
+    let names = programs
+        .iter()
+        .flat_map(|program| &program.approximated_calls)
+        .unique()
+        .join(", ");
+    if names.is_empty() {
+        return names;
+    }
+    wrapped_row("approximate", &escape(&names))
+}
+
 /// Returns a sentence for each limit of the simulation that a program has met.
 pub fn warnings(program: &ProgramReport) -> impl Iterator<Item = String> {
     program

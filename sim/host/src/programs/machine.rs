@@ -8,10 +8,10 @@ use std::{fs, io};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::{
-    FilePolicy, HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, TracedKernel,
-    TracedKernelError, TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
+    FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, TEMPORARY_DIRECTORY, TracedKernel,
+    TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
 };
-use rebound_kernel::{FileId, KernelOutput};
+use rebound_kernel::{FileId, KernelError, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
 use rebound_sim::scenario::programs::ProgramExecution;
 
@@ -50,10 +50,34 @@ fn holds_only_reports(path: &Path) -> bool {
         && fs::read_dir(path).is_ok_and(|entries| entries.count() == 1)
 }
 
-impl From<TracedKernelError> for ProgramError {
-    fn from(error: TracedKernelError) -> ProgramError {
-        ProgramError(error.to_string())
+impl From<KernelError> for ProgramError {
+    fn from(error: KernelError) -> ProgramError {
+        ProgramError(describe(&error))
     }
+}
+
+const MEMORY_VARIABLE: &str = "REBOUND_PROGRAM_MEMORY";
+
+fn describe(error: &KernelError) -> String {
+    if let KernelError::MemoryLimit(_) = error {
+        format!("{error}; look for a leak, or set {MEMORY_VARIABLE} to a higher number of MiB")
+    } else {
+        error.to_string()
+    }
+}
+
+/// Returns the most memory of one process, in MiB.
+fn memory_limit() -> Result<u64, ProgramError> {
+    const DEFAULT: u64 = 1_024;
+    let Some(value) = std::env::var_os(MEMORY_VARIABLE) else {
+        return Ok(DEFAULT);
+    };
+    let limit = value.to_str().and_then(|text| text.parse().ok());
+    limit.ok_or_else(|| {
+        ProgramError(format!(
+            "could not be started: {MEMORY_VARIABLE} is {value:?}; expected MiB, such as 4096"
+        ))
+    })
 }
 
 /// Appends a directory that does not exist, so that the length of `PATH` moves no object in memory.
@@ -121,7 +145,7 @@ impl ProgramMachine {
         // With its path as the first argument, an interpreter does not search `PATH` for itself.
         let mut arguments = command.arguments().to_vec();
         arguments[0] = command.executable.clone().into();
-        let kernel = TracedKernel::boot(&TracedKernelOptions {
+        let mut kernel = TracedKernel::boot(&TracedKernelOptions {
             program: &command.executable,
             arguments: &arguments,
             environment: &environment_of(command, &options),
@@ -133,6 +157,13 @@ impl ProgramMachine {
             container: options.container.as_ref(),
             file_policy: &FILE_POLICY,
             seed: options.seed,
+            load: if options.is_self_contained {
+                MachineLoad::Heavy
+            } else {
+                MachineLoad::Light
+            },
+            is_isolated: options.is_self_contained,
+            memory_limit: memory_limit()?,
             address: options.address,
             host_name: &options.host_name,
             wall_clock: options.wall_clock,
@@ -142,6 +173,7 @@ impl ProgramMachine {
                 &[]
             },
         })?;
+        kernel.call_log = crate::call_logs::create(&options.host_name)?;
         Ok(ProgramMachine {
             kernel,
             history: ProgramHistory::default(),
@@ -393,12 +425,13 @@ impl ProgramMachine {
     }
 
     /// Adds the end of the output to an error, because the run will have no report that shows it.
-    fn with_output(&mut self, error: &TracedKernelError) -> ProgramError {
+    fn with_output(&mut self, error: &KernelError) -> ProgramError {
         const LINES: usize = 5;
         const LINE_CHARS: usize = 120;
+        let error = describe(error);
         self.record_remaining_lines();
         ProgramError(match &self.history.tail(LINES, LINE_CHARS)[..] {
-            [] => error.to_string(),
+            [] => error,
             lines => format!("{error}. Its output ends: {}", lines.join(" | ")),
         })
     }
@@ -423,6 +456,15 @@ impl ProgramMachine {
     /// Returns the system calls that have failed because Rebound does not simulate them.
     pub fn unsupported_calls(&self) -> Vec<String> {
         self.kernel.unsupported_calls.iter().cloned().collect()
+    }
+
+    /// Returns the calls and options that it has used, and that differ from those of Linux.
+    pub fn approximations(&self) -> Vec<String> {
+        self.kernel
+            .approximations
+            .iter()
+            .map(ToString::to_string)
+            .collect()
     }
 
     /// Returns the properties of this system that may make a seed irreproducible.

@@ -44,6 +44,9 @@ pub struct ProgramMachineOptions {
     pub volume: Option<PathBuf>,
     /// If true, executing a server yields [`ProgramOutput::ServerExec`].
     pub intercepts_servers: bool,
+    /// True if the program starts its own servers. Its machine then has no network, and the delays of
+    /// a busy one.
+    pub is_self_contained: bool,
     /// Replaces the caller's directories and account.
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     pub container: Option<rebound_kernel::container::ContainerView>,
@@ -60,6 +63,7 @@ impl ProgramMachineOptions {
             wall_clock: Duration::secs(1_750_000_000),
             volume: None,
             intercepts_servers: false,
+            is_self_contained: false,
             #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
             container: None,
         }

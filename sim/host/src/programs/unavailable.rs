@@ -51,6 +51,7 @@ impl ProgramMachine {
         summarize() -> ProgramExecution;
         export_files(&Path) -> Vec<(PathBuf, std::io::Error)>;
         unsupported_calls() -> Vec<String>;
+        approximations() -> Vec<String>;
         warnings() -> Vec<String>;
     }
 }

@@ -4,7 +4,6 @@
 //! outlives the machine's processes.
 
 mod page_cache;
-mod requests;
 #[cfg(test)]
 mod tests;
 
@@ -57,9 +56,9 @@ type ProcessDescriptor = (u32, u32);
 
 /// A file that is open for writing.
 #[derive(Clone, Debug)]
-struct WritableFile {
-    inode: InodeNumber,
-    path: Arc<str>,
+pub(crate) struct WritableFile {
+    pub(crate) inode: InodeNumber,
+    pub(crate) path: Arc<str>,
     /// The file's length, or `None` if the writes replace its contents in place.
     end: Option<u64>,
 }
@@ -67,20 +66,20 @@ struct WritableFile {
 /// The disk of one machine.
 #[derive(Debug, Default)]
 pub struct EmulatedDisk {
-    directory: PathBuf,
-    cache: PageCache,
+    pub(crate) directory: PathBuf,
+    pub(crate) cache: PageCache,
     /// The files that have been changed, by path.
-    inodes: BTreeMap<Arc<str>, InodeNumber>,
+    pub(crate) inodes: BTreeMap<Arc<str>, InodeNumber>,
     next_inode: u64,
-    open_files: BTreeMap<ProcessDescriptor, WritableFile>,
+    pub(crate) open_files: BTreeMap<ProcessDescriptor, WritableFile>,
     /// The contents of the file that the running call is about to truncate, replace or remove.
-    discarded_contents: Option<Vec<u8>>,
+    pub(crate) discarded_contents: Option<Vec<u8>>,
     /// The bytes that can still be appended, while the disk is full.
     pub free_bytes: Option<u64>,
     /// The duration of an `fsync`, while the disk is slow.
     pub sync_latency: Option<Duration>,
     /// The end of the last slow `fsync`.
-    busy_until: Time,
+    pub(crate) busy_until: Time,
     /// True if the running or last process has had a write refused.
     pub has_refused_write: bool,
 }
@@ -152,12 +151,18 @@ impl EmulatedDisk {
     }
 
     /// Saves the contents of a file that the next call destroys.
-    fn before_discarding(&mut self, path: &str) {
+    pub(crate) fn before_discarding(&mut self, path: &str) {
         self.discarded_contents = self.contents(path);
     }
 
     /// Registers a descriptor that has been opened for writing with these `flags`.
-    fn on_opened(&mut self, now: Time, descriptor: ProcessDescriptor, path: Arc<str>, flags: u64) {
+    pub(crate) fn on_opened(
+        &mut self,
+        now: Time,
+        descriptor: ProcessDescriptor,
+        path: Arc<str>,
+        flags: u64,
+    ) {
         const O_TRUNC: u64 = 0o1000;
         const O_APPEND: u64 = 0o2000;
         let length = self.length(&path);
@@ -178,7 +183,11 @@ impl EmulatedDisk {
     }
 
     /// Returns how many of `count` bytes a write may store. `None` means that the disk is full.
-    fn writable_bytes(&mut self, descriptor: ProcessDescriptor, count: u64) -> Option<u64> {
+    pub(crate) fn writable_bytes(
+        &mut self,
+        descriptor: ProcessDescriptor,
+        count: u64,
+    ) -> Option<u64> {
         let appends = (self.open_files.get(&descriptor)).is_some_and(|file| file.end.is_some());
         let Some(free) = self.free_bytes.as_mut().filter(|_| appends && count > 0) else {
             return Some(count);
@@ -189,7 +198,7 @@ impl EmulatedDisk {
         (admitted > 0).then_some(admitted)
     }
 
-    fn on_written(
+    pub(crate) fn on_written(
         &mut self,
         now: Time,
         descriptor: ProcessDescriptor,
@@ -208,7 +217,7 @@ impl EmulatedDisk {
         })
     }
 
-    fn on_truncated(&mut self, descriptor: ProcessDescriptor, length: u64) {
+    pub(crate) fn on_truncated(&mut self, descriptor: ProcessDescriptor, length: u64) {
         if let Some(file) = self.open_files.get(&descriptor) {
             self.set_end(file.inode, length);
         }
@@ -226,7 +235,11 @@ impl EmulatedDisk {
     }
 
     /// Registers a copy of a descriptor. Returns whether it is open for writing.
-    fn on_duplicated(&mut self, original: ProcessDescriptor, copy: ProcessDescriptor) -> bool {
+    pub(crate) fn on_duplicated(
+        &mut self,
+        original: ProcessDescriptor,
+        copy: ProcessDescriptor,
+    ) -> bool {
         let Some(file) = self.open_files.get(&original) else {
             return false;
         };
@@ -235,7 +248,7 @@ impl EmulatedDisk {
     }
 
     /// Forgets a descriptor. The file is closed once its process has no other.
-    fn on_closed(&mut self, descriptor: ProcessDescriptor) -> Option<DiskEvent> {
+    pub(crate) fn on_closed(&mut self, descriptor: ProcessDescriptor) -> Option<DiskEvent> {
         let inode = self.open_files.remove(&descriptor)?.inode;
         let mut others = self.open_files.iter();
         let is_open = others.any(|((pid, _), file)| *pid == descriptor.0 && file.inode == inode);
@@ -243,7 +256,7 @@ impl EmulatedDisk {
     }
 
     /// Completes an `fsync` of a file that began before the change `end`.
-    fn on_synced(&mut self, inode: InodeNumber, end: DiskChangeId) -> DiskEvent {
+    pub(crate) fn on_synced(&mut self, inode: InodeNumber, end: DiskChangeId) -> DiskEvent {
         self.cache.sync(Some(inode), end);
         DiskEvent::Synced { inode, end }
     }
@@ -257,14 +270,14 @@ impl EmulatedDisk {
         Some(RemovedFile { inode, contents })
     }
 
-    fn on_unlinked(&mut self, now: Time, path: Arc<str>) -> Option<DiskEvent> {
+    pub(crate) fn on_unlinked(&mut self, now: Time, path: Arc<str>) -> Option<DiskEvent> {
         let file = self.remove(&path)?;
         let inode = file.inode;
         (self.cache).record(now, inode, path, DiskChangeKind::Unlink(file));
         Some(DiskEvent::Closed(inode))
     }
 
-    fn on_renamed(&mut self, now: Time, from: Arc<str>, to: Arc<str>) -> Vec<DiskEvent> {
+    pub(crate) fn on_renamed(&mut self, now: Time, from: Arc<str>, to: Arc<str>) -> Vec<DiskEvent> {
         let replaced = self.remove(&to);
         let inode = self.inode(&from);
         self.inodes.remove(&from);

@@ -104,7 +104,7 @@ pub struct PowerLossDamage {
 
 /// The changes of one disk that are not durable yet.
 #[derive(Debug, Default)]
-pub(super) struct PageCache {
+pub(crate) struct PageCache {
     /// Oldest first.
     unsynced: VecDeque<UnsyncedChange>,
     next_change: DiskChangeId,
@@ -115,7 +115,7 @@ pub(super) struct PageCache {
 
 impl PageCache {
     /// Returns the ID that the next change will get.
-    pub(super) fn next_id(&self) -> DiskChangeId {
+    pub(crate) fn next_id(&self) -> DiskChangeId {
         self.next_change
     }
 
@@ -171,7 +171,7 @@ impl PageCache {
     }
 
     /// Completes an `fsync` that began before the change `end`, of a file or else of a directory.
-    pub(super) fn sync(&mut self, file: Option<InodeNumber>, end: DiskChangeId) {
+    pub(crate) fn sync(&mut self, file: Option<InodeNumber>, end: DiskChangeId) {
         // From the newest change to the oldest, since a durable change drags only older ones along.
         let mut covers_names = file.is_none();
         let mut covered_files = Vec::from_iter(file);

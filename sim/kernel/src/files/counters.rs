@@ -4,6 +4,9 @@ use rustix::io::Errno;
 
 use super::{EmulatedFileKind, FileId, OpenFileTable};
 
+/// The largest value of an eventfd.
+pub(super) const MAX_COUNT: u64 = u64::MAX - 1;
+
 /// A counter that is readable while it is not zero.
 #[derive(Debug, Default)]
 pub(crate) struct EmulatedCounter {
@@ -31,6 +34,19 @@ impl OpenFileTable {
             return None;
         };
         Some(counter)
+    }
+
+    /// Serves a write to an eventfd.
+    pub(crate) fn write_counter(&mut self, id: FileId, amount: u64) -> Result<usize, Errno> {
+        let counter = self
+            .counter(id)
+            .filter(|_| amount <= MAX_COUNT)
+            .ok_or(Errno::INVAL)?;
+        if counter.value > MAX_COUNT - amount {
+            return Err(Errno::AGAIN);
+        }
+        self.add_to_counter(id, amount);
+        Ok(size_of::<u64>())
     }
 
     pub(crate) fn add_to_counter(&mut self, id: FileId, amount: u64) {

@@ -120,6 +120,18 @@ impl OpenFileTable {
         }
     }
 
+    /// Like [`mark_reported`](Self::mark_reported), but a level-triggered descriptor keeps its place.
+    pub(crate) fn consume_edge(&mut self, epoll: FileId, fd: u32) {
+        let interest = self
+            .epoll(epoll)
+            .and_then(|epoll| epoll.interests[fd as usize]);
+        if interest.is_some_and(|interest| {
+            interest.events & (libc::EPOLLET | libc::EPOLLONESHOT) as u32 != 0
+        }) {
+            self.mark_reported(epoll, fd);
+        }
+    }
+
     /// Returns whether `outer` is `inner`, or an epoll instance that watches it through any others.
     pub(crate) fn encloses(&self, outer: FileId, inner: FileId) -> bool {
         let mut watchers = self.open(inner).into_iter().flat_map(|file| &file.watchers);

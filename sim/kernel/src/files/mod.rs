@@ -1,24 +1,39 @@
 //! The simulated kernel's open sockets, pipes and epoll instances. This module does no real I/O.
 
+mod addresses;
 mod counters;
 mod datagrams;
 mod epoll;
+pub(crate) mod keepalive;
+mod listeners;
+mod loopback;
 mod options;
+mod pipes;
+mod records;
 mod send_buffer;
+mod unix_sockets;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use rebound_net::{CloseReason, ConnectFailure, TcpKeepalive, TcpTimeLimits};
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
+use self::addresses::ephemeral_port;
+pub(crate) use self::addresses::{SocketAddress, SocketDestination, encode_address};
 pub(crate) use self::counters::EmulatedCounter;
 use self::datagrams::EmulatedDatagramSocket;
 pub(crate) use self::epoll::{EmulatedEpoll, EpollInterest};
+use self::keepalive::KeepaliveSocketOptions;
 use self::options::StoredSocketOptions;
-use super::keepalive::KeepaliveSocketOptions;
-use super::{DiskEvent, ProcessExit};
+use self::pipes::{NamedPipe, NamedPipeEnd};
+use self::records::StreamRecord;
+pub(crate) use self::records::{AttachmentId, ReceivedMessage};
+pub(crate) use self::unix_sockets::UnixSocketKey;
+use self::unix_sockets::UnixSocketNames;
+use crate::disk::DiskEvent;
+use crate::error::ProcessExit;
 
 pub(crate) const READABLE: u32 = 0x01;
 pub(crate) const WRITABLE: u32 = 0x04;
@@ -29,6 +44,8 @@ const PEER_HANG_UP: u32 = 0x2000;
 const NORMAL_DATA_SHIFT: u32 = 6;
 /// The send buffer is empty. Linux has no such event; a lingering `close` waits for it.
 pub(crate) const DRAINED: u32 = 1 << 20;
+/// A named pipe has been open at both ends. Linux has no such event; `open` waits for it.
+pub(crate) const PAIRED: u32 = 1 << 21;
 
 /// The bytes that a socket may have sent and its peer not yet read. This is the default maximum of
 /// Linux's send buffer (`tcp_wmem`).
@@ -41,7 +58,13 @@ pub(crate) const TCP_CLOSE: u8 = 7;
 
 /// An open file description. An ID is never reused within a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FileId(pub(crate) u32);
+pub struct FileId(pub u32);
+
+impl FileId {
+    pub(crate) fn inode_number(self) -> u64 {
+        u64::from(self.0) + 1
+    }
+}
 
 /// Something that a machine has done, in the order in which it happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -114,6 +137,11 @@ pub(crate) struct EmulatedStreamEnd {
     pub(crate) connecting: bool,
     reported: ReportedConnectOutcome,
     inbox: VecDeque<u8>,
+    /// The bytes that have been read from the inbox.
+    consumed_bytes: usize,
+    records: VecDeque<StreamRecord>,
+    /// The result of `F_SETPIPE_SZ`.
+    pipe_capacity: Option<usize>,
     /// The length at which the next read stops, to split a message over two reads.
     split: Option<usize>,
     /// Bytes that this end has written and the other end has not read.
@@ -136,15 +164,20 @@ pub(crate) struct EmulatedStreamEnd {
 
 impl EmulatedStreamEnd {
     fn free_capacity(&self) -> usize {
-        let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
+        let window = self
+            .pipe
+            .map_or(SOCKET_WINDOW, |_| self.pipe_capacity.unwrap_or(PIPE_WINDOW));
         self.send_buffer
             .unwrap_or(window)
             .saturating_sub(self.unread_bytes)
     }
 
-    /// A third of a send buffer must be free (`sk_stream_is_writeable`).
+    /// A third of a send buffer must be free (`sk_stream_is_writeable`), or one page of a pipe.
     fn is_writable(&self) -> bool {
-        self.free_capacity() > self.send_buffer.unwrap_or(0) / 3
+        match self.pipe {
+            Some(_) => self.free_capacity() >= libc::PIPE_BUF,
+            None => self.free_capacity() > self.send_buffer.unwrap_or(0) / 3,
+        }
     }
 
     /// Returns the state of the connection as `TCP_INFO` numbers it.
@@ -188,20 +221,19 @@ impl EmulatedStreamEnd {
 
     /// Returns the events of `tcp_poll` or `pipe_poll` (Linux 6.18).
     fn readiness(&self) -> u32 {
-        let when = |condition: bool, events: u32| if condition { events } else { 0 };
-        let has_data = when(!self.inbox.is_empty(), READABLE);
-        let has_room = when(!self.connecting && self.is_writable(), WRITABLE);
+        let has_data = events_if(!self.inbox.is_empty(), READABLE);
+        let has_room = events_if(!self.connecting && self.is_writable(), WRITABLE);
         match self.pipe {
-            Some(_) if self.is_read_end_of_pipe => has_data | when(self.peer_closed, HANG_UP),
-            Some(_) => has_room | when(self.peer_closed, ERROR),
+            Some(_) if self.is_read_end_of_pipe => has_data | events_if(self.peer_closed, HANG_UP),
+            Some(_) => has_room | events_if(self.peer_closed, ERROR),
             None => {
                 has_data
                     | has_room
-                    | when(self.input_ended, READABLE | PEER_HANG_UP)
-                    | when(self.peer_closed || self.output_ended, WRITABLE)
-                    | when(self.input_ended && self.output_ended, HANG_UP)
-                    | when(self.error.is_some(), ERROR)
-                    | when(self.unread_bytes == 0, DRAINED)
+                    | events_if(self.input_ended, READABLE | PEER_HANG_UP)
+                    | events_if(self.peer_closed || self.output_ended, WRITABLE)
+                    | events_if(self.input_ended && self.output_ended, HANG_UP)
+                    | events_if(self.error.is_some(), ERROR)
+                    | events_if(self.unread_bytes == 0, DRAINED)
             }
         }
     }
@@ -218,6 +250,18 @@ pub(crate) enum EmulatedFileKind {
     Epoll(EmulatedEpoll),
     /// An eventfd or a timerfd.
     Counter(EmulatedCounter),
+    NamedPipe(NamedPipeEnd),
+    /// A signalfd.
+    Signals {
+        pid: u32,
+        mask: u64,
+        is_pending: bool,
+    },
+    /// A pidfd.
+    Process {
+        pid: u32,
+        has_exited: bool,
+    },
     Random,
 }
 
@@ -228,6 +272,10 @@ pub(crate) struct File {
     pub(crate) references: u32,
     /// A socket's `AF_` constant.
     pub(crate) family: i32,
+    /// A socket's `SOCK_` constant.
+    pub(crate) socket_type: i32,
+    pub(crate) is_bound: bool,
+    unix: UnixSocketNames,
     pub(crate) local: SocketAddrV4,
     pub(crate) nonblocking: bool,
     pub(crate) nodelay: bool,
@@ -249,7 +297,17 @@ pub struct OpenFileTable {
     address: Ipv4Addr,
     /// Every file that the machine has had, indexed by its ID minus `first_id`.
     files: Vec<Option<Box<File>>>,
-    listeners: BTreeMap<u16, FileId>,
+    /// The IP sockets that are bound, by port.
+    ports: BTreeSet<(u16, FileId)>,
+    /// The socket that was last bound to each name.
+    unix_names: BTreeMap<UnixSocketKey, FileId>,
+    /// The other end of each open connection within the machine.
+    local_peers: BTreeMap<FileId, FileId>,
+    /// By inode number.
+    named_pipes: BTreeMap<u64, NamedPipe>,
+    /// True if a write to a failed connection is output, although it is never sent. Such a reply shows
+    /// what a server has executed.
+    pub(crate) reports_failed_writes: bool,
     first_id: FileId,
     /// Files whose cached state in the channel may be out of date.
     pub(crate) changed_files: Vec<FileId>,
@@ -266,7 +324,11 @@ impl OpenFileTable {
         OpenFileTable {
             address,
             files: Vec::new(),
-            listeners: BTreeMap::new(),
+            ports: BTreeSet::new(),
+            unix_names: BTreeMap::new(),
+            local_peers: BTreeMap::new(),
+            named_pipes: BTreeMap::new(),
+            reports_failed_writes: true,
             first_id,
             changed_files: Vec::new(),
             priority_socket: None,
@@ -300,6 +362,9 @@ impl OpenFileTable {
             kind,
             references: 1,
             family: libc::AF_INET,
+            socket_type: libc::SOCK_STREAM,
+            is_bound: false,
+            unix: UnixSocketNames::default(),
             local: SocketAddrV4::new(self.address, ephemeral_port(id)),
             nonblocking: false,
             nodelay: false,
@@ -361,17 +426,18 @@ impl OpenFileTable {
         let ready = match self.open(id).map(|file| &file.kind) {
             Some(EmulatedFileKind::Stream(stream)) => stream.readiness(),
             Some(EmulatedFileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
-            Some(EmulatedFileKind::Datagram(socket)) if socket.inbox.is_empty() => WRITABLE,
-            Some(EmulatedFileKind::Datagram(_)) => READABLE | WRITABLE,
-            Some(EmulatedFileKind::Counter(EmulatedCounter { value: 0, .. })) => WRITABLE,
-            Some(EmulatedFileKind::Counter(_)) => READABLE | WRITABLE,
+            Some(EmulatedFileKind::Datagram(socket)) => socket.readiness(),
+            Some(EmulatedFileKind::Counter(counter)) => {
+                events_if(counter.value > 0, READABLE)
+                    | events_if(counter.value < counters::MAX_COUNT, WRITABLE)
+            }
+            Some(EmulatedFileKind::NamedPipe(end)) => self.named_pipe_readiness(*end),
+            Some(EmulatedFileKind::Signals { is_pending, .. }) => events_if(*is_pending, READABLE),
+            Some(EmulatedFileKind::Process { has_exited, .. }) => events_if(*has_exited, READABLE),
+            Some(EmulatedFileKind::Socket) => WRITABLE | HANG_UP,
             Some(EmulatedFileKind::Epoll(_)) if self.has_events(id) => READABLE,
             Some(EmulatedFileKind::Random) => READABLE,
-            Some(
-                EmulatedFileKind::Socket
-                | EmulatedFileKind::Listener(_)
-                | EmulatedFileKind::Epoll(_),
-            ) => 0,
+            Some(EmulatedFileKind::Listener(_) | EmulatedFileKind::Epoll(_)) => 0,
             // Another thread has closed it.
             None => HANG_UP,
         };
@@ -391,8 +457,10 @@ impl OpenFileTable {
 
     /// Returns the peer of a connected socket.
     pub(crate) fn peer(&self, id: FileId) -> Option<SocketAddrV4> {
-        if let EmulatedFileKind::Datagram(socket) = &self.open(id)?.kind {
-            return socket.peer;
+        if let EmulatedFileKind::Datagram(socket) = &self.open(id)?.kind
+            && let Some(SocketDestination::Inet(peer)) = socket.peer
+        {
+            return Some(peer);
         }
         let stream = self.stream(id)?;
         stream.peer.filter(|_| !stream.connecting && !stream.failed)
@@ -414,23 +482,8 @@ impl OpenFileTable {
         ends
     }
 
-    pub(crate) fn listen(&mut self, id: FileId, backlog: usize) -> Result<(), Errno> {
-        /// The default of `net.core.somaxconn`.
-        const MAX_BACKLOG: usize = 4_096;
-        self.get(id).backlog = backlog.min(MAX_BACKLOG);
-        let port = self.get(id).local.port();
-        match self.listeners.get(&port) {
-            Some(listener) if *listener == id => return Ok(()),
-            Some(_) => return Err(Errno::ADDRINUSE),
-            None => {}
-        }
-        self.listeners.insert(port, id);
-        self.get(id).kind = EmulatedFileKind::Listener(VecDeque::new());
-        self.output.push(KernelOutput::Listening { port, up: true });
-        Ok(())
-    }
-
     pub(crate) fn connect(&mut self, id: FileId, to: SocketAddrV4) {
+        self.get(id).local = self.source_address(id, *to.ip());
         self.get(id).kind = EmulatedFileKind::Stream(EmulatedStreamEnd {
             peer: Some(to),
             connecting: true,
@@ -466,6 +519,7 @@ impl OpenFileTable {
         let pipe = self.update(id, |stream| {
             let count = count.min(stream.readable_bytes());
             stream.inbox.drain(..count);
+            stream.consumed_bytes += count;
             stream.split = stream.split.map(|at| at - count).filter(|at| *at > 0);
             stream.pipe
         });
@@ -477,10 +531,6 @@ impl OpenFileTable {
 
     /// Returns what [`read`](Self::read) would, and leaves the bytes in the stream.
     pub(crate) fn peek(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
-        if let Some(socket) = self.datagram_socket(id) {
-            let datagram = socket.inbox.front().ok_or(Errno::AGAIN)?;
-            return Ok(datagram[..capacity.min(datagram.len())].to_vec());
-        }
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         if stream.readable_bytes() > 0 {
             return Ok(stream.peek(capacity.min(stream.readable_bytes())).concat());
@@ -496,25 +546,102 @@ impl OpenFileTable {
 
     /// Reads up to `capacity` bytes from a stream. No bytes mean the end of the stream.
     pub(crate) fn read(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
-        let bytes = self.peek(id, capacity)?;
-        if let Some(socket) = self.datagram_socket(id) {
-            socket.inbox.pop_front();
-        } else if !bytes.is_empty() {
-            self.consume(id, bytes.len());
-        }
-        Ok(bytes)
+        Ok(self.take_message(id, capacity, false)?.bytes)
     }
 
     /// Returns and clears a socket's pending error.
     pub(crate) fn take_error(&mut self, id: FileId) -> Option<Errno> {
+        if let Some(socket) = self.datagram_socket(id) {
+            return socket.error.take();
+        }
         self.stream(id)?.error?;
         self.update(id, |stream| stream.error.take())?
     }
 
+    /// Returns whether a write of `total` bytes must wait. A pipe never splits one of up to
+    /// `PIPE_BUF` bytes, and `SOCK_SEQPACKET` splits none.
+    pub(crate) fn lacks_room(&self, id: FileId, total: usize) -> bool {
+        let (Some(file), Some(stream)) = (self.open(id), self.stream(id)) else {
+            return self
+                .named_pipe_end(id)
+                .is_some_and(|end| end.access != libc::O_RDONLY)
+                && self.poll(id, WRITABLE) == 0;
+        };
+        let is_atomic = stream
+            .pipe
+            .map_or(file.socket_type == libc::SOCK_SEQPACKET, |_| {
+                total <= libc::PIPE_BUF
+            });
+        let needed = if is_atomic {
+            total.clamp(1, SOCKET_WINDOW)
+        } else {
+            1
+        };
+        !stream.output_ended
+            && !stream.peer_closed
+            && (stream.connecting || stream.free_capacity() < needed)
+    }
+
+    /// Serves `FIONREAD`.
+    pub(crate) fn readable_bytes(&mut self, id: FileId) -> usize {
+        if let Some(socket) = self.datagram_socket(id) {
+            return socket
+                .inbox
+                .front()
+                .map_or(0, |datagram| datagram.bytes.len());
+        }
+        match self.named_pipe_end(id) {
+            Some(end) => self.named_pipe_length(end),
+            None => self.stream(id).map_or(0, EmulatedStreamEnd::readable_bytes),
+        }
+    }
+
+    /// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
+    pub(crate) fn access_mode(&self, id: FileId) -> i32 {
+        match self.stream(id) {
+            Some(stream) if stream.is_read_end_of_pipe => libc::O_RDONLY,
+            Some(stream) if stream.pipe.is_some() => libc::O_WRONLY,
+            _ => self
+                .named_pipe_end(id)
+                .map_or(libc::O_RDWR, |end| end.access),
+        }
+    }
+
+    /// Returns the `S_IFMT` bits of a file.
+    pub(crate) fn file_type(&self, id: FileId) -> u32 {
+        match self
+            .open(id)
+            .filter(|file| file.family != libc::AF_UNSPEC)
+            .map(|file| &file.kind)
+        {
+            Some(
+                EmulatedFileKind::Stream(EmulatedStreamEnd { pipe: Some(_), .. })
+                | EmulatedFileKind::NamedPipe(_),
+            ) => libc::S_IFIFO,
+            Some(
+                EmulatedFileKind::Socket
+                | EmulatedFileKind::Listener(_)
+                | EmulatedFileKind::Stream(_)
+                | EmulatedFileKind::Datagram(_),
+            ) => libc::S_IFSOCK,
+            Some(EmulatedFileKind::Random) => libc::S_IFCHR,
+            Some(
+                EmulatedFileKind::Epoll(_)
+                | EmulatedFileKind::Counter(_)
+                | EmulatedFileKind::Signals { .. }
+                | EmulatedFileKind::Process { .. },
+            )
+            | None => 0,
+        }
+    }
+
     /// Writes as many bytes as the window allows, and returns how many.
     pub(crate) fn write(&mut self, id: FileId, bytes: &[u8]) -> Result<usize, Errno> {
-        if self.datagram_socket(id).is_some() {
-            return self.send_datagram(id, bytes);
+        if self.access_mode(id) == libc::O_RDONLY {
+            return Err(Errno::BADF);
+        }
+        if let Some(end) = self.named_pipe_end(id) {
+            return self.write_named_pipe(end, bytes);
         }
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         let (pipe, failed) = (stream.pipe, stream.failed);
@@ -540,7 +667,9 @@ impl OpenFileTable {
             }
         });
         let nodelay = self.get(id).nodelay;
-        // A failed write is still output: a reply that is never sent shows what the server executed.
+        if let Some(error) = error.filter(|_| !self.reports_failed_writes) {
+            return Err(error);
+        }
         if let Some(reader) = pipe {
             self.receive(reader, bytes, None);
         } else if let Some(KernelOutput::Wrote {
@@ -565,6 +694,9 @@ impl OpenFileTable {
 
     /// Ends one or both directions of a connection, even if a forked child still has it open.
     pub(crate) fn shut_down(&mut self, id: FileId, input: bool, output: bool) {
+        if input {
+            self.stop_listening(id);
+        }
         // With `SO_LINGER`, `close` has yet to decide what becomes of unsent data.
         let closes = input && output && self.linger_seconds(id).is_none();
         // Any `shutdown` gives up an attempt.
@@ -594,8 +726,10 @@ impl OpenFileTable {
         for (epoll, fd) in file.watchers.clone() {
             self.watch(epoll, fd, id, None);
         }
+        self.stop_listening(id);
         let (index, aborts) = (self.index(id), self.linger_seconds(id) == Some(0));
         let file = self.files[index].take().expect("it was open");
+        self.ports.remove(&(file.local.port(), id));
         match file.kind {
             EmulatedFileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
@@ -608,66 +742,16 @@ impl OpenFileTable {
                     self.output.push(KernelOutput::Closed(id));
                 }
             },
-            EmulatedFileKind::Listener(backlog) => {
-                let port = file.local.port();
-                self.listeners.remove(&port);
-                self.output
-                    .push(KernelOutput::Listening { port, up: false });
-                for socket in backlog {
-                    self.output.push(KernelOutput::Reset(socket));
-                    self.release(socket);
-                }
-            }
+            EmulatedFileKind::NamedPipe(end) => self.close_named_pipe(id, end),
             EmulatedFileKind::Socket
+            | EmulatedFileKind::Listener(_)
+            | EmulatedFileKind::Signals { .. }
+            | EmulatedFileKind::Process { .. }
             | EmulatedFileKind::Datagram(_)
             | EmulatedFileKind::Counter(_)
             | EmulatedFileKind::Epoll(_)
             | EmulatedFileKind::Random => {}
         }
-    }
-
-    /// Returns whether `port` drops SYNs, because too many connections wait to be accepted. Linux
-    /// queues one more than the backlog (`sk_acceptq_is_full`, 6.18).
-    pub fn is_backlog_full(&self, port: u16) -> bool {
-        let listener = self.listeners.get(&port).and_then(|id| self.open(*id));
-        listener.is_some_and(|file| {
-            matches!(&file.kind, EmulatedFileKind::Listener(queue) if queue.len() > file.backlog)
-        })
-    }
-
-    /// Returns whether another machine can connect to `port`.
-    pub fn listens_on_network(&self, port: u16) -> bool {
-        let listener = self.listeners.get(&port).and_then(|id| self.open(*id));
-        listener.is_some_and(|file| file.family == libc::AF_INET && !file.local.ip().is_loopback())
-    }
-
-    /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
-    pub fn queue_incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
-        let listener = *self.listeners.get(&port)?;
-        let id = self.create(EmulatedFileKind::Stream(EmulatedStreamEnd {
-            peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id()))),
-            ..EmulatedStreamEnd::default()
-        }));
-        let inherited = (
-            self.get(listener).keepalive,
-            self.get(listener).options.clone(),
-        );
-        let File {
-            local,
-            keepalive,
-            options,
-            ..
-        } = self.get(id);
-        (*keepalive, *options) = inherited;
-        local.set_port(port);
-        if peer.is_loopback() {
-            local.set_ip(peer);
-        }
-        if let EmulatedFileKind::Listener(backlog) = &mut self.get(listener).kind {
-            backlog.push_back(id);
-        }
-        self.notify(listener);
-        Some(id)
     }
 
     /// Returns whether a socket has bytes that the server has not read.
@@ -679,12 +763,7 @@ impl OpenFileTable {
     /// Returns whether closing a socket sends a reset instead of a FIN: it has unread input or a
     /// linger time of zero, or still waits to be accepted.
     pub fn resets_on_close(&self, id: FileId) -> bool {
-        let mut listeners = self.listeners.values().filter_map(|id| self.open(*id));
-        self.has_input(id)
-|| self.linger_seconds(id) == Some(0)
-            || listeners.any(|listener| {
-                matches!(&listener.kind, EmulatedFileKind::Listener(queue) if queue.contains(&id))
-            })
+        self.has_input(id) || self.linger_seconds(id) == Some(0) || self.waits_to_be_accepted(id)
     }
 
     /// Completes a connection attempt.
@@ -753,9 +832,8 @@ impl OpenFileTable {
     }
 }
 
-/// Returns a port in Linux's default `ip_local_port_range`.
-fn ephemeral_port(id: FileId) -> u16 {
-    32_768 + (id.0 % 28_232) as u16
+fn events_if(condition: bool, events: u32) -> u32 {
+    if condition { events } else { 0 }
 }
 
 #[cfg(test)]

@@ -12,6 +12,14 @@ pub(crate) struct StoredSocketOptions {
     /// The capacity that `SO_SNDBUF` has fixed.
     pub(crate) send_buffer: Option<usize>,
     pub(crate) time_limits: TcpTimeLimits,
-    /// The options that have no effect but can be read back, by level and name.
-    pub(crate) ignored: BTreeMap<(i32, i32), u32>,
+    /// All other options, by level and name.
+    pub(crate) others: BTreeMap<(i32, i32), u32>,
+}
+
+impl StoredSocketOptions {
+    pub(super) fn is_on(&self, name: i32) -> bool {
+        self.others
+            .get(&(libc::SOL_SOCKET, name))
+            .is_some_and(|value| *value != 0)
+    }
 }

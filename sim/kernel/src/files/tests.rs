@@ -5,7 +5,9 @@ use super::*;
 fn connection() -> (OpenFileTable, FileId) {
     let mut files = OpenFileTable::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
     let listener = files.create(EmulatedFileKind::Socket);
-    files.get(listener).local.set_port(6379);
+    files
+        .bind(listener, "0.0.0.0:6379".parse().unwrap())
+        .unwrap();
     files.listen(listener, 511).unwrap();
     let socket = files
         .queue_incoming(6379, Ipv4Addr::new(192, 0, 2, 2))

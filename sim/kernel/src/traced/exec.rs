@@ -13,14 +13,14 @@ use rustix::fs::{Access, MemfdFlags, access, memfd_create};
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::calls::{CallDisposition, TracedCallResult};
 use super::filesystem::{LastSymlink, OverlayFileSystem};
-use super::scheduler::TracedThreadState;
+use super::threads::TracedThreadState;
 use super::timers::KernelTimerId;
 use super::tracer::unexpected_stop;
-use super::{ProcessChange, TracedKernel, TracedKernelError, TracedOutput};
-use crate::memory::ProcessMemory;
-use crate::system::words_to_bytes;
+use super::{ProcessChange, TracedKernel, TracedOutput};
+use crate::calls::{CallDisposition, CallResult, Caller};
+use crate::error::KernelError;
+use crate::memory::{Address, ProcessMemory, words_to_bytes};
 
 /// The address of the shared memory in every process: above Linux's own choices for executables,
 /// and below those for libraries.
@@ -48,6 +48,21 @@ impl SharedProgramMemory {
         self.file
             .write_all_at(&[text, &[0]].concat(), VirtualClockImage::BYTES)?;
         Ok(SCRATCH_ADDRESS)
+    }
+
+    /// Returns the address of a `struct iovec` for the first `count` staged bytes.
+    pub(super) fn stage_buffer_list(&self, count: usize) -> io::Result<Address> {
+        let offset = SHARED_BYTES - size_of::<libc::iovec>() as u64;
+        self.file
+            .write_all_at(&words_to_bytes(&[SCRATCH_ADDRESS, count as u64]), offset)?;
+        Ok(SHARED_ADDRESS + offset)
+    }
+
+    pub(super) fn staged_bytes(&self, count: usize) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; count];
+        self.file
+            .read_exact_at(&mut bytes, VirtualClockImage::BYTES)
+            .map(|()| bytes)
     }
 
     /// Stores the path and the argument vector of an `execve`, and returns their addresses.
@@ -149,8 +164,10 @@ fn read_pointers(memory: &ProcessMemory, address: u64) -> io::Result<Vec<u64>> {
 impl TracedKernel {
     pub(super) fn execve(
         &mut self,
-        [path, arguments, environment, ..]: [u64; 6],
-    ) -> TracedCallResult {
+        path: Address,
+        arguments: Address,
+        environment: Address,
+    ) -> CallResult {
         let (memory, pid) = (self.memory(), self.current_pid);
         let read = |address| memory.read_string(address).map(OsString::from_vec);
         let arguments: Vec<OsString> = read_pointers(memory, arguments)?
@@ -192,7 +209,7 @@ impl TracedKernel {
     }
 
     /// Drops the state that does not survive a successful `execve`.
-    fn discard_old_image(&mut self) -> Result<(), TracedKernelError> {
+    fn discard_old_image(&mut self) -> Result<(), KernelError> {
         let (pid, leader) = (self.current_pid, self.process().leader);
         self.tracer.continue_call(leader)?;
         let mut thread = self
@@ -213,7 +230,7 @@ impl TracedKernel {
     }
 
     /// Maps the shared memory into an image that has not run yet, and traps its `cpuid`.
-    pub(super) fn prepare_image(&mut self, executable: PathBuf) -> Result<(), TracedKernelError> {
+    pub(super) fn prepare_image(&mut self, executable: PathBuf) -> Result<(), KernelError> {
         const SYSCALL_THEN_BREAKPOINT: &[u8] = &[0x0f, 0x05, 0xcc];
         const ARCH_SET_CPUID: u64 = 0x1012;
         const ALL_ACCESS: u64 = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
@@ -258,7 +275,7 @@ impl TracedKernel {
         entry: Registers,
         number: Sysno,
         arguments: [u64; N],
-    ) -> Result<u64, TracedKernelError> {
+    ) -> Result<u64, KernelError> {
         let tracee = self.thread().tracee;
         tracee.set_registers(&entry.with_call(number.id() as u64, arguments))?;
         let mut status = TraceeStatus::CallEntry;
@@ -270,7 +287,7 @@ impl TracedKernel {
         }
         let result = tracee.registers()?.rax as i64;
         u64::try_from(result)
-            .map_err(|_| TracedKernelError::Spawn(io::Error::from_raw_os_error(-result as i32)))
+            .map_err(|_| KernelError::Spawn(io::Error::from_raw_os_error(-result as i32)))
     }
 
     /// Replaces the vDSO and the random bytes on a new stack. Returns the auxiliary vector.

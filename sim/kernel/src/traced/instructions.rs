@@ -6,6 +6,7 @@ use std::io;
 use rebound_preload::traced::cpuid;
 
 use super::TracedKernel;
+use crate::calls::Caller;
 
 /// Returns the result of `cpuid` without the sources of randomness and the identity of the core.
 fn masked_cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
@@ -33,8 +34,8 @@ impl TracedKernel {
         let mut registers = tracee.registers()?;
         // The time stamp counter runs at 1 GHz.
         let read_counter = || {
-            self.shared.clock.advance(20);
-            (self.clock() & u64::from(u32::MAX), self.clock() >> 32)
+            let now = self.shared.clock.read();
+            (now & u64::from(u32::MAX), now >> 32)
         };
         registers.rip += match self.memory().read(registers.rip, 3).as_deref() {
             Ok([0x0f, 0xa2, _]) => {

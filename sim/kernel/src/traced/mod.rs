@@ -1,27 +1,28 @@
-//! The `ptrace` front end of the simulated kernel, which runs any program and its descendants.
+//! The `ptrace` transport, which runs any program and its descendants.
 //!
 //! A seccomp filter stops a thread at each system call. The kernel then emulates the call, or lets
 //! Linux execute it with other arguments. Sockets, pipes and epoll instances are the same
 //! [`OpenFileTable`] as under a server. One thread runs at a time, and the seed chooses which.
 
+mod caller;
 mod calls;
+mod credentials;
 mod descriptors;
-mod error;
 mod exec;
 mod filesystem;
-mod futex;
+mod injection;
 mod instructions;
-mod interfaces;
-mod loopback;
-mod polling;
+mod passing;
 mod processes;
+mod routing;
 mod scheduler;
 mod signals;
-mod sockets;
 mod standard_output;
+mod threads;
 mod timers;
 mod tracer;
-mod transfers;
+mod variation;
+mod waiting;
 mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,24 +33,30 @@ use std::path::Path;
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpTimeLimits;
 
-pub use self::error::TracedKernelError;
+use self::credentials::Credentials;
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;
 pub use self::filesystem::{
     FilePolicy, HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, WORKING_DIRECTORY,
 };
-use self::futex::FutexWaiter;
-use self::loopback::LoopbackConnections;
+use self::passing::PassedFiles;
 use self::processes::{ExitedChild, TracedProcess};
-use self::scheduler::{CallCostMeter, TracedThread};
+use self::scheduler::CallCostMeter;
 use self::standard_output::StandardOutputReader;
+use self::threads::TracedThread;
 use self::timers::{KernelTimer, KernelTimerId};
 use self::tracer::Tracer;
-use super::affinity::CpuPin;
-use super::memory::ProcessMemory;
-use super::system::SeededEntropy;
-use super::{FileId, KernelOutput, OpenFileTable, UPTIME, process};
+pub use self::variation::MachineLoad;
+use self::variation::ScheduleVariation;
+use crate::affinity::CpuPin;
+use crate::calls::futex::FutexWaiter;
+use crate::calls::log::CallLog;
+use crate::calls::time::UPTIME;
 use crate::container::ContainerView;
+use crate::entropy::SeededEntropy;
+use crate::error::KernelError;
+use crate::files::{AttachmentId, FileId, KernelOutput, OpenFileTable};
+use crate::procfs;
 
 /// The parameters of a new [`TracedKernel`].
 pub struct TracedKernelOptions<'a> {
@@ -62,6 +69,11 @@ pub struct TracedKernelOptions<'a> {
     pub container: Option<&'a ContainerView>,
     pub file_policy: &'static FilePolicy,
     pub seed: u64,
+    pub load: MachineLoad,
+    /// True if connections cannot leave the machine.
+    pub is_isolated: bool,
+    /// The most resident memory of one process, in MiB.
+    pub memory_limit: u64,
     pub address: Ipv4Addr,
     pub host_name: &'a str,
     /// The time since 1970 at `Time::ZERO`.
@@ -128,45 +140,51 @@ pub struct TracedKernel {
     /// In the order in which they began to wait.
     futex_waiters: Vec<FutexWaiter>,
     timers: BTreeMap<KernelTimerId, KernelTimer>,
-    loopback: LoopbackConnections,
+    passed_files: BTreeMap<AttachmentId, PassedFiles>,
+    /// The signalfds and pidfds, whose readiness follows from the state of processes.
+    derived_files: Vec<FileId>,
+    is_isolated: bool,
     standard_output: StandardOutputReader,
     entropy: SeededEntropy,
-    /// Chooses among ready threads.
-    schedule: SeededEntropy,
+    schedule: ScheduleVariation,
     costs: CallCostMeter,
     host_name: String,
-    /// The account of a container. Any other program asks Linux for the caller's.
-    user: Option<u32>,
     intercepted_programs: &'static [&'static str],
     output: Vec<TracedOutput>,
     pub unsupported_calls: BTreeSet<String>,
+    /// The approximate entries of the support table that the program has used.
+    pub approximations: BTreeSet<&'static str>,
+    pub call_log: Option<CallLog>,
     pub warnings: BTreeSet<&'static str>,
     _pin: Option<CpuPin>,
 }
 
 impl TracedKernel {
     /// Loads a program, and stops it before its first instruction.
-    pub fn boot(options: &TracedKernelOptions<'_>) -> Result<TracedKernel, TracedKernelError> {
+    pub fn boot(options: &TracedKernelOptions<'_>) -> Result<TracedKernel, KernelError> {
         let pin = CpuPin::to_idlest_processor();
         let filesystem = OverlayFileSystem::create(options)?;
         let wall_offset = options.wall_clock.as_nanos().saturating_sub(UPTIME);
-        let shared = SharedProgramMemory::create(wall_offset).map_err(TracedKernelError::Spawn)?;
+        let shared = SharedProgramMemory::create(wall_offset).map_err(KernelError::Spawn)?;
         let image = exec::find_image(&filesystem, WORKING_DIRECTORY.as_ref(), options.program)
-            .map_err(TracedKernelError::of_spawn)?;
+            .map_err(KernelError::of_spawn)?;
         let arguments = image.arguments(options.arguments);
         let (tracer, tracee) = Tracer::spawn(
             &image.real_path,
             &arguments,
             options.environment,
-            options.container.is_some(),
+            options.memory_limit,
         )?;
         let mut entropy = SeededEntropy::new(options.seed);
         // Programs use their ID to seed generators and to name themselves, so it varies by seed.
         let pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
         let mut files = OpenFileTable::new(options.address, FileId(0));
+        files.reports_failed_writes = false;
+        let mut schedule = ScheduleVariation::new(entropy.next_u64(), options.load);
+        let credentials = Credentials::new(filesystem.default_owner);
         let (standard_output, descriptors) = StandardOutputReader::create(&mut files);
-        let first =
-            TracedProcess::first(pid, tracee, descriptors).map_err(TracedKernelError::Lost)?;
+        let first = TracedProcess::first(pid, tracee, descriptors, schedule.draw_slowness())
+            .map_err(KernelError::Lost)?;
         let mut kernel = TracedKernel {
             tracer,
             files,
@@ -174,23 +192,27 @@ impl TracedKernel {
             shared,
             processes: BTreeMap::from([(pid, first)]),
             zombies: BTreeMap::new(),
-            threads: BTreeMap::from([(pid, TracedThread::new(pid, tracee))]),
+            threads: BTreeMap::from([(pid, TracedThread::new(pid, tracee, credentials))]),
             current_tid: pid,
             current_pid: pid,
             first_pid: pid,
             last_id: pid,
             futex_waiters: Vec::new(),
             timers: BTreeMap::new(),
-            loopback: LoopbackConnections::new(options.address),
+            passed_files: BTreeMap::new(),
+            derived_files: Vec::new(),
+            is_isolated: options.is_isolated,
             standard_output,
-            schedule: SeededEntropy::new(entropy.next_u64()),
+            schedule,
             entropy,
             costs: CallCostMeter::default(),
             host_name: options.host_name.to_owned(),
-            user: options.container.map(|container| container.user),
+
             intercepted_programs: options.intercepted_programs,
             output: Vec::new(),
             unsupported_calls: BTreeSet::new(),
+            approximations: BTreeSet::new(),
+            call_log: None,
             warnings: BTreeSet::new(),
             _pin: pin,
         };
@@ -205,7 +227,7 @@ impl TracedKernel {
             ProcessChange::Executed(options.arguments.to_vec()),
         ));
         kernel.prepare_image(image.path)?;
-        if !process::has_fixed_addresses(tracee.real_id()) {
+        if !procfs::has_fixed_addresses(tracee.real_id()) {
             kernel.warnings.insert(
                 "this system does not let Rebound turn off address randomization, so a seed may not \
                  reproduce a program's run; under Docker, add --security-opt seccomp=unconfined",
@@ -224,14 +246,5 @@ impl TracedKernel {
 
     fn process_mut(&mut self) -> &mut TracedProcess {
         (self.processes.get_mut(&self.current_pid)).expect("the calling process is alive")
-    }
-
-    fn memory(&self) -> &ProcessMemory {
-        &self.process().memory
-    }
-
-    /// Returns the machine's monotonic clock, in nanoseconds.
-    fn clock(&self) -> u64 {
-        self.shared.clock.now()
     }
 }

@@ -4,19 +4,51 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
-use rebound_engine::Time;
 use rebound_preload::traced::{Tracee, TraceeStatus};
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::calls::{CallDisposition, SUCCESS, TracedCallResult, unsupported};
 use super::descriptors::DescriptorTarget;
-use super::scheduler::{AwaitedKernelEvent, TracedThread, TracedThreadState};
 use super::signals::{QueuedSignal, SignalActions};
+use super::threads::{TracedThread, TracedThreadState};
 use super::timers::KernelTimerId;
-use super::{ProcessChange, TracedKernel, TracedKernelError, TracedOutput, WORKING_DIRECTORY};
-use crate::UPTIME;
-use crate::memory::ProcessMemory;
+use super::{ProcessChange, TracedKernel, TracedOutput, WORKING_DIRECTORY};
+use crate::calls::machine::ResourceLimits;
+use crate::calls::time::simulated_time;
+use crate::calls::{
+    CallDisposition, CallHandler, CallResult, Caller, SUCCESS, futex, returning, system_calls,
+};
+use crate::error::{KernelError, unsupported};
+use crate::memory::{Address, ProcessMemory};
+
+pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
+    system_calls! { kernel: TracedKernel;
+        getpid() => returning(kernel.current_pid),
+        gettid() => returning(kernel.current_tid),
+        getppid() => returning(kernel.process().parent),
+        getpgrp() => returning(kernel.process().group),
+        getpgid(pid) => returning(kernel.process_or_caller(pid)?.group),
+        getsid(pid) => returning(kernel.process_or_caller(pid)?.session),
+        setpgid(pid, group) => kernel.set_group(pid, group),
+        setsid() => {
+            let (pid, process) = (kernel.current_pid, kernel.process_mut());
+            (process.session, process.group) = (pid, pid);
+            returning(pid)
+        },
+        set_tid_address(address) => {
+            kernel.thread().clear_child_tid = address;
+            returning(kernel.current_tid)
+        },
+        clone(flags, stack, parent_tid, child_tid, tls) => {
+            kernel.clone_task(flags, [stack, parent_tid, child_tid, tls])
+        },
+        fork() => kernel.clone_task(0, [0; 4]),
+        vfork() => kernel.clone_task(libc::CLONE_VM | libc::CLONE_VFORK, [0; 4]),
+        execve(path, arguments, environment) => kernel.execve(path, arguments, environment),
+        exit(code: i32) => kernel.exit_thread(libc::W_EXITCODE(code & 0xff, 0)),
+        exit_group(code: i32) => kernel.exit_process(libc::W_EXITCODE(code & 0xff, 0)),
+    }
+}
 
 /// The limit on processes at once, including zombies.
 const MAX_PROCESSES: usize = 200;
@@ -38,6 +70,17 @@ pub(super) struct TracedProcess {
     pub(super) working_directory: PathBuf,
     pub(super) executable: PathBuf,
     pub(super) auxiliary_vector: Vec<u8>,
+    pub(super) session: u32,
+    pub(super) limits: ResourceLimits,
+    pub(super) parent_death_signal: Option<QueuedSignal>,
+    /// True between `SIGSTOP` and `SIGCONT`.
+    pub(super) is_stopped: bool,
+    /// The wait status of the latest of those signals, until the parent has waited for it.
+    pub(super) unreported_status: Option<i32>,
+    /// The virtual nanoseconds that have passed while its threads ran.
+    pub(super) processor_time: u64,
+    /// The bound of its threads' wake-up delays, in nanoseconds.
+    pub(super) slowness: u64,
 }
 
 impl TracedProcess {
@@ -45,6 +88,7 @@ impl TracedProcess {
         pid: u32,
         leader: Tracee,
         descriptors: BTreeMap<i32, DescriptorTarget>,
+        slowness: u64,
     ) -> io::Result<TracedProcess> {
         Ok(TracedProcess {
             leader,
@@ -56,10 +100,17 @@ impl TracedProcess {
             working_directory: WORKING_DIRECTORY.into(),
             executable: PathBuf::new(),
             auxiliary_vector: Vec::new(),
+            session: pid,
+            limits: ResourceLimits::default(),
+            parent_death_signal: None,
+            is_stopped: false,
+            unreported_status: None,
+            processor_time: 0,
+            slowness,
         })
     }
 
-    fn fork(&self, own_pid: u32, child: Tracee) -> io::Result<TracedProcess> {
+    fn fork(&self, own_pid: u32, child: Tracee, slowness: u64) -> io::Result<TracedProcess> {
         Ok(TracedProcess {
             leader: child,
             memory: ProcessMemory::open(child.real_id())?,
@@ -68,6 +119,11 @@ impl TracedProcess {
             working_directory: self.working_directory.clone(),
             executable: self.executable.clone(),
             auxiliary_vector: self.auxiliary_vector.clone(),
+            limits: self.limits.clone(),
+            parent_death_signal: None,
+            unreported_status: None,
+            processor_time: 0,
+            slowness,
             ..*self
         })
     }
@@ -89,9 +145,9 @@ impl TracedProcess {
 
 /// A process that has ended.
 pub(super) struct ExitedChild {
-    parent: u32,
-    group: u32,
-    wait_status: i32,
+    pub(super) parent: u32,
+    pub(super) group: u32,
+    pub(super) wait_status: i32,
 }
 
 /// Returns whether the argument of `wait4` or `kill` selects a process. Zero has been replaced.
@@ -100,66 +156,34 @@ pub(super) fn selects(selector: i32, pid: u32, group: u32) -> bool {
 }
 
 impl TracedKernel {
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "Linux has hundreds of calls"
-    )]
-    pub(super) fn process_call(
-        &mut self,
-        number: Sysno,
-        arguments: [u64; 6],
-    ) -> Option<TracedCallResult> {
-        const VFORK_FLAGS: u64 = (libc::CLONE_VM | libc::CLONE_VFORK) as u64;
-        let [first, second, ..] = arguments;
-        let id = |id: u32| Ok(CallDisposition::Return(id.into()));
-        let target = if first as u32 == 0 {
-            self.current_pid
-        } else {
-            first as u32
-        };
-        let exit_status = libc::W_EXITCODE(first as i32 & 0xff, 0);
-        Some(match number {
-            Sysno::futex => self.futex(arguments),
-            Sysno::getpid => id(self.current_pid),
-            Sysno::gettid => id(self.current_tid),
-            Sysno::getppid => id(self.process().parent),
-            Sysno::getpgrp => id(self.process().group),
-            Sysno::getpgid | Sysno::getsid => (self.processes.get(&target))
-                .map_or(Err(Errno::SRCH.into()), |process| id(process.group)),
-            Sysno::setpgid => self.set_group(target, second as u32),
-            Sysno::setsid => self
-                .set_group(self.current_pid, 0)
-                .and(id(self.current_pid)),
-            Sysno::set_tid_address => {
-                self.thread().clear_child_tid = first;
-                id(self.current_tid)
-            }
-            Sysno::sched_yield => Ok(CallDisposition::Yield(0)),
-            Sysno::clone => self.clone_task(arguments),
-            Sysno::fork => self.clone_task([0; 6]),
-            Sysno::vfork => self.clone_task([VFORK_FLAGS, 0, 0, 0, 0, 0]),
-            Sysno::execve => self.execve(arguments),
-            Sysno::exit => self.exit_thread(exit_status),
-            Sysno::exit_group => self.exit_process(exit_status),
-            Sysno::wait4 => self.wait4(arguments),
-            Sysno::waitid => self.waitid(arguments),
-            _ => return None,
-        })
+    fn process_or_caller(&mut self, pid: u32) -> Result<&mut TracedProcess, Errno> {
+        self.processes
+            .get_mut(if pid == 0 { &self.current_pid } else { &pid })
+            .ok_or(Errno::SRCH)
     }
 
-    fn set_group(&mut self, pid: u32, group: u32) -> TracedCallResult {
-        self.processes.get_mut(&pid).ok_or(Errno::SRCH)?.group =
-            if group == 0 { pid } else { group };
+    fn set_group(&mut self, pid: u32, group: u32) -> CallResult {
+        let group = [group, pid]
+            .into_iter()
+            .find(|id| *id != 0)
+            .unwrap_or(self.current_pid);
+        self.process_or_caller(pid)?.group = group;
         SUCCESS
     }
 
-    fn check_task_limits(&self) -> Result<(), TracedKernelError> {
+    pub(super) fn wake_threads_of(&mut self, pid: u32) {
+        for thread in self.threads.values_mut() {
+            thread.is_woken |= thread.pid == pid;
+        }
+    }
+
+    fn check_task_limits(&self) -> Result<(), KernelError> {
         if self.processes.len() + self.zombies.len() > MAX_PROCESSES {
-            Err(TracedKernelError::TooManyAtOnce(MAX_PROCESSES, "processes"))
+            Err(KernelError::TooManyAtOnce(MAX_PROCESSES, "processes"))
         } else if self.threads.len() > MAX_THREADS {
-            Err(TracedKernelError::TooManyAtOnce(MAX_THREADS, "threads"))
+            Err(KernelError::TooManyAtOnce(MAX_THREADS, "threads"))
         } else if self.last_id - self.first_pid > MAX_STARTS {
-            Err(TracedKernelError::TooManyInTotal(MAX_STARTS))
+            Err(KernelError::TooManyInTotal(MAX_STARTS))
         } else {
             Ok(())
         }
@@ -167,21 +191,23 @@ impl TracedKernel {
 
     fn clone_task(
         &mut self,
-        [flags, stack, parent_tid, child_tid, tls, _]: [u64; 6],
-    ) -> TracedCallResult {
+        flags: i32,
+        [stack, parent_tid, child_tid, tls]: [Address; 4],
+    ) -> CallResult {
         const THREAD_FLAGS: i32 =
             libc::CLONE_THREAD | libc::CLONE_FILES | libc::CLONE_FS | libc::CLONE_SIGHAND;
         // Linux would store real IDs, and would block the simulator during a `vfork`.
         const EMULATED_FLAGS: i32 = libc::CLONE_VFORK
             | libc::CLONE_PARENT_SETTID
             | libc::CLONE_CHILD_SETTID
+            | libc::CLONE_PIDFD
             | libc::CSIGNAL;
         const REAL_FLAGS: i32 = libc::CLONE_VM
             | libc::CLONE_SYSVSEM
             | libc::CLONE_SETTLS
             | libc::CLONE_CHILD_CLEARTID
             | libc::CLONE_DETACHED;
-        let flags = flags as i32;
+
         let address_if = |flag: i32, address: u64| if flags & flag == 0 { 0 } else { address };
         let is_thread = match flags & !(EMULATED_FLAGS | REAL_FLAGS) {
             0 => false,
@@ -199,10 +225,11 @@ impl TracedKernel {
         self.last_id += 1;
         let id = self.last_id;
         if !is_thread {
+            let slowness = self.schedule.draw_slowness();
             let child = self
                 .process()
-                .fork(self.current_pid, tracee)
-                .map_err(TracedKernelError::Lost)?;
+                .fork(self.current_pid, tracee, slowness)
+                .map_err(KernelError::Lost)?;
             for target in child.descriptors.values() {
                 self.retain(target);
             }
@@ -214,7 +241,11 @@ impl TracedKernel {
                 },
             ));
         }
-        let mut thread = TracedThread::new(if is_thread { self.current_pid } else { id }, tracee);
+        let mut thread = TracedThread::new(
+            if is_thread { self.current_pid } else { id },
+            tracee,
+            self.credentials().clone(),
+        );
         thread.clear_child_tid = address_if(libc::CLONE_CHILD_CLEARTID, child_tid);
         thread.registers = tracee
             .registers()?
@@ -230,6 +261,10 @@ impl TracedKernel {
             address_if(libc::CLONE_PARENT_SETTID, parent_tid),
             &id.to_le_bytes(),
         )?;
+        if flags & libc::CLONE_PIDFD != 0 {
+            let fd = self.open_pidfd(id, 0)?;
+            self.memory().write(parent_tid, &fd.to_le_bytes())?;
+        }
         self.check_task_limits()?;
         self.thread().finish_call(id.into())?;
         if flags & libc::CLONE_VFORK != 0 {
@@ -247,7 +282,7 @@ impl TracedKernel {
         }
     }
 
-    fn exit_thread(&mut self, wait_status: i32) -> TracedCallResult {
+    fn exit_thread(&mut self, wait_status: i32) -> CallResult {
         let pid = self.current_pid;
         if self
             .threads
@@ -266,11 +301,12 @@ impl TracedKernel {
             self.tracer.resume(tracee, 0)?;
         }
         self.threads.remove(&self.current_tid);
-        self.wake_futex(futex, usize::MAX, false)?;
+        futex::wake(self, futex, u32::MAX, false)?;
         Ok(CallDisposition::Reschedule)
     }
 
-    fn exit_process(&mut self, wait_status: i32) -> TracedCallResult {
+    fn exit_process(&mut self, wait_status: i32) -> CallResult {
+        self.tracer.watchdog.check_memory(self.process().leader)?;
         self.end_process(self.current_pid, wait_status)?;
         Ok(CallDisposition::Reschedule)
     }
@@ -298,17 +334,20 @@ impl TracedKernel {
     }
 
     /// Ends a process and tells its parent. All others die with the first, as in a container.
-    pub(super) fn end_process(
-        &mut self,
-        pid: u32,
-        wait_status: i32,
-    ) -> Result<(), TracedKernelError> {
+    pub(super) fn end_process(&mut self, pid: u32, wait_status: i32) -> Result<(), KernelError> {
+        let children = self
+            .processes
+            .iter()
+            .filter(|(_, child)| child.parent == pid);
+        let death_signals = Vec::from_iter(
+            children.filter_map(|(id, child)| Some((*id, child.parent_death_signal?))),
+        );
         let Some(ended) = self.remove_process(pid) else {
             return Ok(());
         };
         let TracedProcess { parent, group, .. } = ended;
         if pid != self.first_pid {
-            let now = Time(self.clock().saturating_sub(UPTIME));
+            let now = simulated_time(self.clock());
             let is_foreground = self
                 .processes
                 .get(&parent)
@@ -349,12 +388,12 @@ impl TracedKernel {
                     },
                 );
             }
-            for thread in self.threads.values_mut() {
-                thread.is_woken |= thread.pid == parent;
-            }
+            self.wake_threads_of(parent);
             self.signal_process(parent, QueuedSignal::of_child(pid, wait_status))?;
         }
-        Ok(())
+        death_signals
+            .into_iter()
+            .try_for_each(|(child, signal)| self.signal_process(child, signal))
     }
 
     /// Replaces the selector zero, which stands for the caller's process group.
@@ -363,58 +402,6 @@ impl TracedKernel {
             -(self.process().group as i32)
         } else {
             selector
-        }
-    }
-
-    /// Returns the ID and wait status of a selected child that has ended.
-    fn find_exited_child(&self, selector: i32) -> Result<Option<(u32, i32)>, Errno> {
-        let selector = self.resolve_selector(selector);
-        let is_wanted = |pid: u32, parent: u32, group: u32| {
-            parent == self.current_pid && selects(selector, pid, group)
-        };
-        let exited =
-            (self.zombies.iter()).find(|(pid, child)| is_wanted(**pid, child.parent, child.group));
-        let mut living = self.processes.iter();
-        if exited.is_none()
-            && !living.any(|(pid, child)| is_wanted(*pid, child.parent, child.group))
-        {
-            return Err(Errno::CHILD);
-        }
-        Ok(exited.map(|(pid, child)| (*pid, child.wait_status)))
-    }
-
-    fn wait4(&mut self, [selector, status, options, usage, ..]: [u64; 6]) -> TracedCallResult {
-        match self.find_exited_child(selector as i32)? {
-            Some((pid, wait_status)) => {
-                self.zombies.remove(&pid);
-                self.memory().write(status, &wait_status.to_le_bytes())?;
-                self.memory()
-                    .write(usage, &[0; size_of::<libc::rusage>()])?;
-                Ok(CallDisposition::Return(pid.into()))
-            }
-            None if options as i32 & libc::WNOHANG != 0 => SUCCESS,
-            None => self.block_restartable(AwaitedKernelEvent::WakeUp),
-        }
-    }
-
-    fn waitid(&mut self, [kind, id, info, options, ..]: [u64; 6]) -> TracedCallResult {
-        let selector = match kind as u32 {
-            libc::P_ALL => -1,
-            libc::P_PID => id as i32,
-            libc::P_PGID => (id as i32).wrapping_neg(),
-            _ => return Err(Errno::INVAL.into()),
-        };
-        match self.find_exited_child(selector)? {
-            Some((pid, wait_status)) => {
-                if options as i32 & libc::WNOWAIT == 0 {
-                    self.zombies.remove(&pid);
-                }
-                self.succeed_with(info, &QueuedSignal::of_child(pid, wait_status).to_siginfo())
-            }
-            None if options as i32 & libc::WNOHANG != 0 => {
-                self.succeed_with(info, &[0; size_of::<libc::siginfo_t>()])
-            }
-            None => self.block_restartable(AwaitedKernelEvent::WakeUp),
         }
     }
 }

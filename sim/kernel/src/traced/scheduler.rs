@@ -1,99 +1,18 @@
 //! Runs a traced program's threads one at a time, and charges virtual time for their calls.
 
-use std::collections::BTreeMap;
-
 use rebound_engine::Time;
-use rebound_preload::traced::{Registers, Tracee, TraceeStatus};
-use rustix::io::Errno;
+use rebound_preload::traced::TraceeStatus;
 use syscalls::Sysno;
 
-use super::calls::{CallDisposition, TracedCallResult};
-use super::error::TracedCallError;
-use super::signals::QueuedSignal;
+use super::threads::{TracedThread, TracedThreadState};
 use super::tracer::unexpected_stop;
-use super::{TracedKernel, TracedKernelError, TracedOutput};
-use crate::scheduler::{NEVER, errno_result};
-use crate::{FileId, UPTIME};
+use super::{TracedKernel, TracedOutput};
+use crate::calls::time::{NEVER, UPTIME};
+use crate::calls::{AwaitedKernelEvent, BlockedCallProgress, CallDisposition, Caller};
+use crate::error::{CallError, KernelError, errno_result};
 
 /// The nanoseconds for which a machine runs ahead of the world before its turn ends.
 const TIME_SLICE: u64 = 100_000;
-
-/// The event on which a blocked call is tried again before its deadline.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum AwaitedKernelEvent {
-    /// Any of these events on these files.
-    Files(Vec<(FileId, u32)>),
-    /// Another thread sets [`TracedThread::is_woken`], as it does for a signal or a child's exit.
-    WakeUp,
-    /// One of this set of signals, in `sigtimedwait`.
-    Signals(u64),
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum TracedThreadState {
-    /// Its last call has a result.
-    Runnable,
-    /// It is stopped at the entry of a call.
-    Blocked(AwaitedKernelEvent),
-    /// It continues when the process with this ID executes a program or ends, as after `vfork`.
-    SuspendedFor(u32),
-}
-
-/// The state that a blocking call keeps from one attempt to the next.
-#[derive(Debug, Default)]
-pub(super) struct BlockedCallProgress {
-    /// Set by the first attempt that blocks.
-    pub(super) deadline: Option<u64>,
-    /// The bytes that the call has read or written.
-    pub(super) transferred: usize,
-    /// The address of the signal mask that applies during the call, or zero.
-    pub(super) signal_mask: u64,
-}
-
-/// A thread of a traced program.
-#[derive(Debug)]
-pub(super) struct TracedThread {
-    pub(super) pid: u32,
-    pub(super) tracee: Tracee,
-    pub(super) state: TracedThreadState,
-    /// As they were at the entry of its latest call.
-    pub(super) registers: Registers,
-    pub(super) progress: BlockedCallProgress,
-    pub(super) is_woken: bool,
-    /// The signals that Linux has queued for it, by number.
-    pub(super) signals: BTreeMap<i32, QueuedSignal>,
-    /// The address of the futex that its exit clears and wakes.
-    pub(super) clear_child_tid: u64,
-}
-
-impl TracedThread {
-    pub(super) fn new(pid: u32, tracee: Tracee) -> TracedThread {
-        TracedThread {
-            pid,
-            tracee,
-            state: TracedThreadState::Runnable,
-            registers: Registers::default(),
-            progress: BlockedCallProgress::default(),
-            is_woken: false,
-            signals: BTreeMap::new(),
-            clear_child_tid: 0,
-        }
-    }
-
-    /// Moves the thread back to its `syscall` instruction. Returns the result with which the call
-    /// must finish for that instruction to repeat it.
-    pub(super) fn rewind_call(&mut self) -> i64 {
-        self.registers.rip -= 2;
-        self.registers.orig_rax as i64
-    }
-
-    /// Gives the thread's call its result. If Linux has not executed the call, it skips it.
-    pub(super) fn finish_call(&mut self, result: i64) -> Result<(), TracedKernelError> {
-        (self.registers.orig_rax, self.registers.rax) = (u64::MAX, result as u64);
-        self.state = TracedThreadState::Runnable;
-        Ok(self.tracee.set_registers(&self.registers)?)
-    }
-}
 
 /// Decides how much virtual time a call takes. Computation takes none, so these costs are what lets
 /// a program that never blocks reach its timeouts.
@@ -151,10 +70,18 @@ impl TracedKernel {
     }
 
     fn ready_at(&self, thread: &TracedThread) -> u64 {
+        match self.unblocked_at(thread) {
+            at if at == NEVER || self.processes[&thread.pid].is_stopped => NEVER,
+            at => at.max(thread.not_before),
+        }
+    }
+
+    fn unblocked_at(&self, thread: &TracedThread) -> u64 {
         match &thread.state {
             TracedThreadState::Runnable => 0,
             TracedThreadState::SuspendedFor(_) => NEVER,
-            TracedThreadState::Blocked(_) if thread.is_woken => 0,
+            TracedThreadState::Blocked(_) | TracedThreadState::Spinning if thread.is_woken => 0,
+            TracedThreadState::Spinning => NEVER,
             TracedThreadState::Blocked(AwaitedKernelEvent::Files(files))
                 if files
                     .iter()
@@ -167,7 +94,7 @@ impl TracedKernel {
     }
 
     /// Runs one turn at `now`, and returns its output.
-    pub fn run(&mut self, now: Time) -> Result<Vec<TracedOutput>, TracedKernelError> {
+    pub fn run(&mut self, now: Time) -> Result<Vec<TracedOutput>, KernelError> {
         let start = UPTIME + now.nanos();
         self.shared
             .clock
@@ -194,15 +121,93 @@ impl TracedKernel {
             .filter(|(_, thread)| self.ready_at(thread) <= now)
             .map(|(tid, thread)| (*tid, thread.pid))
             .collect();
-        match ready.len() as u64 {
-            0 | 1 => ready.first().copied(),
-            count => Some(ready[(self.schedule.next_u64() % count) as usize]),
+        self.schedule.choose(&ready)
+    }
+
+    /// Keeps a thread that has become ready off the processor for a moment. Returns whether it does.
+    pub(super) fn delay_wake_up(&mut self, tid: u32) -> bool {
+        let (now, thread) = (
+            self.clock(),
+            self.threads.get_mut(&tid).expect("the thread is alive"),
+        );
+        thread.not_before = now
+            + self
+                .schedule
+                .draw_wake_up_delay(self.processes[&thread.pid].slowness);
+        thread.not_before > now
+    }
+
+    /// Decides whether the current thread loses the processor after a call that others can notice.
+    fn is_preempted(&mut self) -> bool {
+        let (now, thread) = (self.clock(), self.thread());
+        // The calls that load code must not count, because their number varies between installations.
+        let is_noticeable = matches!(
+            Sysno::new(thread.registers.orig_rax as usize),
+            Some(
+                Sysno::write
+                    | Sysno::writev
+                    | Sysno::sendto
+                    | Sysno::sendmsg
+                    | Sysno::recvfrom
+                    | Sysno::futex
+                    | Sysno::kill
+                    | Sysno::rename
+                    | Sysno::fsync
+                    | Sysno::fdatasync
+            )
+        );
+        let may_stall = now >= thread.no_stall_before;
+        let Some(stall) = is_noticeable
+            .then(|| self.schedule.draw_preemption(may_stall))
+            .flatten()
+        else {
+            return false;
+        };
+        // Stalls take at most a fifth of a thread's time, so that it still makes progress.
+        let thread = self.thread();
+        (thread.not_before, thread.no_stall_before) =
+            (now + stall, thread.no_stall_before.max(now + 5 * stall));
+        true
+    }
+
+    /// Runs the current thread up to its next stop. Returns `None` if it spins instead.
+    fn resume_thread(&mut self, signal: i32) -> Result<Option<TraceeStatus>, KernelError> {
+        let tracee = self.thread().tracee;
+        if self.threads.len() == 1 && self.next_timer() == NEVER {
+            return self.tracer.resume(tracee, signal).map(Some);
         }
+        let status = self.tracer.resume_unless_spinning(
+            tracee,
+            signal,
+            &self.processes[&self.current_pid].memory,
+        )?;
+        if status.is_none() {
+            let (now, thread) = (self.clock(), self.thread());
+            // Each probe takes real time, so a long wait is looked at less and less often.
+            thread.not_before = now + (10_000 << thread.spins.min(14));
+            (thread.state, thread.is_woken, thread.spins) =
+                (TracedThreadState::Spinning, false, thread.spins + 1);
+        }
+        Ok(status)
     }
 
     /// Runs the current thread until it blocks, yields or ends, or until the clock reaches `end`.
-    fn run_thread(&mut self, end: u64) -> Result<(), TracedKernelError> {
-        let mut is_in_call = self.thread().state != TracedThreadState::Runnable;
+    fn run_thread(&mut self, end: u64) -> Result<(), KernelError> {
+        let mut is_in_call = matches!(self.thread().state, TracedThreadState::Blocked(_));
+        if !std::mem::take(&mut self.thread().was_delayed)
+            && is_in_call
+            && self.delay_wake_up(self.current_tid)
+        {
+            self.thread().was_delayed = true;
+            return Ok(());
+        }
+        for thread in self
+            .threads
+            .values_mut()
+            .filter(|thread| thread.state == TracedThreadState::Spinning)
+        {
+            thread.state = TracedThreadState::Runnable;
+        }
         loop {
             let continues = (is_in_call || self.run_to_next_call()?) && self.attempt_call(end)?;
             self.route_output()?;
@@ -214,26 +219,38 @@ impl TracedKernel {
     }
 
     /// Runs the current thread up to the entry of a call. Returns false if it ends or yields first.
-    fn run_to_next_call(&mut self) -> Result<bool, TracedKernelError> {
-        /// The faults and trapped instructions after which a thread has used up its time slice.
-        const TRAPS_PER_SLICE: usize = 4_096;
+    fn run_to_next_call(&mut self) -> Result<bool, KernelError> {
+        /// The faults in a row that show a handler which does not remove their cause.
+        const MAX_TRAPS: u64 = 400_000;
         let (tracee, mut signal) = (self.thread().tracee, 0);
+        let start = self.clock();
+        self.shared
+            .clock
+            .yield_after(self.schedule.readings_per_switch);
         for traps in 0.. {
-            if traps >= TRAPS_PER_SLICE && signal == 0 {
-                self.shared.clock.advance(1_000 * TIME_SLICE);
+            // A loop that polls `rdtsc` yields as one that polls the clock does.
+            if traps >= self.schedule.readings_per_switch && signal == 0 && self.clock() > start {
+                self.shared
+                    .clock
+                    .advance(self.costs.charge(Sysno::sched_yield));
                 break;
             }
-            match self.tracer.resume(tracee, signal)? {
+            let Some(status) = self.resume_thread(signal)? else {
+                break;
+            };
+            match status {
                 TraceeStatus::CallEntry => {
                     let (thread, registers) = (self.thread(), tracee.registers()?);
                     (thread.registers, thread.progress) =
                         (registers, BlockedCallProgress::default());
+                    (thread.has_left_call, thread.spins) = (false, 0);
                     let number = Sysno::new(registers.orig_rax as usize);
                     (self.shared.clock).advance(self.costs.charge(number.unwrap_or(Sysno::getpid)));
+                    self.process_mut().processor_time += self.clock() - start;
                     return Ok(true);
                 }
-                TraceeStatus::Signal(_) if traps > 100 * TRAPS_PER_SLICE => {
-                    return Err(TracedKernelError::FaultLoop(signal));
+                TraceeStatus::Signal(_) if traps > MAX_TRAPS => {
+                    return Err(KernelError::FaultLoop(signal));
                 }
                 TraceeStatus::Signal(number) => signal = self.screen_signal(number)?,
                 TraceeStatus::Killed(number) => {
@@ -252,31 +269,37 @@ impl TracedKernel {
     }
 
     /// Tries the call of the current thread. Returns whether the thread keeps the processor.
-    fn attempt_call(&mut self, end: u64) -> Result<bool, TracedKernelError> {
+    fn attempt_call(&mut self, end: u64) -> Result<bool, KernelError> {
         let thread = self.thread();
         (thread.state, thread.is_woken) = (TracedThreadState::Runnable, false);
         let (result, yields) = match self.serve_call() {
             Ok(CallDisposition::Return(result)) => (result, false),
             Ok(CallDisposition::Yield(result)) => (result, true),
-            // The call must reach Linux before another thread runs, even after the time slice.
-            Ok(CallDisposition::PassToLinux) if self.clock() < end => return Ok(true),
+            Ok(CallDisposition::PassToLinux) if self.thread().has_left_call => {
+                (self.thread().rewind_call(), false)
+            }
+            Ok(CallDisposition::PassToLinux) if !self.is_preempted() && self.clock() < end => {
+                return Ok(true);
+            }
+            // The call must reach Linux before another thread runs.
             Ok(CallDisposition::PassToLinux) => {
                 let tracee = self.thread().tracee;
                 return self.tracer.continue_call(tracee).map(|_| false);
             }
             Ok(CallDisposition::Reschedule) => return Ok(false),
-            Err(TracedCallError::Errno(errno)) => (errno_result(errno), false),
-            Err(TracedCallError::Unsupported(call)) => {
+            Err(CallError::Errno(errno)) => (errno_result(errno), false),
+            Err(CallError::Unsupported(call, errno)) => {
                 self.list_unsupported(call);
-                (errno_result(Errno::NOSYS), false)
+                (errno_result(errno), false)
             }
-            Err(TracedCallError::Fatal(error)) => return Err(error),
+            Err(CallError::Fatal(error)) => return Err(error),
         };
         // The call may have killed its own process.
-        let Some(thread) = self.threads.get_mut(&self.current_tid) else {
+        if !self.threads.contains_key(&self.current_tid) {
             return Ok(false);
-        };
-        thread.finish_call(result)?;
+        }
+        let yields = self.is_preempted() || yields || self.process().is_stopped;
+        self.thread().finish_call(result)?;
         Ok(!yields && self.clock() < end)
     }
 
@@ -286,31 +309,5 @@ impl TracedKernel {
         if self.unsupported_calls.len() < MAX_LISTED {
             self.unsupported_calls.insert(call);
         }
-    }
-
-    /// Returns whether the current call has timed out. The deadline of its first attempt counts.
-    pub(super) fn has_timed_out(&mut self, deadline: u64) -> bool {
-        *self.thread().progress.deadline.get_or_insert(deadline) <= self.clock()
-    }
-
-    /// Suspends the current call until `event` or its deadline. A signal makes it fail with `EINTR`.
-    pub(super) fn block(&mut self, event: AwaitedKernelEvent) -> TracedCallResult {
-        if self.interrupting_signal()?.is_some() {
-            return self.interrupt_call();
-        }
-        self.thread().state = TracedThreadState::Blocked(event);
-        Ok(CallDisposition::Reschedule)
-    }
-
-    /// Like [`block`](Self::block), for a call that Linux repeats after a handler with `SA_RESTART`
-    /// unless the call has a timeout.
-    pub(super) fn block_restartable(&mut self, event: AwaitedKernelEvent) -> TracedCallResult {
-        if let Some(signal) = self.interrupting_signal()?
-            && self.process().signal_actions.restarts_calls(signal)
-            && matches!(self.thread().progress.deadline, None | Some(NEVER))
-        {
-            return Ok(CallDisposition::Return(self.thread().rewind_call()));
-        }
-        self.block(event)
     }
 }

@@ -3,22 +3,55 @@
 //! The kernel chooses the receiving thread and queues a real signal for it while it is stopped. Linux
 //! then runs the handler when the thread continues or unblocks the signal, which is deterministic.
 
+use std::os::fd::RawFd;
+
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::calls::{CallDisposition, PASS_TO_LINUX, SUCCESS, TracedCallResult, unsupported};
-use super::error::TracedCallError;
+use super::TracedKernel;
 use super::processes::selects;
-use super::scheduler::{AwaitedKernelEvent, TracedThreadState};
-use super::{TracedKernel, TracedKernelError};
-use crate::system::words_to_bytes;
+use super::threads::TracedThreadState;
+use crate::calls::time::read_deadline;
+use crate::calls::{
+    AwaitedKernelEvent, CallHandler, CallResult, Caller, PASS_TO_LINUX, SUCCESS, returning,
+    system_calls,
+};
+use crate::error::{CallError, KernelError};
+use crate::files::EmulatedFileKind;
+use crate::memory::{Address, words_to_bytes};
+
+pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
+    system_calls! { kernel: TracedKernel;
+        rt_sigaction(signal, action) => kernel.record_action(signal, action),
+        kill(selector, signal) => kernel.kill(selector, signal),
+        tkill(tid, signal) => kernel.kill_thread(tid, signal),
+        tgkill(_pid: u32, tid, signal) => kernel.kill_thread(tid, signal),
+        pidfd_send_signal(fd, signal) => {
+            let pid = kernel.process_of_pidfd(fd)?;
+            kernel.kill(pid, signal)
+        },
+        pause() => kernel.block(AwaitedKernelEvent::WakeUp),
+        rt_sigsuspend(mask) => {
+            kernel.progress().signal_mask = mask;
+            kernel.block(AwaitedKernelEvent::WakeUp)
+        },
+        rt_sigpending(to) => {
+            let blocked = kernel.thread().tracee.signal_mask()?;
+            let pending = kernel.pending_signals(kernel.current_pid) & blocked;
+            kernel.succeed_with(to, &pending.to_le_bytes())
+        },
+        rt_sigtimedwait(set, info, timeout) => kernel.wait_for_signal(set, info, timeout),
+        signalfd(fd, set) => kernel.signalfd(fd, set, 0),
+        signalfd4(fd, set, _size: usize, flags) => kernel.signalfd(fd, set, flags),
+    }
+}
 
 /// Returns the signal set that contains only `signal`.
 const fn set_of(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
-/// The signals that do nothing without a handler. Job control is not simulated.
+/// The signals that do nothing without a handler. The kernel stops processes itself.
 const IGNORED_BY_DEFAULT: u64 = set_of(libc::SIGCHLD)
     | set_of(libc::SIGURG)
     | set_of(libc::SIGWINCH)
@@ -92,6 +125,10 @@ impl QueuedSignal {
     pub(super) fn of_child(pid: u32, wait_status: i32) -> QueuedSignal {
         let (code, status) = if libc::WIFEXITED(wait_status) {
             (libc::CLD_EXITED, libc::WEXITSTATUS(wait_status))
+        } else if libc::WIFSTOPPED(wait_status) {
+            (libc::CLD_STOPPED, libc::SIGSTOP)
+        } else if libc::WIFCONTINUED(wait_status) {
+            (libc::CLD_CONTINUED, libc::SIGCONT)
         } else {
             (libc::CLD_KILLED, libc::WTERMSIG(wait_status))
         };
@@ -101,6 +138,22 @@ impl QueuedSignal {
             sender: pid,
             value: status as u64,
         }
+    }
+
+    pub(super) fn to_signalfd_siginfo(self) -> Vec<u8> {
+        use std::mem::offset_of;
+
+        use libc::signalfd_siginfo as Info;
+        let mut info = vec![0; size_of::<Info>()];
+        for (offset, value) in [
+            (offset_of!(Info, ssi_signo), self.number),
+            (offset_of!(Info, ssi_code), self.code),
+            (offset_of!(Info, ssi_pid), self.sender as i32),
+            (offset_of!(Info, ssi_status), self.value as i32),
+        ] {
+            info[offset..][..4].copy_from_slice(&value.to_le_bytes());
+        }
+        info
     }
 
     pub(super) fn to_siginfo(self) -> [u8; 128] {
@@ -114,32 +167,7 @@ impl QueuedSignal {
 }
 
 impl TracedKernel {
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "Linux has hundreds of calls"
-    )]
-    pub(super) fn signal_call(
-        &mut self,
-        number: Sysno,
-        arguments: [u64; 6],
-    ) -> Option<TracedCallResult> {
-        let [first, second, third, ..] = arguments;
-        Some(match number {
-            Sysno::rt_sigaction => self.record_action(first as i32, second),
-            Sysno::kill => self.kill(first as i32, second as i32),
-            Sysno::tkill => self.kill_thread(first as u32, second as i32),
-            Sysno::tgkill => self.kill_thread(second as u32, third as i32),
-            Sysno::pause => self.block(AwaitedKernelEvent::WakeUp),
-            Sysno::rt_sigsuspend => {
-                self.thread().progress.signal_mask = first;
-                self.block(AwaitedKernelEvent::WakeUp)
-            }
-            Sysno::rt_sigtimedwait => self.wait_for_signal(arguments),
-            _ => return None,
-        })
-    }
-
-    fn record_action(&mut self, signal: i32, action: u64) -> TracedCallResult {
+    fn record_action(&mut self, signal: i32, action: Address) -> CallResult {
         if action == 0 || !(1..=64).contains(&signal) {
             return PASS_TO_LINUX;
         }
@@ -161,20 +189,21 @@ impl TracedKernel {
             let pid = self.current_pid;
             for thread in self.threads.values_mut().filter(|thread| thread.pid == pid) {
                 thread.signals.remove(&signal);
+                thread.dequeued_signals &= !set_of(signal);
             }
         }
         PASS_TO_LINUX
     }
 
     /// Validates a signal that the current process sends. Zero only tests that the target exists.
-    fn signal_from_caller(
+    pub(super) fn signal_from_caller(
         &self,
         number: i32,
         code: i32,
-    ) -> Result<Option<QueuedSignal>, TracedCallError> {
+    ) -> Result<Option<QueuedSignal>, CallError> {
         match number {
             0 => Ok(None),
-            libc::SIGSTOP => unsupported("kill with SIGSTOP"),
+
             1..=64 => Ok(Some(QueuedSignal {
                 number,
                 code,
@@ -185,7 +214,7 @@ impl TracedKernel {
         }
     }
 
-    fn kill(&mut self, selector: i32, number: i32) -> TracedCallResult {
+    fn kill(&mut self, selector: i32, number: i32) -> CallResult {
         let selector = self.resolve_selector(selector);
         let targets: Vec<u32> = (self.processes.iter())
             .filter(|(pid, process)| selects(selector, **pid, process.group))
@@ -203,7 +232,7 @@ impl TracedKernel {
         SUCCESS
     }
 
-    fn kill_thread(&mut self, tid: u32, number: i32) -> TracedCallResult {
+    fn kill_thread(&mut self, tid: u32, number: i32) -> CallResult {
         self.threads.get(&tid).ok_or(Errno::SRCH)?;
         if let Some(signal) = self.signal_from_caller(number, libc::SI_TKILL)? {
             self.signal_thread(tid, signal)?;
@@ -216,7 +245,7 @@ impl TracedKernel {
         &mut self,
         pid: u32,
         signal: QueuedSignal,
-    ) -> Result<(), TracedKernelError> {
+    ) -> Result<(), KernelError> {
         let mut receiver = None;
         for (tid, thread) in self.threads.iter().filter(|(_, thread)| thread.pid == pid) {
             let mut accepted = !thread.tracee.signal_mask()?;
@@ -236,7 +265,12 @@ impl TracedKernel {
         &mut self,
         tid: u32,
         signal: QueuedSignal,
-    ) -> Result<(), TracedKernelError> {
+    ) -> Result<(), KernelError> {
+        if matches!(signal.number, libc::SIGSTOP | libc::SIGCONT)
+            && let Some(pid) = self.threads.get(&tid).map(|thread| thread.pid)
+        {
+            self.set_stopped(pid, signal.number == libc::SIGSTOP);
+        }
         let Some(thread) = self.threads.get_mut(&tid) else {
             return Ok(());
         };
@@ -248,16 +282,83 @@ impl TracedKernel {
             && thread.tracee.signal_mask()? & set_of(number) == 0;
         if !is_discarded && thread.signals.insert(number, signal).is_none() {
             thread.is_woken = true;
-            thread.tracee.send_signal(number)?;
+            if thread.dequeued_signals & set_of(number) == 0 {
+                thread.tracee.send_signal(number)?;
+            }
+            thread.dequeued_signals &= !set_of(number);
         }
         Ok(())
     }
 
+    fn set_stopped(&mut self, pid: u32, is_stopped: bool) {
+        const CONTINUED: i32 = 0xffff;
+        let process = self
+            .processes
+            .get_mut(&pid)
+            .expect("a thread has a process");
+        if std::mem::replace(&mut process.is_stopped, is_stopped) != is_stopped {
+            process.unreported_status = Some(if is_stopped {
+                libc::W_STOPCODE(libc::SIGSTOP)
+            } else {
+                CONTINUED
+            });
+            let parent = process.parent;
+            self.wake_threads_of(parent);
+        }
+    }
+
+    /// Returns the set of signals that are queued for any thread of a process.
+    pub(super) fn pending_signals(&self, pid: u32) -> u64 {
+        let threads = self.threads.values().filter(|thread| thread.pid == pid);
+        threads
+            .flat_map(|thread| thread.signals.keys())
+            .fold(0, |set, number| set | set_of(*number))
+    }
+
+    /// Takes a signal of `set` that was sent to the current thread or to its process.
+    pub(super) fn dequeue_signal(&mut self, set: u64) -> Option<QueuedSignal> {
+        let mut threads = self
+            .threads
+            .iter_mut()
+            .filter(|(_, thread)| thread.pid == self.current_pid);
+        threads.find_map(|(tid, thread)| {
+            let mut taken = thread.signals.extract_if(.., |number, signal| {
+                set & set_of(*number) != 0
+                    && (*tid == self.current_tid || signal.code != libc::SI_TKILL)
+            });
+            let (number, signal) = taken.next()?;
+            thread.dequeued_signals |= set_of(number);
+            Some(signal)
+        })
+    }
+
+    fn signalfd(&mut self, fd: RawFd, set: Address, flags: i32) -> CallResult {
+        let [mask] = self.memory().read_words(set)?;
+        let kind = EmulatedFileKind::Signals {
+            pid: self.current_pid,
+            mask,
+            is_pending: false,
+        };
+        if fd == -1 {
+            let id = self.files.create(kind);
+            self.derived_files.push(id);
+            return returning(self.install_emulated(id, flags)?);
+        }
+        let id = self
+            .emulated_file(fd)?
+            .filter(|id| matches!(self.files.get(*id).kind, EmulatedFileKind::Signals { .. }));
+        self.files.get(id.ok_or(Errno::INVAL)?).kind = kind;
+        returning(fd)
+    }
+
     /// Returns the signal to deliver to the current thread, which Linux has stopped for `number`.
     /// Zero stands for none.
-    pub(super) fn screen_signal(&mut self, number: i32) -> Result<i32, TracedKernelError> {
+    pub(super) fn screen_signal(&mut self, number: i32) -> Result<i32, KernelError> {
         if let Some(signal) = self.thread().signals.remove(&number) {
             self.thread().tracee.set_signal_info(&signal.to_siginfo())?;
+        } else if self.thread().dequeued_signals & set_of(number) != 0 {
+            self.thread().dequeued_signals &= !set_of(number);
+            return Ok(0);
         } else if number == libc::SIGSEGV {
             let is_trap = self.emulate_instruction()?;
             let actions = &mut self.process_mut().signal_actions;
@@ -279,7 +380,7 @@ impl TracedKernel {
     }
 
     /// Makes the current thread, which is stopped at a fault, install its `SIGSEGV` handler again.
-    fn restore_fault_action(&mut self) -> Result<(), TracedKernelError> {
+    fn restore_fault_action(&mut self) -> Result<(), KernelError> {
         const SYSCALL_INSTRUCTION: &[u8] = &[0x0f, 0x05];
         let action = words_to_bytes(&self.process().signal_actions.fault_action);
         let address = self
@@ -299,7 +400,7 @@ impl TracedKernel {
     }
 
     /// Returns a queued signal that the current thread does not block during its call.
-    pub(super) fn interrupting_signal(&mut self) -> Result<Option<i32>, TracedCallError> {
+    pub(super) fn interrupting_signal(&mut self) -> Result<Option<i32>, CallError> {
         let thread = &self.threads[&self.current_tid];
         if thread.signals.is_empty() {
             return Ok(None);
@@ -314,7 +415,7 @@ impl TracedKernel {
     }
 
     /// Fails the current call with `EINTR`, after which the handler runs.
-    pub(super) fn interrupt_call(&mut self) -> TracedCallResult {
+    pub(super) fn interrupt_call(&mut self) -> CallResult {
         let mask = self.thread().progress.signal_mask;
         if mask != 0 {
             // This returns at once, and makes Linux restore the thread's own mask after the handler.
@@ -323,21 +424,14 @@ impl TracedKernel {
         Err(Errno::INTR.into())
     }
 
-    fn wait_for_signal(&mut self, [set, info, timeout, ..]: [u64; 6]) -> TracedCallResult {
+    fn wait_for_signal(&mut self, set: Address, info: Address, timeout: Address) -> CallResult {
         let [awaited] = self.memory().read_words(set)?;
-        if self
-            .thread()
-            .signals
-            .keys()
-            .any(|number| awaited & set_of(*number) != 0)
-        {
-            let number = self.execute_on_linux(Sysno::rt_sigtimedwait, [set, 0, 0, 8])?;
-            if let Some(signal) = self.thread().signals.remove(&(number as i32)) {
-                self.memory().write(info, &signal.to_siginfo())?;
-            }
-            return Ok(CallDisposition::Return(number));
+        if let Some(signal) = self.dequeue_signal(awaited) {
+            return self
+                .succeed_with(info, &signal.to_siginfo())
+                .and(returning(signal.number));
         }
-        if self.has_timed_out(self.read_deadline(timeout, None)?) {
+        if self.has_timed_out(read_deadline(self, timeout, None)?) {
             return Err(Errno::AGAIN.into());
         }
         self.block(AwaitedKernelEvent::Signals(awaited))

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::descriptors::DescriptorTarget;
 use super::filesystem::OpenRealFile;
-use super::{TracedKernel, TracedKernelError, TracedOutput};
-use crate::{FileId, OpenFileTable};
+use super::{TracedKernel, TracedOutput};
+use crate::error::KernelError;
+use crate::files::{FileId, OpenFileTable};
 
 const MAX_MEBIBYTES: usize = 8;
 const MAX_LINES: usize = 100_000;
@@ -24,7 +25,7 @@ impl StandardOutputReader {
         files: &mut OpenFileTable,
     ) -> (StandardOutputReader, BTreeMap<i32, DescriptorTarget>) {
         let pipes = [files.create_pipe(), files.create_pipe()];
-        let input = DescriptorTarget::Real(OpenRealFile::new("/dev/null".into(), false));
+        let input = DescriptorTarget::Real(OpenRealFile::null_device());
         let [output, error] = pipes.map(|[_, writer]| DescriptorTarget::Emulated(writer));
         let reader = StandardOutputReader {
             pipes: pipes.map(|[reader, _]| (reader, Vec::new())),
@@ -38,7 +39,7 @@ impl StandardOutputReader {
         &mut self,
         files: &mut OpenFileTable,
         output: &mut Vec<Vec<u8>>,
-    ) -> Result<(), TracedKernelError> {
+    ) -> Result<(), KernelError> {
         for (pipe, line) in &mut self.pipes {
             let bytes = files.read(*pipe, usize::MAX).unwrap_or_default();
             self.total_bytes += bytes.len();
@@ -51,11 +52,9 @@ impl StandardOutputReader {
             }
         }
         if self.total_bytes > MAX_MEBIBYTES << 20 {
-            Err(TracedKernelError::OutputFlood(format!(
-                "{MAX_MEBIBYTES} MiB"
-            )))
+            Err(KernelError::OutputFlood(format!("{MAX_MEBIBYTES} MiB")))
         } else if self.total_lines > MAX_LINES {
-            Err(TracedKernelError::OutputFlood(format!("{MAX_LINES} lines")))
+            Err(KernelError::OutputFlood(format!("{MAX_LINES} lines")))
         } else {
             Ok(())
         }
@@ -64,7 +63,7 @@ impl StandardOutputReader {
 
 impl TracedKernel {
     /// Reports the lines that the current process has completed, even if they exceed a limit.
-    pub(super) fn read_standard_output(&mut self) -> Result<(), TracedKernelError> {
+    pub(super) fn read_standard_output(&mut self) -> Result<(), KernelError> {
         let mut lines = Vec::new();
         let result = self.standard_output.read_lines(&mut self.files, &mut lines);
         self.report_lines(lines);

@@ -1,36 +1,47 @@
-//! The clocks, sleeps and timers of a traced program. Times are in nanoseconds.
+//! The clocks and timers of a traced program. Times are in nanoseconds.
 
-use std::io;
+use std::os::fd::RawFd;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
-use super::calls::{CallDisposition, SUCCESS, TracedCallResult, unsupported};
-use super::scheduler::AwaitedKernelEvent;
+use super::TracedKernel;
 use super::signals::QueuedSignal;
-use super::{TracedKernel, TracedKernelError};
-use crate::FileId;
-use crate::files::{EmulatedCounter, EmulatedFileKind};
-use crate::scheduler::NEVER;
-use crate::sockets::TIMER_SLACK;
-use crate::system::words_to_bytes;
+use crate::calls::time::TimeStruct::{self, Timespec, Timeval};
+use crate::calls::time::{NEVER, SECOND, duration_until};
+use crate::calls::{
+    CallDisposition, CallHandler, CallResult, Caller, SUCCESS, returning, system_calls,
+};
+use crate::error::KernelError;
+use crate::files::{EmulatedCounter, EmulatedFileKind, FileId};
+use crate::memory::Address;
 
-pub(super) const SECOND: u64 = 1_000_000_000;
-
-/// A C structure of seconds and a fraction. The discriminant is the unit of the fraction.
-#[derive(Copy, Clone)]
-pub(super) enum TimeStruct {
-    Timespec = 1,
-    Timeval = 1_000,
-}
-
-impl TimeStruct {
-    pub(super) fn decode(self, [seconds, fraction]: [u64; 2]) -> u64 {
-        (seconds.saturating_mul(SECOND)).saturating_add(fraction.saturating_mul(self as u64))
-    }
-
-    pub(super) fn encode(self, nanos: u64) -> Vec<u8> {
-        words_to_bytes(&[nanos / SECOND, nanos % SECOND / self as u64])
+pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
+    system_calls! { kernel: TracedKernel;
+        clock_gettime(clock, to) => kernel.succeed_with(to, &Timespec.encode(kernel.time_on(clock))),
+        gettimeofday(to) => {
+            kernel.succeed_with(to, &Timeval.encode(kernel.time_on(libc::CLOCK_REALTIME)))
+        },
+        time(to) => {
+            let seconds = (kernel.time_on(libc::CLOCK_REALTIME) / SECOND) as i64;
+            kernel.succeed_with(to, &seconds.to_le_bytes()).and(returning(seconds))
+        },
+        alarm(seconds) => kernel.alarm(seconds),
+        setitimer(_which: i32, new, old) => kernel.exchange_alarm([new, old]),
+        getitimer(_which: i32, old) => kernel.exchange_alarm([0, old]),
+        timer_create(clock, event, to) => kernel.create_timer(clock, event, to),
+        timer_settime(timer, flags, new, old) => {
+            kernel.exchange_timer(kernel.posix_timer(timer), Timespec, flags, [new, old])
+        },
+        timer_gettime(timer, old) => {
+            kernel.exchange_timer(kernel.posix_timer(timer), Timespec, 0, [0, old])
+        },
+        timer_delete(timer) => {
+            kernel.timers.remove(&kernel.posix_timer(timer)).ok_or(Errno::INVAL)?;
+            SUCCESS
+        },
+        timerfd_create(clock, flags) => kernel.create_timerfd(clock, flags),
+        timerfd_settime(fd, flags, new, old) => kernel.exchange_timerfd(fd, flags, [new, old]),
+        timerfd_gettime(fd, old) => kernel.exchange_timerfd(fd, 0, [0, old]),
     }
 }
 
@@ -97,127 +108,41 @@ impl KernelTimer {
 }
 
 impl TracedKernel {
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "Linux has hundreds of calls"
-    )]
-    pub(super) fn time_call(
-        &mut self,
-        number: Sysno,
-        [first, second, third, fourth, ..]: [u64; 6],
-    ) -> Option<TracedCallResult> {
-        use TimeStruct::{Timespec, Timeval};
-        let time_on = |clock: i32| self.clock() + self.shared.clock.offset_of(clock);
-        let is_absolute = second as i32 & libc::TIMER_ABSTIME != 0;
-        let posix = KernelTimerId::Posix {
+    pub(super) fn time_on(&self, clock: libc::clockid_t) -> u64 {
+        match clock {
+            // A negative ID names the processor time of a given process or thread.
+            ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => {
+                self.process().processor_time
+            }
+            _ => self.clock() + self.clock_offset(clock),
+        }
+    }
+
+    fn posix_timer(&self, number: u32) -> KernelTimerId {
+        KernelTimerId::Posix {
             pid: self.current_pid,
-            number: first as u32,
-        };
-        Some(match number {
-            Sysno::clock_gettime => {
-                self.succeed_with(second, &Timespec.encode(time_on(first as i32)))
-            }
-            Sysno::gettimeofday => {
-                self.succeed_with(first, &Timeval.encode(time_on(libc::CLOCK_REALTIME)))
-            }
-            Sysno::time => {
-                let seconds = (time_on(libc::CLOCK_REALTIME) / SECOND) as i64;
-                self.succeed_with(first, &seconds.to_le_bytes())
-                    .and(Ok(CallDisposition::Return(seconds)))
-            }
-            Sysno::nanosleep => self.sleep(first, None, second),
-            Sysno::clock_nanosleep if is_absolute => self.sleep(third, Some(first as i32), 0),
-            Sysno::clock_nanosleep => self.sleep(third, None, fourth),
-            Sysno::alarm => self.alarm(first as u32),
-            Sysno::setitimer | Sysno::getitimer if first as i32 != libc::ITIMER_REAL => {
-                unsupported("setitimer for processor time")
-            }
-            Sysno::setitimer | Sysno::getitimer => {
-                let (id, pid) = (KernelTimerId::Alarm(self.current_pid), self.current_pid);
-                self.timers
-                    .entry(id)
-                    .or_insert(KernelTimer::signalling(pid, libc::SIGALRM));
-                let settings = if number == Sysno::setitimer {
-                    [second, third]
-                } else {
-                    [0, second]
-                };
-                self.exchange_timer(id, Timeval, false, settings)
-            }
-            Sysno::timer_create => self.create_timer(first as i32, second, third),
-            Sysno::timer_settime => {
-                self.exchange_timer(posix, Timespec, is_absolute, [third, fourth])
-            }
-            Sysno::timer_gettime => self.exchange_timer(posix, Timespec, false, [0, second]),
-            Sysno::timer_delete => self
-                .timers
-                .remove(&posix)
-                .map_or(Err(Errno::INVAL.into()), |_| SUCCESS),
-            Sysno::timerfd_create => {
-                let file = self
-                    .files
-                    .create(EmulatedFileKind::Counter(EmulatedCounter::default()));
-                let timer = KernelTimer::disarmed(first as i32, TimerNotification::Counter(file));
-                self.timers.insert(KernelTimerId::Timerfd(file), timer);
-                self.install_emulated(file, second)
-            }
-            Sysno::timerfd_settime => self.exchange_timerfd(first, is_absolute, [third, fourth]),
-            Sysno::timerfd_gettime => self.exchange_timerfd(first, false, [0, second]),
-            _ => return None,
-        })
-    }
-
-    /// Returns the deadline of a call with this timeout.
-    pub(super) fn deadline_after(&self, timeout: u64) -> u64 {
-        let slack = if timeout == 0 { 0 } else { TIMER_SLACK };
-        (self.clock() + slack).saturating_add(timeout)
-    }
-
-    /// Returns the duration until `time`, which is one already unless it is absolute on a clock.
-    fn duration_until(&self, time: u64, absolute_on: Option<i32>) -> u64 {
-        time.saturating_sub(
-            absolute_on.map_or(0, |clock| self.clock() + self.shared.clock.offset_of(clock)),
-        )
-    }
-
-    /// Reads a `struct timespec` as a deadline. A null pointer means none.
-    pub(super) fn read_deadline(&self, timespec: u64, absolute_on: Option<i32>) -> io::Result<u64> {
-        if timespec == 0 {
-            return Ok(NEVER);
+            number,
         }
-        let time = TimeStruct::Timespec.decode(self.memory().read_words(timespec)?);
-        Ok(self.deadline_after(self.duration_until(time, absolute_on)))
     }
 
-    /// Returns the time until the deadline of the current call.
-    pub(super) fn call_time_left(&mut self) -> u64 {
-        let deadline = self.thread().progress.deadline.unwrap_or(0);
-        deadline.saturating_sub(self.clock() + TIMER_SLACK)
+    fn exchange_alarm(&mut self, settings: [Address; 2]) -> CallResult {
+        let id = KernelTimerId::Alarm(self.current_pid);
+        self.timers
+            .entry(id)
+            .or_insert(KernelTimer::signalling(self.current_pid, libc::SIGALRM));
+        self.exchange_timer(id, Timeval, 0, settings)
     }
 
-    fn sleep(
-        &mut self,
-        timespec: u64,
-        absolute_on: Option<i32>,
-        remaining: u64,
-    ) -> TracedCallResult {
-        // Even a sleep of zero lets other threads run.
-        if self.has_timed_out(
-            self.read_deadline(timespec, absolute_on)?
-                .max(self.deadline_after(1)),
-        ) {
-            return SUCCESS;
-        }
-        self.block(AwaitedKernelEvent::WakeUp)
-            .or_else(|interrupted| {
-                let left = self.call_time_left();
-                self.memory()
-                    .write(remaining, &TimeStruct::Timespec.encode(left))?;
-                Err(interrupted)
-            })
+    fn create_timerfd(&mut self, clock: libc::clockid_t, flags: i32) -> CallResult {
+        let file = self
+            .files
+            .create(EmulatedFileKind::Counter(EmulatedCounter::default()));
+        let timer = KernelTimer::disarmed(clock, TimerNotification::Counter(file));
+        self.timers.insert(KernelTimerId::Timerfd(file), timer);
+        returning(self.install_emulated(file, flags)?)
     }
 
-    fn alarm(&mut self, seconds: u32) -> TracedCallResult {
+    fn alarm(&mut self, seconds: u32) -> CallResult {
         let (pid, now) = (self.current_pid, self.clock());
         let mut timer = KernelTimer::signalling(pid, libc::SIGALRM);
         if seconds > 0 {
@@ -228,7 +153,7 @@ impl TracedKernel {
         Ok(CallDisposition::Return(left.div_ceil(SECOND) as i64))
     }
 
-    fn create_timer(&mut self, clock: i32, event: u64, result: u64) -> TracedCallResult {
+    fn create_timer(&mut self, clock: i32, event: Address, result: Address) -> CallResult {
         let pid = self.current_pid;
         // `struct sigevent`: the value, the signal and the method, and the thread.
         let [value, how, tid] = match event {
@@ -251,12 +176,7 @@ impl TracedKernel {
         self.succeed_with(result, &number.to_le_bytes())
     }
 
-    fn exchange_timerfd(
-        &mut self,
-        fd: u64,
-        is_absolute: bool,
-        [new, old]: [u64; 2],
-    ) -> TracedCallResult {
+    fn exchange_timerfd(&mut self, fd: RawFd, flags: i32, [new, old]: [Address; 2]) -> CallResult {
         let file = self.emulated_file(fd)?.ok_or(Errno::INVAL)?;
         if new != 0 {
             self.files.counter(file).ok_or(Errno::INVAL)?.value = 0;
@@ -264,7 +184,7 @@ impl TracedKernel {
         self.exchange_timer(
             KernelTimerId::Timerfd(file),
             TimeStruct::Timespec,
-            is_absolute,
+            flags,
             [new, old],
         )
     }
@@ -274,17 +194,19 @@ impl TracedKernel {
         &mut self,
         id: KernelTimerId,
         layout: TimeStruct,
-        is_absolute: bool,
-        [new, old]: [u64; 2],
-    ) -> TracedCallResult {
+        flags: i32,
+        [new, old]: [Address; 2],
+    ) -> CallResult {
         let timer = *self.timers.get(&id).ok_or(Errno::INVAL)?;
         if new != 0 {
-            let period = layout.decode(self.memory().read_words(new)?);
-            let due = match layout.decode(self.memory().read_words(new + 16)?) {
+            let period = layout.read(self.memory(), new)?;
+            let due = match layout.read(self.memory(), new + 16)? {
                 0 => NEVER,
-                time => self
-                    .clock()
-                    .saturating_add(self.duration_until(time, is_absolute.then_some(timer.clock))),
+                time => self.clock().saturating_add(duration_until(
+                    self,
+                    time,
+                    (flags & libc::TIMER_ABSTIME != 0).then_some(timer.clock),
+                )),
             };
             self.timers.insert(
                 id,
@@ -314,7 +236,7 @@ impl TracedKernel {
             .unwrap_or(NEVER)
     }
 
-    pub(super) fn fire_timers(&mut self) -> Result<(), TracedKernelError> {
+    pub(super) fn fire_timers(&mut self) -> Result<(), KernelError> {
         let now = self.clock();
         while let Some(timer) = self.timers.values_mut().find(|timer| timer.due <= now) {
             let expirations = 1 + (now - timer.due).checked_div(timer.period).unwrap_or(0);

@@ -10,8 +10,13 @@ use std::path::Path;
 
 use rebound_preload::traced::{Registers, Tracee, TraceeStatus, spawn_traced, wait_for_group};
 
-use super::TracedKernelError;
 use super::watchdog::SpinWatchdog;
+use crate::error::KernelError;
+use crate::memory::ProcessMemory;
+use crate::spin::{self, SpinProbe};
+
+/// The status after the watchdog's interruption. A program's own `SIGSTOP` never reaches Linux.
+const INTERRUPTED: TraceeStatus = TraceeStatus::Signal(libc::SIGSTOP);
 
 /// The real threads of one machine. Dropping it kills and reaps them.
 pub(super) struct Tracer {
@@ -22,7 +27,7 @@ pub(super) struct Tracer {
 }
 
 /// Returns the error for a stop that the protocol of `ptrace` does not allow at this point.
-pub(super) fn unexpected_stop(status: TraceeStatus) -> TracedKernelError {
+pub(super) fn unexpected_stop(status: TraceeStatus) -> KernelError {
     io::Error::other(format!("Linux reported the status {status:?}")).into()
 }
 
@@ -32,11 +37,11 @@ impl Tracer {
         program: &Path,
         arguments: &[OsString],
         environment: &[OsString],
-        traps_account: bool,
-    ) -> Result<(Tracer, Tracee), TracedKernelError> {
-        let watchdog = SpinWatchdog::start().map_err(TracedKernelError::Spawn)?;
-        let tracee = spawn_traced(program, arguments, environment, traps_account)
-            .map_err(TracedKernelError::of_spawn)?;
+        memory_limit: u64,
+    ) -> Result<(Tracer, Tracee), KernelError> {
+        let watchdog = SpinWatchdog::start(memory_limit).map_err(KernelError::Spawn)?;
+        let tracee =
+            spawn_traced(program, arguments, environment).map_err(KernelError::of_spawn)?;
         let mut tracer = Tracer {
             group_leader: tracee,
             alive: BTreeSet::from([tracee]),
@@ -44,7 +49,7 @@ impl Tracer {
         };
         // A seccomp policy, such as systemd's, may kill the caller of `ptrace`.
         if tracer.wait_for(tracee)? == TraceeStatus::Killed(libc::SIGSYS) {
-            return Err(TracedKernelError::PtraceForbidden);
+            return Err(KernelError::PtraceForbidden);
         }
         tracee.trace_descendants()?;
         Ok((tracer, tracee))
@@ -62,7 +67,7 @@ impl Tracer {
         Ok((tracee, status))
     }
 
-    fn wait_for(&mut self, tracee: Tracee) -> Result<TraceeStatus, TracedKernelError> {
+    fn wait_for(&mut self, tracee: Tracee) -> Result<TraceeStatus, KernelError> {
         self.watchdog.arm(tracee);
         let status = loop {
             match self.next_status() {
@@ -80,7 +85,7 @@ impl Tracer {
         let status = status?;
         // A simulated `SIGKILL` goes through `kill`, so this one is real.
         if status == TraceeStatus::Killed(libc::SIGKILL) {
-            return Err(TracedKernelError::Killed);
+            return Err(KernelError::Killed);
         }
         Ok(status)
     }
@@ -90,9 +95,65 @@ impl Tracer {
         &mut self,
         tracee: Tracee,
         signal: i32,
-    ) -> Result<TraceeStatus, TracedKernelError> {
+    ) -> Result<TraceeStatus, KernelError> {
         tracee.resume(signal)?;
-        self.wait_for(tracee)
+        let status = self.wait_for(tracee)?;
+        // An interruption that has lost the race with another signal.
+        if status == INTERRUPTED {
+            self.resume(tracee, 0)
+        } else {
+            Ok(status)
+        }
+    }
+
+    /// Like [`resume`](Self::resume), but returns `None` if the thread spins until another one runs.
+    pub(super) fn resume_unless_spinning(
+        &mut self,
+        tracee: Tracee,
+        mut signal: i32,
+        memory: &ProcessMemory,
+    ) -> Result<Option<TraceeStatus>, KernelError> {
+        for attempt in 0_u32.. {
+            // Probes become rarer, so that they hardly slow down a long computation.
+            self.watchdog.interrupt_after(2 << attempt.min(7));
+            tracee.resume(std::mem::take(&mut signal))?;
+            let status = self.wait_for(tracee)?;
+            if status != INTERRUPTED {
+                if self.watchdog.end_computation() && status == TraceeStatus::CallEntry {
+                    // The pending interruption would make Linux restart or cut short the call.
+                    self.enter_call_again(tracee, tracee.registers()?)?;
+                }
+                return Ok(Some(status));
+            }
+            match spin::probe(tracee, memory)? {
+                SpinProbe::Spinning => break,
+                SpinProbe::Progressing | SpinProbe::Stopped(INTERRUPTED) => {}
+                SpinProbe::Stopped(status) => {
+                    self.watchdog.end_computation();
+                    return Ok(Some(status));
+                }
+            }
+        }
+        self.watchdog.end_computation();
+        Ok(None)
+    }
+
+    /// Takes a thread that is stopped in a system call back to the entry of `call`.
+    pub(super) fn enter_call_again(
+        &mut self,
+        tracee: Tracee,
+        mut call: Registers,
+    ) -> Result<(), KernelError> {
+        (call.rax, call.orig_rax, call.rip) = (call.orig_rax, u64::MAX, call.rip - 2);
+        tracee.set_registers(&call)?;
+        // No handler may run while the thread's own call has no result.
+        let mask = tracee.signal_mask()?;
+        tracee.set_signal_mask(u64::MAX)?;
+        let status = self.resume(tracee, 0)?;
+        if status != TraceeStatus::CallEntry {
+            return Err(unexpected_stop(status));
+        }
+        Ok(tracee.set_signal_mask(mask)?)
     }
 
     /// Makes Linux execute `call` instead of the call at whose entry the thread has stopped.
@@ -100,22 +161,19 @@ impl Tracer {
         &mut self,
         tracee: Tracee,
         call: &Registers,
-    ) -> Result<TraceeStatus, TracedKernelError> {
+    ) -> Result<TraceeStatus, KernelError> {
         tracee.set_registers(call)?;
         self.continue_call(tracee)
     }
 
     /// Runs a thread until the end of its call, or the next event within it.
-    pub(super) fn continue_call(
-        &mut self,
-        tracee: Tracee,
-    ) -> Result<TraceeStatus, TracedKernelError> {
+    pub(super) fn continue_call(&mut self, tracee: Tracee) -> Result<TraceeStatus, KernelError> {
         tracee.resume_call()?;
         self.wait_for(tracee)
     }
 
     /// Returns the thread that `parent` has just created, once it has stopped.
-    pub(super) fn adopt_child_of(&mut self, parent: Tracee) -> Result<Tracee, TracedKernelError> {
+    pub(super) fn adopt_child_of(&mut self, parent: Tracee) -> Result<Tracee, KernelError> {
         let child = parent.new_child()?;
         if self.alive.insert(child) {
             self.wait_for(child)?;

@@ -16,16 +16,14 @@ use crate::syscall::{self as sys, syscall, trusted_address};
 /// The calls that go straight to Linux, because they touch only the caller's memory, its signal
 /// mask and the files that it has already opened.
 #[rustfmt::skip]
-const UNTRAPPED_CALLS: &[u64] = &[
+pub const UNTRAPPED_CALLS: &[u64] = &[
     sys::MMAP, sys::MUNMAP, sys::MPROTECT, sys::MREMAP, sys::MADVISE, sys::BRK, sys::MEMBARRIER,
     sys::RT_SIGPROCMASK, sys::RT_SIGRETURN, sys::SIGALTSTACK, sys::SET_ROBUST_LIST, sys::ARCH_PRCTL,
     sys::PREAD64, sys::UMASK,
 ];
-const ACCOUNT_CALLS: &[u64] = &[sys::GETUID, sys::GETEUID, sys::GETGID, sys::GETEGID];
 
 /// Starts the ELF file `program` in a process group of its own, with `/dev/null` as its standard
-/// streams. The process stops with `SIGTRAP` before its first instruction. With `traps_account`, the
-/// tracer also serves `getuid` and its relatives.
+/// streams. The process stops with `SIGTRAP` before its first instruction.
 ///
 /// # Errors
 /// If the program cannot be executed. The kind is [`io::ErrorKind::Unsupported`] if the system
@@ -34,7 +32,6 @@ pub fn spawn_traced(
     program: &Path,
     arguments: &[OsString],
     environment: &[OsString],
-    traps_account: bool,
 ) -> io::Result<Tracee> {
     check_open_file_limit()?;
     let (program, strings) = (
@@ -59,7 +56,6 @@ pub fn spawn_traced(
         // The tracer cannot serve a call until this one has returned, so the `execve` is exempt.
         let filter = SeccompFilter::new()
             .on(UNTRAPPED_CALLS, ALLOW)
-            .on(ACCOUNT_CALLS, if traps_account { TRACE } else { ALLOW })
             .allow_from(trusted_address());
         checked(filter.install(TRACE))?;
         // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.

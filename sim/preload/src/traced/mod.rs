@@ -4,6 +4,6 @@ mod launch;
 mod ptrace;
 mod vdso;
 
-pub use launch::spawn_traced;
+pub use launch::{UNTRAPPED_CALLS, spawn_traced};
 pub use ptrace::{Registers, Tracee, TraceeStatus, cpuid, wait_for_group};
 pub use vdso::VirtualClockImage;

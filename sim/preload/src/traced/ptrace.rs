@@ -10,16 +10,22 @@ use crate::syscall::{self as sys, syscall};
 
 // The requests of include/uapi/linux/ptrace.h.
 const CONT: u64 = 7;
+const SINGLESTEP: u64 = 9;
 const GETREGS: u64 = 12;
 const SETREGS: u64 = 13;
+const DETACH: u64 = 17;
 const SYSCALL: u64 = 24;
 const SETOPTIONS: u64 = 0x4200;
 const GETEVENTMSG: u64 = 0x4201;
 const SETSIGINFO: u64 = 0x4203;
+const GETREGSET: u64 = 0x4204;
+const SEIZE: u64 = 0x4206;
+const INTERRUPT: u64 = 0x4207;
 const GETSIGMASK: u64 = 0x420a;
+const SETSIGMASK: u64 = 0x420b;
 
 /// The general registers of a thread: `struct user_regs_struct`.
-#[derive(Copy, Clone, Debug, Default)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(C)]
 #[expect(missing_docs, reason = "the fields are the registers of x86-64")]
 pub struct Registers {
@@ -70,7 +76,7 @@ pub enum TraceeStatus {
     Cloned,
     /// It has loaded another executable.
     Executed,
-    /// It is about to receive this signal.
+    /// It is about to receive this signal. With zero, [`Tracee::seize`] has stopped it.
     Signal(i32),
     /// It has exited.
     Exited,
@@ -83,12 +89,20 @@ pub enum TraceeStatus {
 /// # Errors
 /// If the group has no thread left.
 pub fn wait_for_group(leader: Tracee) -> io::Result<(Tracee, TraceeStatus)> {
+    wait(-leader.0)
+}
+
+/// Waits for a thread that the argument of `wait4` selects.
+fn wait(selector: i32) -> io::Result<(Tracee, TraceeStatus)> {
     const WALL_WNOTHREAD: u64 = 0x6000_0000;
-    let (group, mut status) = (i64::from(-leader.0) as u64, 0_i32);
+    let (selector, mut status) = (i64::from(selector) as u64, 0_i32);
     let thread = loop {
         // SAFETY: The kernel writes one `int`.
         match checked(unsafe {
-            syscall(sys::WAIT4, [group, &raw mut status as u64, WALL_WNOTHREAD])
+            syscall(
+                sys::WAIT4,
+                [selector, &raw mut status as u64, WALL_WNOTHREAD],
+            )
         }) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             result => break Tracee(result? as i32),
@@ -100,6 +114,7 @@ pub fn wait_for_group(leader: Tracee) -> io::Result<(Tracee, TraceeStatus)> {
         (0x7f, _, 1..=3) => TraceeStatus::Cloned,
         (0x7f, _, 4) => TraceeStatus::Executed,
         (0x7f, _, 7) => TraceeStatus::CallEntry,
+        (0x7f, _, 128) => TraceeStatus::Signal(0),
         (0x7f, 0x85, _) => TraceeStatus::CallExit,
         (0x7f, signal, _) => TraceeStatus::Signal(signal),
         (signal, ..) => TraceeStatus::Killed(signal),
@@ -148,6 +163,43 @@ impl Tracee {
     pub fn resume_call(self) -> io::Result<()> {
         // SAFETY: The request takes no pointer.
         unsafe { self.request(SYSCALL, 0, 0) }
+    }
+
+    /// Begins to trace a running thread, and stops it.
+    pub fn seize(real_id: i32) -> io::Result<(Tracee, TraceeStatus)> {
+        for request in [SEIZE, INTERRUPT] {
+            // SAFETY: The requests take no pointer.
+            unsafe { Tracee(real_id).request(request, 0, 0) }?;
+        }
+        wait(real_id)
+    }
+
+    /// Stops tracing the thread, and delivers `signal` unless that is zero.
+    pub fn detach(self, signal: i32) -> io::Result<()> {
+        // SAFETY: The request takes no pointer.
+        unsafe { self.request(DETACH, 0, signal as u64) }
+    }
+
+    /// Executes one instruction, after which the status is normally `SIGTRAP`.
+    pub fn step(self) -> io::Result<TraceeStatus> {
+        // SAFETY: The request takes no pointer.
+        unsafe { self.request(SINGLESTEP, 0, 0) }?;
+        Ok(wait(self.0)?.1)
+    }
+
+    /// Reads the floating-point and vector registers, in the layout of `xsave`.
+    pub fn vector_registers(self) -> io::Result<Vec<u8>> {
+        const NT_X86_XSTATE: u64 = 0x202;
+        let mut state = vec![0_u8; 16 << 10];
+        let mut buffer = [state.as_mut_ptr() as u64, state.len() as u64];
+        // SAFETY: The kernel updates the `struct iovec`, and writes no more than its length.
+        unsafe { self.request(GETREGSET, NT_X86_XSTATE, &raw mut buffer as u64) }.map(|()| state)
+    }
+
+    /// Replaces the set of signals that the thread blocks.
+    pub fn set_signal_mask(self, mask: u64) -> io::Result<()> {
+        // SAFETY: The kernel reads eight bytes.
+        unsafe { self.request(SETSIGMASK, 8, &raw const mask as u64) }
     }
 
     /// Reads the thread's registers.

@@ -12,7 +12,10 @@ use crate::syscall::{MMAP, MUNMAP, syscall};
 
 const PAGE: u64 = 4_096;
 /// The nanoseconds by which each reading advances the clock, so that loops that poll it end.
-const STEP: u64 = 20;
+/// It exceeds a microsecond, because runtimes such as .NET multiply their work until it takes one.
+const STEP: u64 = 1_024;
+/// The bit set of `CLOCK_PROCESS_CPUTIME_ID` and `CLOCK_THREAD_CPUTIME_ID`.
+const PROCESSOR_CLOCKS: u32 = 1 << 2 | 1 << 3;
 /// The bit set of `CLOCK_REALTIME`, its `COARSE` and `ALARM` variants, and `CLOCK_TAI`.
 const WALL_CLOCKS: u32 = 1 | 1 << 5 | 1 << 8 | 1 << 11;
 
@@ -20,14 +23,16 @@ const WALL_CLOCKS: u32 = 1 | 1 << 5 | 1 << 8 | 1 << 11;
 struct ClockPage {
     now: AtomicU64,
     wall_offset: AtomicU64,
-    readings: AtomicU64,
+    /// The readings after which the running thread yields.
+    readings_left: AtomicU64,
 }
 
 core::arch::global_asm!(
     include_str!("vdso.s"),
     now = const offset_of!(ClockPage, now),
     wall_offset = const offset_of!(ClockPage, wall_offset),
-    readings = const offset_of!(ClockPage, readings),
+    readings_left = const offset_of!(ClockPage, readings_left),
+    processor_clocks = const PROCESSOR_CLOCKS,
     step = const STEP,
     wall_clocks = const WALL_CLOCKS,
     options(att_syntax),
@@ -74,6 +79,17 @@ impl VirtualClockImage {
     /// Returns the monotonic clock.
     pub fn now(&self) -> u64 {
         self.page().now.load(Relaxed)
+    }
+
+    /// Makes the running thread yield once it has read the clock `count` times.
+    pub fn yield_after(&self, count: u64) {
+        self.page().readings_left.store(count, Relaxed);
+    }
+
+    /// Returns the monotonic clock, and advances it as the vDSO does.
+    pub fn read(&self) -> u64 {
+        self.advance(STEP);
+        self.now()
     }
 
     /// Moves the monotonic clock forward by `nanos`.

@@ -59,9 +59,8 @@ rebound_vdso:
 
 # Advances the clock. Returns it plus r8, as seconds in rax and nanoseconds in rdx.
 .Lread:
-    incq .Lclock + {readings}(%rip)
-    testq $4095, .Lclock + {readings}(%rip)
-    jnz 1f
+    decq .Lclock + {readings_left}(%rip)
+    jg 1f
     mov $24, %eax                           # sched_yield: a polling thread lets the others run
     syscall
 1:  addq ${step}, .Lclock + {now}(%rip)
@@ -75,14 +74,20 @@ rebound_vdso:
 .Lcode_clock_gettime:
     xor %r8d, %r8d
     cmp $31, %edi
-    ja 1f
+    ja 2f
+    mov ${processor_clocks}, %eax
+    bt %edi, %eax
+    jc 2f
     mov ${wall_clocks}, %eax
     bt %edi, %eax
     cmovc .Lclock + {wall_offset}(%rip), %r8
-1:  call .Lread
+    call .Lread
     mov %rax, (%rsi)
     mov %rdx, 8(%rsi)
     xor %eax, %eax
+    ret
+2:  mov $228, %eax                          # clock_gettime: the kernel keeps processor time
+    syscall
     ret
 
 .Lcode_gettimeofday:

@@ -283,6 +283,10 @@ impl Drop for ProgramInstance<'_> {
     fn drop(&mut self) {
         let calls = self.machine.unsupported_calls();
         self.program.report().unsupported_calls.extend(calls);
+        self.program
+            .report()
+            .approximated_calls
+            .extend(self.machine.approximations());
         let name = self.config.plan.program_name(self.index);
         let not_kept = self.program.ended.add(name, &mut self.machine);
         for warning in self.machine.warnings().into_iter().chain(not_kept) {

@@ -10,8 +10,8 @@ use std::time::SystemTime;
 
 use rebound_engine::{Duration, Time};
 use rebound_kernel::{
-    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput,
-    OpenFileTable, ProcessExit,
+    EmulatedKernel, EmulatedKernelOptions, FileId, KernelError, KernelOutput, OpenFileTable,
+    ProcessExit,
 };
 use rebound_preload::abi::MAX_BREAKPOINTS;
 use rebound_sim::real::catalog::BuildCatalog;
@@ -117,8 +117,8 @@ impl VerifiedServerBinary {
         };
         let program = find(given).map_err(problem)?;
         let directory = run_files::create_directory()?;
-        let failed = |error: EmulatedKernelError| {
-            if let EmulatedKernelError::NotHosted { output, .. } = &error {
+        let failed = |error: KernelError| {
+            if let KernelError::NotHosted { output, .. } = &error {
                 let is_server = output.lines().any(|line| parse_version(line).is_some());
                 return problem(if is_server {
                     NOT_LOADED.to_owned()
@@ -126,7 +126,7 @@ impl VerifiedServerBinary {
                     not_a_server(output)
                 });
             }
-            if let EmulatedKernelError::Spawn(error) = &error
+            if let KernelError::Spawn(error) = &error
                 && error.kind() == io::ErrorKind::StorageFull
             {
                 return write_error(error);

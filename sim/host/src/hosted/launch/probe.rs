@@ -7,7 +7,7 @@ use std::path::Path;
 use rebound_engine::{Duration, Time};
 use rebound_kernel::directory::RunTempDir;
 use rebound_kernel::{
-    EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable,
+    EmulatedKernel, EmulatedKernelOptions, FileId, KernelError, KernelOutput, OpenFileTable,
 };
 
 use crate::hosted::admin::AdminConnection;
@@ -21,7 +21,7 @@ pub(super) enum ServerProbeError {
     #[error("{0}")]
     Directory(String),
     #[error("it {0}")]
-    Kernel(#[from] EmulatedKernelError),
+    Kernel(#[from] KernelError),
     #[error("{0}")]
     Protocol(String),
     #[error("it did not answer {0}")]

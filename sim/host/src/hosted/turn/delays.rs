@@ -2,7 +2,7 @@
 //! DNS lookups, and suspends a thread that meets a trigger's condition.
 
 use rebound_engine::{Duration, Time};
-use rebound_kernel::{EmulatedKernelError, ServerDiskOrLogEvent};
+use rebound_kernel::{KernelError, ServerDiskOrLogEvent};
 use rebound_sim::real::{Context, simulated_ip};
 use rebound_sim::scenario::{Plan, RealServerTrigger};
 use rebound_sim::sentinel::InstanceId;
@@ -65,7 +65,7 @@ pub(super) fn run_kernel(
     clock: RunClock,
     met: &mut Vec<u16>,
     context: &mut Context<'_>,
-) -> Result<(), EmulatedKernelError> {
+) -> Result<(), KernelError> {
     let (id, disk, in_scenario) = (server.id(), server.streams().disk, clock.in_scenario());
     let load = load_time(server.config(), observer);
     let save = if in_scenario {

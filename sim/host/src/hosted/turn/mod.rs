@@ -8,7 +8,7 @@
 mod delays;
 
 use rebound_engine::Duration;
-use rebound_kernel::{EmulatedKernel, EmulatedKernelError, KernelOutput, ProcessExit};
+use rebound_kernel::{EmulatedKernel, KernelError, KernelOutput, ProcessExit};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, Trigger};
 use rebound_sim::text::mask_secrets;
@@ -252,7 +252,7 @@ impl Turn<'_> {
         match result {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
             Err(_) if self.server().is_crashing() => deferred.exit = Some(ProcessExit::Unknown),
-            Err(EmulatedKernelError::Spinning(seconds))
+            Err(KernelError::Spinning(seconds))
                 if clock.in_scenario() && self.server().has_listened() =>
             {
                 deferred.exit = Some(ProcessExit::Spun(seconds));

@@ -220,10 +220,9 @@ os.chroot('/')";
             .concat()
             .contains("Function not implemented")
     );
-    assert_eq!(
-        machine.unsupported_calls(),
-        ["chroot", "setsockopt with TCP_CORK (ignored)"]
-    );
+    assert_eq!(machine.unsupported_calls(), ["chroot"]);
+    let approximations = machine.approximations().join(" ");
+    assert!(approximations.contains("TCP_CORK") && !approximations.contains("TCP_USER_TIMEOUT"));
 }
 
 #[test]

@@ -7,8 +7,9 @@ use std::path::{Component, Path, PathBuf};
 
 use rustix::io::Errno;
 
-use super::{LastSymlink, OverlayFileSystem, ResolvedPath};
+use super::{OverlayFileSystem, ResolvedPath};
 use crate::directory::{create_subdirectories, require_no_symlinks};
+use crate::error::CallError;
 
 /// The permissions that every directory keeps, so that the simulator can remove it.
 const OWNER_ACCESS: u32 = 0o700;
@@ -78,12 +79,6 @@ impl OverlayFileSystem {
             .create(self.prepare_new(file)?)
     }
 
-    /// Creates an empty file for a Unix domain socket, so that its owner can remove the name.
-    pub(in crate::traced) fn create_socket_file(&self, path: &Path) -> io::Result<()> {
-        let file = self.resolve(path, LastSymlink::Keep)?;
-        fs::write(self.prepare_new(&file).or(Err(Errno::ADDRINUSE))?, "")
-    }
-
     /// Returns the real path of a private copy of an existing file.
     pub(super) fn copy_up(&self, file: &ResolvedPath) -> io::Result<PathBuf> {
         let kind = file.metadata()?.file_type();
@@ -100,6 +95,27 @@ impl OverlayFileSystem {
             fs::copy(&file.real_path, &copy)?;
         } else {
             return Err(Errno::PERM.into());
+        }
+        let inode = self.inode_of(file);
+        self.inodes.assign(&copy.symlink_metadata()?, inode);
+        if kind.is_file() {
+            self.inodes.copies.borrow_mut().insert(inode, copy.clone());
+        }
+        Ok(copy)
+    }
+
+    /// Like [`copy_up`](Self::copy_up), with everything below a directory.
+    fn copy_up_tree(&mut self, file: &ResolvedPath) -> Result<PathBuf, CallError> {
+        if !file.is_private {
+            self.count_written_bytes(file.metadata()?.len())?;
+        }
+        let copy = self.copy_up(file)?;
+        self.inodes
+            .assign(&copy.symlink_metadata()?, self.inode_of(file));
+        if file.metadata()?.is_dir() && self.has_original(file) {
+            for name in self.list(&file.host_path).keys() {
+                self.copy_up_tree(&self.locate(file.path.join(name)))?;
+            }
         }
         Ok(copy)
     }
@@ -149,25 +165,38 @@ impl OverlayFileSystem {
             (true, true) => fs::remove_dir(&file.real_path)?,
             (false, false) => fs::remove_file(&file.real_path)?,
         }
+        if file.is_private {
+            self.inodes.on_unlinked(metadata);
+        }
         self.hide_original(file);
         Ok(())
     }
 
-    pub(super) fn rename(&mut self, from: &ResolvedPath, to: &ResolvedPath) -> io::Result<()> {
+    pub(super) fn rename(
+        &mut self,
+        from: &ResolvedPath,
+        to: &ResolvedPath,
+    ) -> Result<(), CallError> {
         let is_directory = from.metadata()?.is_dir();
         if from.host_path == to.host_path {
             return Ok(());
         }
         self.check_same_mount(from, to)?;
-        // As on overlayfs, the caller must copy a directory that is not entirely private.
-        if is_directory && self.has_original(from) {
-            return Err(Errno::XDEV.into());
+        // An alias is a mount point.
+        if self
+            .aliases
+            .iter()
+            .any(|(_, host)| host.starts_with(&from.host_path))
+        {
+            return Err(Errno::BUSY.into());
         }
-        let source = self.copy_up(from)?;
+        let source = self.copy_up_tree(from)?;
         if to.metadata.is_some() {
             self.remove(to, is_directory)?;
         }
-        fs::rename(source, self.prepare_private_path(&to.host_path)?)?;
+        let destination = self.prepare_private_path(&to.host_path)?;
+        fs::rename(&source, &destination)?;
+        self.inodes.on_renamed(&source, &destination);
         self.hide_original(from);
         Ok(())
     }

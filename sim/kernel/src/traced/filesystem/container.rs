@@ -9,8 +9,7 @@ use crate::traced::TracedKernelOptions;
 
 /// The real directories that stand in for a base image.
 const SYSTEM_DIRECTORIES: [&str; 7] = ["/bin", "/dev", "/etc", "/lib", "/lib64", "/sbin", "/usr"];
-const EMPTY_DIRECTORIES: [&str; 7] = [
-    "/proc/sys/kernel",
+const EMPTY_DIRECTORIES: [&str; 6] = [
     "/run",
     "/tmp",
     "/usr/local/etc",
@@ -97,7 +96,7 @@ impl OverlayFileSystem {
     }
 
     /// Creates the directory at a virtual path, with its parents.
-    fn create_directories(&self, path: &Path) -> io::Result<()> {
+    pub(super) fn create_directories(&self, path: &Path) -> io::Result<()> {
         for ancestor in Vec::from_iter(path.ancestors()).into_iter().rev() {
             let directory = self.resolve(ancestor, LastSymlink::Follow)?;
             if directory.metadata.is_none() {

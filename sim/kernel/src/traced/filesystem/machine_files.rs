@@ -2,12 +2,13 @@
 
 use std::fs::{self, Permissions};
 use std::io;
+use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
-use crate::traced::{TracedKernel, TracedKernelOptions};
+use crate::traced::TracedKernelOptions;
 
 /// The starts of the paths that are hidden. The last holds the IDs of the real machine's JVMs.
 const HIDDEN_PREFIXES: [&str; 8] = [
@@ -33,7 +34,7 @@ const HOSTS_FILE: &str = "/etc/hosts";
 const HOST_NAME_FILE: &str = "/etc/hostname";
 
 /// These agree with the results of `sysinfo` and `sched_getaffinity`.
-const FIXED_FILES: [(&str, &str); 9] = [
+const FIXED_FILES: [(&str, &str); 11] = [
     ("/etc/resolv.conf", "nameserver 127.0.0.53\n"),
     (
         "/etc/nsswitch.conf",
@@ -41,7 +42,7 @@ const FIXED_FILES: [(&str, &str); 9] = [
     ),
     (
         "/proc/cpuinfo",
-        "processor\t: 0\nmodel name\t: Rebound\ncpu MHz\t\t: 1000.000\n\n",
+        "processor\t: 0\nmodel name\t: Rebound @ 1.00GHz\ncpu MHz\t\t: 1000.000\nflags\t\t: fpu constant_tsc\n\n",
     ),
     ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),
     (
@@ -50,9 +51,11 @@ const FIXED_FILES: [(&str, &str); 9] = [
     ),
     (
         "/proc/stat",
-        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n",
+        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 1\n",
     ),
-    ("/proc/self/statm", "16384 16384 0 0 0 0 0\n"),
+    ("/proc/sys/kernel/osrelease", "6.1.0\n"),
+    ("/proc/sys/kernel/pid_max", "4194304\n"),
+    ("/proc/uptime", "86400.00 86400.00\n"),
     ("/sys/devices/system/cpu/online", "0\n"),
     ("/sys/devices/system/cpu/possible", "0\n"),
 ];
@@ -78,7 +81,7 @@ pub(super) fn is_generated(host_path: &Path) -> bool {
 }
 
 /// Returns the descriptor that a path such as `/dev/stderr` or `/dev/fd/63` stands for.
-pub(super) fn descriptor_named(path: &Path) -> Option<u64> {
+pub(super) fn descriptor_named(path: &Path) -> Option<RawFd> {
     match path.to_str()? {
         "/dev/stdin" => Some(0),
         "/dev/stdout" => Some(1),
@@ -89,20 +92,6 @@ pub(super) fn descriptor_named(path: &Path) -> Option<u64> {
             .parse()
             .ok(),
     }
-}
-
-/// Removes the devices, inodes and real paths from the text of `/proc/PID/maps`.
-fn anonymize_mappings(maps: &str) -> String {
-    let anonymize = |line: &str| {
-        let fields: Vec<&str> = line.split_whitespace().take(3).collect();
-        let name = if line.ends_with("[stack]") {
-            "[stack]"
-        } else {
-            ""
-        };
-        format!("{} 00:00 0 {name}\n", fields.join(" "))
-    };
-    maps.lines().map(anonymize).collect()
 }
 
 impl OverlayFileSystem {
@@ -121,6 +110,7 @@ impl OverlayFileSystem {
             HOME_DIRECTORY,
             TEMPORARY_DIRECTORY,
             "/proc/self",
+            "/proc/sys/kernel",
             "/sys/devices/system/cpu",
         ] {
             // Preparing any name in the directory creates it.
@@ -145,47 +135,5 @@ impl OverlayFileSystem {
             fs::set_permissions(placeholder, Permissions::from_mode(0o755))?;
         }
         Ok(())
-    }
-}
-
-impl TracedKernel {
-    /// Replaces `/proc/self/exe` by the path to which it points.
-    pub(in crate::traced) fn substitute_own_executable(&self, path: PathBuf) -> PathBuf {
-        if path.as_os_str() == "/proc/self/exe" {
-            self.process().executable.clone()
-        } else {
-            path
-        }
-    }
-
-    /// Regenerates the file at `path` if it describes the calling process.
-    pub(super) fn refresh_process_file(&self, path: &Path) -> io::Result<()> {
-        let real = |entry| fs::read(self.process().real_proc_path(entry));
-        let (pid, parent) = (self.current_pid, self.process().parent);
-        let contents = match path.to_str() {
-            // Runtimes find the bounds of the main thread's stack here.
-            Some("/proc/self/maps") => {
-                anonymize_mappings(&String::from_utf8_lossy(&real("maps")?)).into_bytes()
-            }
-            Some("/proc/self/stat") => {
-                const UP_TO_MEMORY: &str = "1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 16384";
-                format!(
-                    "{pid} (program) R {parent} {UP_TO_MEMORY}{}\n",
-                    " 0".repeat(28)
-                )
-                .into()
-            }
-            Some("/proc/self/status") => {
-                const USAGE: &str = "VmRSS:\t65536 kB\nThreads:\t1\n";
-                format!("Name:\tprogram\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n{USAGE}")
-                    .into()
-            }
-            Some("/proc/self/cmdline") => real("cmdline")?,
-            Some("/proc/self/auxv") => self.process().auxiliary_vector.clone(),
-            _ => return Ok(()),
-        };
-        self.filesystem
-            .write_machine_file(path, &contents)
-            .map(drop)
     }
 }

@@ -6,50 +6,67 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use rustix::process::{getgid, getuid};
-use xxhash_rust::xxh3::xxh3_64;
-
-use crate::FileId;
-use crate::system::words_to_bytes;
+use super::OverlayFileSystem;
+use crate::calls::time::{SECOND, TimeStruct};
+use crate::files::FileId;
+use crate::memory::words_to_bytes;
 
 const BLOCK_BYTES: u64 = 4_096;
-/// The time stamp of nearly all files: 2020-01-01, in seconds.
+/// The time stamp of unchanged files: 2020-01-01, in seconds.
 const FIXED_TIME: u64 = 1_577_836_800;
 
-/// Returns the inode number of a virtual path. JavaScript's numbers can hold it.
-fn inode_of(path: &Path) -> u64 {
-    xxh3_64(path.as_os_str().as_bytes()) >> 12 | 1
-}
-
-/// Returns a `struct stat`.
-fn encode_stat(inode: u64, mode: u32, size: u64, modified: u64) -> Vec<u8> {
-    let mode_and_user = u64::from(mode) | u64::from(getuid().as_raw()) << 32;
-    let identity = [1, inode, 1, mode_and_user, getgid().as_raw().into(), 0];
-    let sizes = [size, BLOCK_BYTES, size.div_ceil(512)];
-    words_to_bytes(&[&identity[..], &sizes, &[modified, 0].repeat(3), &[0; 3]].concat())
-}
-
-pub(super) fn stat_of_real_file(path: &Path, real: &Metadata, is_private: bool) -> Vec<u8> {
-    if real.is_dir() {
-        return encode_stat(
-            inode_of(path),
-            libc::S_IFDIR | 0o755,
-            BLOCK_BYTES,
-            FIXED_TIME,
-        );
+impl OverlayFileSystem {
+    /// Returns a `struct stat`. The program's changes replace the permissions and `seconds`.
+    fn encode_stat(&self, inode: u64, mode: u32, links: u64, size: u64, seconds: u64) -> Vec<u8> {
+        const DEVICE: u64 = 1;
+        let changes = self
+            .inodes
+            .attributes
+            .get(&inode)
+            .cloned()
+            .unwrap_or_default();
+        let [user, group] = changes.owner.unwrap_or(self.default_owner);
+        let mode = changes
+            .mode
+            .map_or(mode, |permissions| mode & libc::S_IFMT | permissions);
+        let times = [changes.accessed, changes.modified, changes.changed].map(|time| {
+            TimeStruct::Timespec.encode(time.unwrap_or(seconds.saturating_mul(SECOND)))
+        });
+        let mut stat = [
+            words_to_bytes(&[DEVICE, inode, links]),
+            [mode, user, group, 0].map(u32::to_le_bytes).concat(),
+            words_to_bytes(&[0, size, BLOCK_BYTES, size.div_ceil(512)]),
+            times.concat(),
+        ]
+        .concat();
+        stat.resize(size_of::<libc::stat>(), 0);
+        stat
     }
-    // Python would otherwise reject its bytecode cache, and compile every module in every run.
-    let keeps_time = !is_private && path.extension().is_some_and(|extension| extension == "py");
-    let modified = if keeps_time {
-        real.mtime() as u64
-    } else {
-        FIXED_TIME
-    };
-    encode_stat(inode_of(path), real.mode(), real.len(), modified)
-}
 
-pub(super) fn stat_of_emulated_file(id: FileId, file_type: u32) -> Vec<u8> {
-    encode_stat(u64::from(id.0) + 1, file_type | 0o600, 0, FIXED_TIME)
+    pub(super) fn stat_of_real_file(
+        &self,
+        path: &Path,
+        inode: u64,
+        real: &Metadata,
+        is_private: bool,
+    ) -> Vec<u8> {
+        if real.is_dir() {
+            return self.encode_stat(inode, libc::S_IFDIR | 0o755, 1, BLOCK_BYTES, FIXED_TIME);
+        }
+        // Python would otherwise reject its bytecode cache, and compile every module in every run.
+        let keeps_time = !is_private && path.extension().is_some_and(|extension| extension == "py");
+        let modified = if keeps_time {
+            real.mtime() as u64
+        } else {
+            FIXED_TIME
+        };
+        let links = if is_private { real.nlink() } else { 1 };
+        self.encode_stat(inode, real.mode(), links, real.len(), modified)
+    }
+
+    pub(super) fn stat_of_emulated_file(&self, id: FileId, file_type: u32) -> Vec<u8> {
+        self.encode_stat(id.inode_number(), file_type | 0o600, 1, 0, FIXED_TIME)
+    }
 }
 
 /// Returns the `struct statfs` of an empty ext4 file system of 16 GiB.
@@ -63,10 +80,10 @@ pub(super) fn statfs_struct() -> Vec<u8> {
 }
 
 /// Returns a `struct linux_dirent64`.
-pub(super) fn encode_directory_entry(directory: &Path, name: &OsStr, kind: u8) -> Vec<u8> {
+pub(super) fn encode_directory_entry(inode: u64, name: &OsStr, kind: u8) -> Vec<u8> {
     const HEADER_BYTES: usize = 19;
     let length = (HEADER_BYTES + name.len() + 1).next_multiple_of(8);
-    let mut entry = words_to_bytes(&[inode_of(&directory.join(name)); 2]);
+    let mut entry = words_to_bytes(&[inode; 2]);
     entry.extend((length as u16).to_le_bytes());
     entry.push(kind);
     entry.extend(name.as_bytes());

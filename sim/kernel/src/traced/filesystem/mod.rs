@@ -4,13 +4,21 @@
 //! such as [`WORKING_DIRECTORY`], gives the *host* path. The *real* path is the host path itself,
 //! or its counterpart in the private directory once the program has changed the file.
 
-mod calls;
+mod attributes;
 mod changes;
 mod container;
+mod contents;
 mod export;
+mod inodes;
+mod locks;
 mod machine_files;
 mod metadata;
+mod names;
 mod opening;
+mod paths;
+mod process_files;
+mod reopening;
+mod watches;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,14 +26,22 @@ use std::ffi::OsString;
 use std::fs::{self, FileType, Metadata};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{DirEntryExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
+use rustix::process::{getgid, getuid};
 
+use self::inodes::InodeTable;
+use self::locks::WholeFileLock;
 pub(super) use self::opening::OpenRealFile;
-use super::{TracedKernelError, TracedKernelOptions};
+pub(super) use self::reopening::DescriptorState;
+use self::watches::WatchTable;
+use super::{TracedKernel, TracedKernelOptions};
+use crate::calls::CallHandler;
 use crate::container::VolumeBinding;
 use crate::directory::{RunFileError, RunTempDir};
+use crate::error::KernelError;
 
 /// The virtual path of Rebound's working directory, whose real name must not influence a run. Each
 /// shorter prefix stands for one of its ancestors, so that `..` and `node_modules` lookups work.
@@ -35,6 +51,17 @@ pub const HOME_DIRECTORY: &str = "/_home";
 /// An empty private directory.
 pub const TEMPORARY_DIRECTORY: &str = "/_tmp";
 const VOLUME_DIRECTORY: &str = "/data";
+
+pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
+    let families = [
+        attributes::handlers(),
+        contents::handlers(),
+        names::handlers(),
+        opening::handlers(),
+        watches::handlers(),
+    ];
+    families.into_iter().flatten().collect()
+}
 
 /// The real directories that a program sees under fixed names.
 #[derive(Copy, Clone)]
@@ -95,6 +122,11 @@ pub(super) struct OverlayFileSystem {
     /// Caches the virtual paths that are directories, so that a lookup inspects only its last name.
     known_directories: RefCell<BTreeSet<OsString>>,
     policy: &'static FilePolicy,
+    inodes: InodeTable,
+    locks: Vec<WholeFileLock>,
+    watches: WatchTable,
+    /// The user and the group of the first process, which own all files at first.
+    pub(super) default_owner: [u32; 2],
     written_bytes: u64,
     _directory: RunTempDir,
 }
@@ -102,9 +134,9 @@ pub(super) struct OverlayFileSystem {
 impl OverlayFileSystem {
     pub(super) fn create(
         options: &TracedKernelOptions<'_>,
-    ) -> Result<OverlayFileSystem, TracedKernelError> {
+    ) -> Result<OverlayFileSystem, KernelError> {
         let directory = RunTempDir::create().map_err(|error| {
-            TracedKernelError::Spawn(io::Error::other(RunFileError(&error).to_string()))
+            KernelError::Spawn(io::Error::other(RunFileError(&error).to_string()))
         })?;
         let RealDirectories {
             working,
@@ -133,6 +165,14 @@ impl OverlayFileSystem {
             removed: BTreeSet::new(),
             known_directories: Default::default(),
             policy: options.file_policy,
+            inodes: InodeTable::default(),
+            locks: Vec::new(),
+            watches: WatchTable::default(),
+            default_owner: options
+                .container
+                .map_or([getuid().as_raw(), getgid().as_raw()], |container| {
+                    [container.user; 2]
+                }),
             written_bytes: 0,
             _directory: directory,
         };
@@ -140,7 +180,7 @@ impl OverlayFileSystem {
             Some(container) => filesystem.enter_container(container, options),
             None => filesystem.create_machine_files(options),
         }
-        .map_err(TracedKernelError::Spawn)?;
+        .map_err(KernelError::Spawn)?;
         Ok(filesystem)
     }
 
@@ -206,6 +246,12 @@ impl OverlayFileSystem {
         }
     }
 
+    fn inode_of(&self, file: &ResolvedPath) -> u64 {
+        let private = file.metadata.as_ref().filter(|_| file.is_private);
+        self.inodes
+            .number_of(&file.path, &file.host_path, private.map(Metadata::ino))
+    }
+
     /// Resolves an absolute virtual path. Its last name need not exist.
     pub(super) fn resolve(&self, path: &Path, last: LastSymlink) -> io::Result<ResolvedPath> {
         const MAX_SYMLINKS: usize = 40;
@@ -255,22 +301,26 @@ impl OverlayFileSystem {
         Ok(self.locate(current))
     }
 
-    /// Lists a directory by name, because the real order differs between copies of it.
-    fn list(&self, host_path: &Path) -> BTreeMap<OsString, FileType> {
+    /// Lists a directory by name, because the real order differs between copies of it. A private
+    /// file has its real inode number.
+    fn list(&self, host_path: &Path) -> BTreeMap<OsString, (FileType, Option<u64>)> {
         let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
         (entries(host_path).filter(|entry| self.shows_original(&entry.path())))
             .filter(|entry| !(self.policy.is_unlisted)(&entry.path()))
-            .chain(entries(&self.private_path(host_path)))
-            .filter_map(|entry| Some((entry.file_name(), entry.file_type().ok()?)))
+            .map(|entry| (None, entry))
+            .chain(entries(&self.private_path(host_path)).map(|entry| (Some(entry.ino()), entry)))
+            .filter_map(|(inode, entry)| {
+                Some((entry.file_name(), (entry.file_type().ok()?, inode)))
+            })
             .collect()
     }
 
     /// Fails once the program has written so much that it could fill the real disk.
-    pub(super) fn count_written_bytes(&mut self, bytes: u64) -> Result<(), TracedKernelError> {
+    pub(super) fn count_written_bytes(&mut self, bytes: u64) -> Result<(), KernelError> {
         const MAX_MEBIBYTES: u64 = 1_024;
         self.written_bytes = self.written_bytes.saturating_add(bytes);
         if self.written_bytes > MAX_MEBIBYTES << 20 {
-            return Err(TracedKernelError::FileFlood(MAX_MEBIBYTES));
+            return Err(KernelError::FileFlood(MAX_MEBIBYTES));
         }
         Ok(())
     }

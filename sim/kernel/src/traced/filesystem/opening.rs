@@ -1,25 +1,44 @@
-//! Opens real files for a traced program, and serves the calls on their descriptors.
+//! Opens files for a traced program, and lists directories.
 
 use std::collections::VecDeque;
-use std::fs;
+use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use libc::AT_FDCWD;
 use rustix::fs::FileType;
 use rustix::io::Errno;
 use syscalls::Sysno;
 
 use super::LastSymlink;
+use super::inodes::number_from_path;
 use super::machine_files::descriptor_named;
-use super::metadata::{encode_directory_entry, stat_of_emulated_file, stat_of_real_file};
-use crate::files::EmulatedFileKind;
-use crate::traced::TracedKernel;
-use crate::traced::calls::{
-    CallDisposition, PASS_TO_LINUX, SUCCESS, TracedCallResult, unsupported,
+use super::metadata::encode_directory_entry;
+use crate::calls::descriptors::open_emulated;
+use crate::calls::{
+    AwaitedKernelEvent, CallDisposition, CallHandler, CallResult, Caller, returning, system_calls,
 };
+use crate::error::unsupported;
+use crate::files::{EmulatedFileKind, PAIRED};
+use crate::memory::Address;
+use crate::traced::TracedKernel;
 use crate::traced::descriptors::DescriptorTarget;
-use crate::traced::error::TracedCallError;
+
+pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
+    system_calls! { kernel: TracedKernel;
+        open(path, flags, mode) => kernel.open(AT_FDCWD, path, flags, mode),
+        openat(at, path, flags, mode) => kernel.open(at, path, flags, mode),
+        creat(path, mode) => {
+            kernel.open(AT_FDCWD, path, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, mode)
+        },
+        memfd_create(name, flags) => kernel.create_memfd(name, flags),
+        lseek(fd, offset, origin) => kernel.seek(fd, offset, origin),
+        getdents64(fd, to, capacity) => kernel.read_directory(fd, to, capacity),
+        flock(fd, operation) => kernel.flock(fd, operation),
+    }
+}
 
 /// A real file or directory that a process has open.
 #[derive(Clone, Debug)]
@@ -27,17 +46,29 @@ pub(in crate::traced) struct OpenRealFile {
     /// The virtual path by which it was opened.
     pub(super) path: PathBuf,
     pub(super) is_private: bool,
+    pub(super) is_writable: bool,
+    pub(super) inode: u64,
+    /// Shared by the copies that `dup` and `fork` make.
+    pub(super) description: Arc<()>,
     /// The encoded entries that `getdents64` has not returned yet, once it has been called.
     unread_entries: Option<VecDeque<Vec<u8>>>,
 }
 
 impl OpenRealFile {
-    pub(in crate::traced) fn new(path: PathBuf, is_private: bool) -> OpenRealFile {
+    fn new(path: PathBuf, inode: u64, is_private: bool, flags: i32) -> OpenRealFile {
         OpenRealFile {
             path,
+            inode,
             is_private,
+            is_writable: flags & libc::O_ACCMODE != libc::O_RDONLY,
+            description: Arc::default(),
             unread_entries: None,
         }
+    }
+
+    pub(in crate::traced) fn null_device() -> OpenRealFile {
+        let path = Path::new("/dev/null");
+        OpenRealFile::new(path.into(), number_from_path(path), false, libc::O_RDWR)
     }
 }
 
@@ -45,31 +76,28 @@ impl TracedKernel {
     /// Returns the real file of a descriptor, or fails with `otherwise` for an emulated one.
     pub(super) fn real_file(
         &mut self,
-        fd: u64,
+        fd: RawFd,
         otherwise: Errno,
     ) -> Result<&mut OpenRealFile, Errno> {
-        match self
-            .process_mut()
-            .descriptors
-            .get_mut(&(fd as i32))
-            .ok_or(Errno::BADF)?
-        {
-            DescriptorTarget::Real(file) => Ok(file),
-            DescriptorTarget::Emulated(_) => Err(otherwise),
-        }
+        let target = self.process_mut().descriptors.get_mut(&fd);
+        target.ok_or(Errno::BADF)?.real_mut().ok_or(otherwise)
     }
 
-    pub(super) fn open(&mut self, path: PathBuf, flags: u64, mode: u64) -> TracedCallResult {
-        let has = |wanted: i32| flags as i32 & wanted == wanted;
+    fn open(&mut self, at: RawFd, path: Address, flags: i32, mode: u32) -> CallResult {
+        if let Some(fd) = self.progress().opened {
+            return self.await_other_end(fd);
+        }
+        let path = self.read_path_at(at, path)?;
+        let has = |wanted: i32| flags & wanted == wanted;
         if let Some(fd) = descriptor_named(&path) {
             let command = if has(libc::O_CLOEXEC) {
                 libc::F_DUPFD_CLOEXEC
             } else {
                 libc::F_DUPFD
             };
-            return self.duplicate(Sysno::fcntl, [fd, command as u64, 0, 0, 0, 0]);
+            return self.duplicate(Sysno::fcntl, fd, [command, 0]);
         }
-        self.refresh_process_file(&path)?;
+
         let is_exclusive = has(libc::O_CREAT | libc::O_EXCL);
         let last = if is_exclusive || has(libc::O_NOFOLLOW) {
             LastSymlink::Keep
@@ -77,7 +105,7 @@ impl TracedKernel {
             LastSymlink::Follow
         };
         let file = self.resolve(path, last)?;
-        let changes = flags as i32 & (libc::O_ACCMODE | libc::O_TRUNC) != 0;
+        let changes = flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0;
         let real_path = match file
             .metadata()
             .map(|real| FileType::from_raw_mode(real.mode()))
@@ -92,68 +120,117 @@ impl TracedKernel {
             Ok(FileType::RegularFile | FileType::Directory) if changes => {
                 self.filesystem.copy_up(&file)?
             }
-            Ok(FileType::RegularFile | FileType::Directory | FileType::Symlink) => file.real_path,
+            Ok(FileType::RegularFile | FileType::Directory | FileType::Symlink) => {
+                file.real_path.clone()
+            }
             Ok(FileType::CharacterDevice)
                 if file.path.as_os_str().as_bytes().ends_with(b"random") =>
             {
-                return self.open_emulated(EmulatedFileKind::Random, flags);
+                return open_emulated(self, EmulatedFileKind::Random, flags);
             }
-            Ok(FileType::CharacterDevice) if file.host_path.starts_with("/dev") => file.real_path,
-            Ok(_) => return unsupported("open of a named pipe or a device"),
+            Ok(FileType::CharacterDevice) if file.host_path.starts_with("/dev") => {
+                file.real_path.clone()
+            }
+            Ok(_) if has(libc::O_DIRECTORY) => return Err(Errno::NOTDIR.into()),
+            Ok(FileType::Socket) => return Err(Errno::NXIO.into()),
+            Ok(FileType::Fifo) => {
+                let id = self
+                    .files
+                    .open_named_pipe(self.filesystem.inode_of(&file), flags)?;
+                let fd = self.install_emulated(id, flags)?;
+                return self.await_other_end(fd);
+            }
+            Ok(_) => return unsupported("open of a device"),
         };
         let staged = self.shared.stage_string(real_path.as_os_str().as_bytes())?;
-        let fd = self.execute_on_linux(Sysno::open, [staged, flags, mode])?;
+        let fd = self.execute_on_linux(Sysno::open, [staged, flags as u64, mode.into()])?;
         let is_private = file.is_private || real_path != file.host_path;
-        Ok(self.install(
-            fd,
-            DescriptorTarget::Real(OpenRealFile::new(file.path, is_private)),
-        ))
-    }
-
-    pub(super) fn create_memfd(&mut self, arguments: [u64; 6]) -> TracedCallResult {
-        let fd = self.execute_on_linux(Sysno::memfd_create, arguments)?;
-        let file = OpenRealFile::new(format!("/memfd:{fd}").into(), true);
-        Ok(self.install(fd, DescriptorTarget::Real(file)))
-    }
-
-    pub(super) fn fstat(&self, fd: u64, to: u64) -> TracedCallResult {
-        let stat = match self.descriptor(fd)? {
-            DescriptorTarget::Emulated(id) => stat_of_emulated_file(*id, self.file_type(*id)),
-            DescriptorTarget::Real(file) => {
-                let real =
-                    fs::metadata(self.process().real_proc_path(&format!("fd/{}", fd as i32)))?;
-                stat_of_real_file(&file.path, &real, file.is_private)
-            }
+        let inode = match file.metadata {
+            None => self.on_created(&file, None)?,
+            Some(_) if has(libc::O_TMPFILE) => self.create_inode(None),
+            Some(_) => self.filesystem.inode_of(&file),
         };
-        self.succeed_with(to, &stat)
+        if has(libc::O_TRUNC) && is_private && file.metadata.is_some() {
+            self.on_file_changed(&file.path, inode, libc::IN_MODIFY);
+        }
+        returning(self.install(
+            fd,
+            DescriptorTarget::Real(OpenRealFile::new(file.path, inode, is_private, flags)),
+        )?)
     }
 
-    pub(super) fn seek(&mut self, [fd, offset, origin, ..]: [u64; 6]) -> TracedCallResult {
+    fn create_memfd(&mut self, name: Address, flags: u32) -> CallResult {
+        let fd = self.execute_on_linux(Sysno::memfd_create, [name, flags.into()])?;
+        let file = OpenRealFile::new(
+            format!("/memfd:{fd}").into(),
+            self.create_inode(None),
+            true,
+            libc::O_RDWR,
+        );
+        returning(self.install(fd, DescriptorTarget::Real(file))?)
+    }
+
+    pub(in crate::traced) fn on_real_file_closed(&mut self, file: OpenRealFile) {
+        self.wake_lock_waiters();
+        if file.is_writable && Arc::strong_count(&file.description) == 1 {
+            self.on_file_changed(&file.path, file.inode, libc::IN_CLOSE_WRITE);
+        }
+    }
+
+    /// Completes the `open` of a named pipe once its other end is open too.
+    fn await_other_end(&mut self, fd: RawFd) -> CallResult {
+        let id = self.emulated_file(fd)?.ok_or(Errno::BADF)?;
+        if self.files.get(id).nonblocking || self.files.poll(id, PAIRED) != 0 {
+            return returning(fd);
+        }
+        if self.interrupting_signal()?.is_some() {
+            self.withdraw(fd)?;
+        }
+        self.progress().opened = Some(fd);
+        self.block_restartable(AwaitedKernelEvent::Files(vec![(id, PAIRED)]))
+    }
+
+    fn seek(&mut self, fd: RawFd, offset: i64, origin: i32) -> CallResult {
         let file = self.real_file(fd, Errno::SPIPE)?;
-        if (offset, origin as i32) == (0, libc::SEEK_SET) {
+        if (offset, origin) == (0, libc::SEEK_SET) {
             file.unread_entries = None;
         }
-        PASS_TO_LINUX
+        self.read_real_file(fd)
     }
 
     fn encode_directory(&self, path: &Path) -> VecDeque<Vec<u8>> {
-        let listed = self.filesystem.list(&self.filesystem.host_path(path));
-        let named = listed
-            .iter()
-            .map(|(name, kind)| match (kind.is_dir(), kind.is_file()) {
-                (true, _) => (&**name, libc::DT_DIR),
-                (_, true) => (&**name, libc::DT_REG),
-                _ => (&**name, libc::DT_UNKNOWN),
-            });
-        ([".", ".."]
+        let (filesystem, host_path) = (&self.filesystem, self.filesystem.host_path(path));
+        let dots = [(".", path), ("..", path.parent().unwrap_or(path))].map(|(name, path)| {
+            encode_directory_entry(
+                filesystem.inode_of(&filesystem.locate(path.into())),
+                name.as_ref(),
+                libc::DT_DIR,
+            )
+        });
+        let named = filesystem
+            .list(&host_path)
             .into_iter()
-            .map(|name| (name.as_ref(), libc::DT_DIR)))
-        .chain(named)
-        .map(|(name, kind)| encode_directory_entry(path, name, kind))
-        .collect()
+            .map(|(name, (kind, real_number))| {
+                let kind = match (kind.is_dir(), kind.is_file(), kind.is_symlink()) {
+                    (true, ..) => libc::DT_DIR,
+                    (_, true, _) => libc::DT_REG,
+                    (.., true) => libc::DT_LNK,
+                    _ => libc::DT_UNKNOWN,
+                };
+                encode_directory_entry(
+                    filesystem.inodes.number_of(
+                        &path.join(&name),
+                        &host_path.join(&name),
+                        real_number,
+                    ),
+                    &name,
+                    kind,
+                )
+            });
+        dots.into_iter().chain(named).collect()
     }
 
-    pub(super) fn read_directory(&mut self, [fd, to, capacity, ..]: [u64; 6]) -> TracedCallResult {
+    fn read_directory(&mut self, fd: RawFd, to: Address, capacity: u32) -> CallResult {
         let file = self.real_file(fd, Errno::NOTDIR)?;
         let (path, unread) = (file.path.clone(), file.unread_entries.take());
         let (mut unread, mut bytes) = (
@@ -161,7 +238,7 @@ impl TracedKernel {
             Vec::new(),
         );
         while let Some(entry) = unread.front()
-            && bytes.len() + entry.len() <= capacity as u32 as usize
+            && bytes.len() + entry.len() <= capacity as usize
         {
             bytes.extend(entry);
             unread.pop_front();
@@ -169,26 +246,5 @@ impl TracedKernel {
         self.real_file(fd, Errno::NOTDIR)?.unread_entries = Some(unread);
         self.memory().write(to, &bytes)?;
         Ok(CallDisposition::Return(bytes.len() as i64))
-    }
-
-    /// Executes a non-blocking request for a lock. If the program `waits`, it polls for the lock.
-    pub(in crate::traced) fn lock_file(
-        &mut self,
-        number: Sysno,
-        arguments: [u64; 3],
-        waits: bool,
-    ) -> TracedCallResult {
-        const RETRY_NANOS: u64 = 1_000_000;
-        // A real lock on a file that is not private would connect runs with each other.
-        if !self.real_file(arguments[0], Errno::INVAL)?.is_private {
-            return SUCCESS;
-        }
-        match self.execute_on_linux(number, arguments) {
-            Err(TracedCallError::Errno(Errno::AGAIN)) if waits => {
-                self.shared.clock.advance(RETRY_NANOS);
-                Ok(CallDisposition::Yield(self.thread().rewind_call()))
-            }
-            result => result.map(CallDisposition::Return),
-        }
     }
 }

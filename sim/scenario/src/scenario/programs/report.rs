@@ -33,6 +33,10 @@ pub struct ProgramReport {
     /// The system calls that failed because Rebound does not simulate them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unsupported_calls: BTreeSet<String>,
+    /// The system calls and options that it used, and that Rebound only approximates.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub approximated_calls: BTreeSet<String>,
     /// Other limits of its simulation.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub warnings: BTreeSet<String>,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_kernel::{
-    DiskChangeId, EmulatedDisk, EmulatedKernel, EmulatedKernelError, EmulatedKernelOptions, FileId,
+    DiskChangeId, EmulatedDisk, EmulatedKernel, EmulatedKernelOptions, FileId, KernelError,
     OpenFileTable, ProcessExit,
 };
 use rebound_sim::real::{Context, Effect, ServerError};
@@ -438,6 +438,8 @@ impl RealServerInstance {
             watch_files: padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
         })
         .map_err(|error| self.kernel_failure(&error))?;
+        kernel.call_log = crate::call_logs::create(&self.file_name())
+            .map_err(|error| self.kernel_failure(&error))?;
         if let Some(lines) = &self.binary.watched_lines {
             kernel.set_breakpoints(&lines.offsets);
         }
@@ -671,18 +673,17 @@ impl RealServerInstance {
         }
     }
 
-    pub(crate) fn kernel_failure(&self, error: &EmulatedKernelError) -> ServerError {
+    pub(crate) fn kernel_failure(&self, error: &KernelError) -> ServerError {
         use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
-        if let EmulatedKernelError::Exhausted(cause) | EmulatedKernelError::Spawn(cause) = error
+        if let KernelError::Exhausted(cause) | KernelError::Spawn(cause) = error
             && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
         {
             write_error(cause)
-        } else if let EmulatedKernelError::Spawn(cause) | EmulatedKernelError::Inspection(cause) =
-            error
+        } else if let KernelError::Spawn(cause) | KernelError::Inspection(cause) = error
             && Errno::from_io_error(cause) == Some(Errno::MFILE)
         {
             self.server_error(&format!("{error}; raise `ulimit -n`, or lower --jobs"))
-        } else if let EmulatedKernelError::NotHosted { output, .. } = error {
+        } else if let KernelError::NotHosted { output, .. } = error {
             self.server_error(&format!("{error}; it printed {:?}", truncate(output, 400)))
         } else {
             self.failure_with_log(&error.to_string())

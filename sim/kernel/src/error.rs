@@ -1,0 +1,154 @@
+//! The ways in which a machine, a process or a system call fails.
+
+use std::{fmt, io};
+
+use rustix::io::Errno;
+
+/// The exit status of a process.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ProcessExit {
+    Code(i32),
+    Signal(i32),
+    /// It died without telling the simulator, and another process is its parent.
+    Unknown,
+    /// It or a child computed for this many seconds without a system call. The caller kills it.
+    Spun(u64),
+}
+
+impl fmt::Display for ProcessExit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ProcessExit::Code(code) => write!(f, "exited with code {code}"),
+            ProcessExit::Signal(signal) => write!(f, "was killed by signal {signal}"),
+            ProcessExit::Unknown => f.write_str("died"),
+            ProcessExit::Spun(seconds) => write!(
+                f,
+                "seemed to be in an endless loop, and was killed after {seconds} seconds without \
+                 a system call"
+            ),
+        }
+    }
+}
+
+/// A reason why a program cannot continue. The program is the subject of each message.
+#[derive(Debug, thiserror::Error)]
+pub enum KernelError {
+    #[error("could not be started: {0}")]
+    Spawn(io::Error),
+    #[error("could not be started: {0}")]
+    NotExecutable(&'static str),
+    #[error(
+        "could not be started, because this system forbids ptrace. Set kernel.yama.ptrace_scope to \
+         0 or 1, give a container --cap-add SYS_PTRACE, and do not run Rebound under `strace -f`; \
+         or use `rebound serve`, which runs the program in real time"
+    )]
+    PtraceForbidden,
+    #[error(
+        "computed for {0} seconds of processor time without a system call. Threads run one at \
+         a time, so a loop that waits for another thread must sleep"
+    )]
+    Computing(u64),
+    #[error(
+        "computed for {0} seconds of processor time without waiting. Computation takes no virtual \
+         time, so a loop that waits for the clock must sleep"
+    )]
+    NeverIdle(u64),
+    #[error("receives signal {0} again each time that its handler returns")]
+    FaultLoop(i32),
+    #[error("has waited for {0} seconds of real time for something outside the simulation")]
+    WaitsOutside(u64),
+    #[error("printed more than {0}; make it print less, or look for a loop that prints")]
+    OutputFlood(String),
+    #[error("wrote more than {0} MiB to files; look for a loop that writes")]
+    FileFlood(u64),
+    #[error("has more than {0} {1} at once; it seems to start them without end")]
+    TooManyAtOnce(usize, &'static str),
+    #[error("has started more than {0} processes and threads; it seems to start them without end")]
+    TooManyInTotal(u32),
+    #[error(
+        "was killed from outside the simulation, perhaps because the machine ran out of memory"
+    )]
+    Killed,
+    #[error("can no longer be traced: {0}")]
+    Lost(#[from] io::Error),
+    #[error("cannot have its system calls logged: {0}")]
+    CallLog(io::Error),
+    #[error("has a process with more than {0} MiB of memory")]
+    MemoryLimit(u64),
+    /// The program ended without loading the preloaded library.
+    #[error("{status} before Rebound could take control of it")]
+    NotHosted { status: ProcessExit, output: String },
+    #[error("made the system call {0}, which Rebound does not simulate")]
+    Unsupported(String),
+    #[error(
+        "ran for {0} seconds without a system call that blocks; it seems to be in an endless loop"
+    )]
+    Spinning(u64),
+    #[error("made {0} system calls without blocking; it seems to be in an endless loop")]
+    Busy(u64),
+    #[error("has not responded for {0} seconds of real time")]
+    Stalled(u64),
+    #[error(
+        "hangs: all of its threads wait for something outside the simulation, such as a file lock"
+    )]
+    Asleep,
+    #[error("wrote more than {0} MiB to its log; lower its loglevel, or look for a loop that logs")]
+    LogFlood(usize),
+
+    #[error("ran out of a resource of this machine: {0}")]
+    Exhausted(io::Error),
+    #[error("cannot be inspected through /proc: {0}")]
+    Inspection(io::Error),
+}
+
+impl KernelError {
+    /// Explains why `execve` has failed on a file that exists.
+    pub(crate) fn of_spawn(error: io::Error) -> KernelError {
+        KernelError::NotExecutable(match Errno::from_io_error(&error) {
+            Some(Errno::ACCESS) => {
+                "it is not executable; use `chmod +x`, or name its interpreter first"
+            }
+            Some(Errno::NOEXEC) => {
+                "it is neither an x86-64 program nor a script that begins with #!; name its interpreter first"
+            }
+            Some(Errno::NOENT) => {
+                "its interpreter does not exist; check its #! line, and that its lines do not end in CRLF"
+            }
+            None if error.kind() == io::ErrorKind::Unsupported => {
+                return KernelError::PtraceForbidden;
+            }
+            _ => return KernelError::Spawn(error),
+        })
+    }
+}
+
+/// A system call that did not succeed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CallError {
+    /// The program sees this error.
+    #[error(transparent)]
+    Errno(#[from] Errno),
+    /// The program sees this error, and the report lists the call. For a server, the run ends.
+    #[error("{0}")]
+    Unsupported(String, Errno),
+    /// The run ends.
+    #[error(transparent)]
+    Fatal(#[from] KernelError),
+}
+
+/// Passes on an error of a real file. `/proc/PID/mem` reports a bad address as `EIO`.
+impl From<io::Error> for CallError {
+    fn from(error: io::Error) -> CallError {
+        let errno = Errno::from_io_error(&error).filter(|errno| *errno != Errno::IO);
+        errno.unwrap_or(Errno::FAULT).into()
+    }
+}
+
+pub(crate) fn unsupported<T>(call: impl Into<String>) -> Result<T, CallError> {
+    Err(CallError::Unsupported(call.into(), Errno::NOSYS))
+}
+
+/// Returns a system call's way of failing with `errno`.
+pub(crate) fn errno_result(errno: Errno) -> i64 {
+    -i64::from(errno.raw_os_error())
+}

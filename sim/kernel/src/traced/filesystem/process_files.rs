@@ -1,0 +1,145 @@
+//! The directories below `/proc` that describe processes. Each file is written when it is looked up.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::LastSymlink;
+use crate::traced::TracedKernel;
+use crate::traced::processes::TracedProcess;
+
+/// Removes the devices, inodes and real paths from the text of `/proc/PID/maps`.
+fn anonymize_mappings(maps: &str) -> String {
+    let anonymize = |line: &str| {
+        let fields: Vec<&str> = line.split_whitespace().take(3).collect();
+        let name = if line.ends_with("[stack]") {
+            "[stack]"
+        } else {
+            ""
+        };
+        format!("{} 00:00 0 {name}\n", fields.join(" "))
+    };
+    maps.lines().map(anonymize).collect()
+}
+
+impl TracedKernel {
+    /// Replaces `/proc/self/exe` by the path to which it points.
+    pub(in crate::traced) fn substitute_own_executable(&self, path: PathBuf) -> PathBuf {
+        if path.as_os_str() == "/proc/self/exe" {
+            self.process().executable.clone()
+        } else {
+            path
+        }
+    }
+
+    /// Brings the file or directory at `path` up to date, if it describes processes.
+    pub(super) fn refresh_process_files(&self, path: &Path) -> io::Result<()> {
+        let Some(rest) = path.strip_prefix("/proc").ok().and_then(Path::to_str) else {
+            return Ok(());
+        };
+        let parts = Vec::from_iter(rest.split('/'));
+        let pid = match (parts[0], parts[0].parse()) {
+            ("", _) => return self.list_numbers(path, self.processes.keys().copied(), true),
+            ("self", _) => self.current_pid,
+            (_, Ok(pid)) => pid,
+            _ => return Ok(()),
+        };
+        let Some(process) = self.processes.get(&pid) else {
+            return Err(rustix::io::Errno::NOENT.into());
+        };
+        let threads = self
+            .threads
+            .iter()
+            .filter(|(_, thread)| thread.pid == pid)
+            .map(|(tid, _)| *tid);
+        match parts[1..] {
+            [] => self.filesystem.create_directories(path),
+            ["fd"] => {
+                self.list_numbers(path, process.descriptors.keys().map(|fd| *fd as u32), false)
+            }
+            ["task"] => self.list_numbers(path, threads, true),
+            [name] | ["task", _, name] => {
+                if let Some(contents) =
+                    self.describe_process(pid, process, threads.count(), name)?
+                {
+                    self.filesystem
+                        .create_directories(&path.with_file_name(""))?;
+                    self.filesystem.write_machine_file(path, &contents)?;
+                }
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Replaces the entries of a directory whose names are numbers.
+    fn list_numbers(
+        &self,
+        path: &Path,
+        numbers: impl Iterator<Item = u32>,
+        are_directories: bool,
+    ) -> io::Result<()> {
+        self.filesystem.create_directories(path)?;
+        let directory = self
+            .filesystem
+            .copy_up(&self.filesystem.resolve(path, LastSymlink::Follow)?)?;
+        for entry in fs::read_dir(&directory)?.flatten() {
+            if entry.file_name().to_string_lossy().parse::<u32>().is_ok() {
+                fs::remove_file(entry.path()).or_else(|_| fs::remove_dir_all(entry.path()))?;
+            }
+        }
+        self.filesystem.known_directories.borrow_mut().clear();
+        numbers
+            .map(|number| directory.join(number.to_string()))
+            .try_for_each(|entry| {
+                if are_directories {
+                    fs::create_dir(entry)
+                } else {
+                    fs::write(entry, "")
+                }
+            })
+    }
+
+    fn describe_process(
+        &self,
+        pid: u32,
+        process: &TracedProcess,
+        threads: usize,
+        file: &str,
+    ) -> io::Result<Option<Vec<u8>>> {
+        /// The memory of every process, because the real figure varies between runs.
+        const PAGES: u64 = 16_384;
+        let real = |entry| fs::read(process.real_proc_path(entry));
+        let name = String::from_utf8_lossy(real("comm")?.trim_ascii_end()).into_owned();
+        let state = match (process.is_stopped, pid == self.current_pid) {
+            (true, _) => 'T',
+            (_, true) => 'R',
+            _ => 'S',
+        };
+        let TracedProcess {
+            parent,
+            group,
+            session,
+            ..
+        } = process;
+        let text = match file {
+            // Runtimes find the bounds of the main thread's stack here.
+            "maps" => anonymize_mappings(&String::from_utf8_lossy(&real("maps")?)),
+            "stat" => format!(
+                "{pid} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 0 0 0 0 20 0 \
+                 {threads} 0 0 {} {PAGES}{}\n",
+                PAGES << 12,
+                " 0".repeat(28)
+            ),
+            "statm" => format!("{PAGES} {PAGES} 0 0 0 0 0\n"),
+            "status" => format!(
+                "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n\
+                 VmRSS:\t{} kB\nThreads:\t{threads}\n",
+                PAGES << 2
+            ),
+            "cmdline" | "comm" => return real(file).map(Some),
+            "auxv" => return Ok(Some(process.auxiliary_vector.clone())),
+            _ => return Ok(None),
+        };
+        Ok(Some(text.into_bytes()))
+    }
+}

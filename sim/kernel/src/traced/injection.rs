@@ -1,0 +1,49 @@
+//! Makes a traced thread execute system calls of the kernel's choice, in place of its own.
+
+use rebound_preload::traced::TraceeStatus;
+use rustix::io::Errno;
+use syscalls::Sysno;
+
+use super::TracedKernel;
+use super::tracer::unexpected_stop;
+use crate::error::{CallError, KernelError};
+
+impl TracedKernel {
+    /// Makes Linux execute this call instead of the current one, up to its first stop.
+    pub(super) fn start_on_linux<const N: usize>(
+        &mut self,
+        number: Sysno,
+        arguments: [u64; N],
+    ) -> Result<TraceeStatus, KernelError> {
+        let thread = self.thread();
+        let (tracee, call) = (
+            thread.tracee,
+            thread.registers.with_call(number.id() as u64, arguments),
+        );
+        if std::mem::replace(&mut thread.has_left_call, true) {
+            self.tracer.enter_call_again(tracee, call)?;
+        }
+        self.tracer.start_call(tracee, &call)
+    }
+
+    /// Returns the result of the call that Linux has ended with `status`.
+    pub(super) fn result_from_linux(&mut self, status: TraceeStatus) -> Result<i64, CallError> {
+        if status != TraceeStatus::CallExit {
+            return Err(unexpected_stop(status).into());
+        }
+        match self.thread().tracee.registers()?.rax as i64 {
+            error @ -4_095..0 => Err(Errno::from_raw_os_error(-error as i32).into()),
+            result => Ok(result),
+        }
+    }
+
+    /// Makes Linux execute this call instead of the current one. The filter must trap it.
+    pub(super) fn execute_on_linux<const N: usize>(
+        &mut self,
+        number: Sysno,
+        arguments: [u64; N],
+    ) -> Result<i64, CallError> {
+        let status = self.start_on_linux(number, arguments)?;
+        self.result_from_linux(status)
+    }
+}

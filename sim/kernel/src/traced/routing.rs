@@ -1,0 +1,57 @@
+//! Carries out the effects of a call on other files, and collects what leaves the machine.
+
+use rustix::io::Errno;
+
+use super::{TracedKernel, TracedOutput};
+use crate::error::KernelError;
+use crate::files::{EmulatedFileKind, KernelOutput};
+
+impl TracedKernel {
+    pub(super) fn route_output(&mut self) -> Result<(), KernelError> {
+        for output in std::mem::take(&mut self.files.output) {
+            if self.files.deliver_locally(&output).is_some() {
+                continue;
+            }
+            if let (KernelOutput::Connect { socket, .. }, true) = (&output, self.is_isolated) {
+                self.files.fail(*socket, Errno::CONNREFUSED);
+            } else {
+                let (process, thread) = (self.current_pid, self.current_tid);
+                self.output.push(TracedOutput::Socket {
+                    process,
+                    thread,
+                    output,
+                });
+            }
+        }
+        self.refresh_derived_files();
+        // Only a server's guest caches the state of files.
+        self.files.changed_files.clear();
+        self.read_standard_output()
+    }
+
+    fn refresh_derived_files(&mut self) {
+        self.derived_files
+            .retain(|id| self.files.open(*id).is_some());
+        for id in &self.derived_files {
+            let is_ready = match self.files.open(*id).map(|file| &file.kind) {
+                Some(EmulatedFileKind::Signals { pid, mask, .. }) => {
+                    self.pending_signals(*pid) & mask != 0
+                }
+                Some(EmulatedFileKind::Process { pid, .. }) => !self.processes.contains_key(pid),
+                _ => false,
+            };
+            if let EmulatedFileKind::Signals {
+                is_pending: was_ready,
+                ..
+            }
+            | EmulatedFileKind::Process {
+                has_exited: was_ready,
+                ..
+            } = &mut self.files.get(*id).kind
+                && std::mem::replace(was_ready, is_ready) != is_ready
+            {
+                self.files.notify(*id);
+            }
+        }
+    }
+}
