@@ -39,6 +39,14 @@ pub struct RealServerArguments {
         help_heading = "Real servers"
     )]
     logs: Option<PathBuf>,
+    /// Load this module in every node. Its arguments may follow the path, within the same quotes
+    #[arg(
+        long = "module",
+        value_name = "PATH",
+        requires = "servers",
+        help_heading = "Real servers"
+    )]
+    modules: Vec<String>,
     #[command(flatten)]
     pub scripts: ScriptArguments,
     /// Warn unless binaries and scripts have these hashes; printed replay commands include this
@@ -129,6 +137,7 @@ impl RealServerArguments {
             let mut selection = ServerBinarySelection::new(programs[0]);
             selection.alternatives = programs[1..].iter().map(PathBuf::from).collect();
             selection.overrides.clone_from(&overrides);
+            selection.modules.clone_from(&self.modules);
             self.scripts.add_to(&mut selection)?;
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
             selection.logs = self
@@ -163,9 +172,14 @@ impl RealServerArguments {
             }
             for (label, expected) in launcher.script_labels().iter().zip(&mut recorded) {
                 if !label.contains(&format!("@{expected}")) {
+                    let kind = if label.starts_with("module@") {
+                        "module"
+                    } else {
+                        "script"
+                    };
                     print_message(&format!(
-                        "warning: the script is {label}, but this run was recorded with {expected}; \
-                         a seed gives the same run only with the same script"
+                        "warning: the {kind} is {label}, but this run was recorded with {expected}; \
+                         a seed gives the same run only with the same {kind}"
                     ));
                 }
             }

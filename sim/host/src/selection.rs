@@ -41,6 +41,9 @@ pub struct ServerBinarySelection {
     /// The options that pass variables to the scripts, as replay commands print them.
     #[doc(hidden)]
     pub script_variable_options: Vec<String>,
+    /// The modules of every node: each a path, which arguments may follow.
+    #[doc(hidden)]
+    pub modules: Vec<String>,
 }
 
 impl ServerBinarySelection {
@@ -57,6 +60,7 @@ impl ServerBinarySelection {
             scripts: Vec::new(),
             script_folder: None,
             script_variable_options: Vec::new(),
+            modules: Vec::new(),
         }
     }
 }

@@ -73,6 +73,11 @@ pub enum KernelError {
     Lost(#[from] io::Error),
     #[error("cannot have its system calls logged: {0}")]
     CallLog(io::Error),
+    #[error(
+        "has a thread that may be spinning, which only ptrace can find out, and ptrace failed: {0}. \
+         Give a container --cap-add SYS_PTRACE, and do not run Rebound under `strace -f`"
+    )]
+    Unprobed(io::Error),
     #[error("has a process with more than {0} MiB of memory")]
     MemoryLimit(u64),
     /// The program ended without loading the preloaded library.

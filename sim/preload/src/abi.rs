@@ -31,7 +31,7 @@ pub const JOURNAL_EPOLL: u32 = 1 << 30;
 /// Set in the length of a journal entry that records a write of that many bytes to a real file, or
 /// with a length of zero an `fsync`. No bytes follow.
 pub const JOURNAL_FILE: u32 = 1 << 29;
-/// The flags `EPOLLONESHOT` and `EPOLLET`, which the simulator does not implement.
+/// The flags `EPOLLONESHOT` and `EPOLLET`, which the journal does not carry.
 pub const UNSUPPORTED_EPOLL_FLAGS: u32 = 3 << 30;
 /// The result that makes the guest repeat a call after it has handled a signal.
 pub const RESTART: i64 = i64::MIN;
@@ -65,8 +65,14 @@ pub mod request {
     pub const KILLED: u64 = 1_008;
     /// The real machine has run out of a resource. Argument: `errno`. Does not return.
     pub const EXHAUSTED: u64 = 1_009;
-    /// A thread's start routine has returned. Does not return.
+    /// The thread is ending. Does not return.
     pub const THREAD_RETURNED: u64 = 1_010;
+    /// The thread has used up its readings of the clock.
+    #[doc(hidden)]
+    pub const PREEMPTED: u64 = 1_011;
+    /// The simulator has found the thread in a spin loop, and has sent it `SIGSYS`.
+    #[doc(hidden)]
+    pub const SPINNING: u64 = 1_012;
     /// A file has been opened for writing. Arguments: the descriptor, the address of the path and
     /// the flags.
     pub const FILE_OPENED: u64 = 1_100;
@@ -296,6 +302,12 @@ pub struct SharedMemoryLayout {
     pub breakpoint_count: AtomicU32,
     /// The breakpoints, by ascending offset.
     pub breakpoints: [SharedBreakpoint; MAX_BREAKPOINTS],
+    /// The readings of the clock until the running thread is preempted, or 0 for no limit.
+    #[doc(hidden)]
+    pub readings_left: AtomicU32,
+    /// The ID that Linux has given the thread in each slot but the first.
+    #[doc(hidden)]
+    pub real_thread_ids: [AtomicI32; MAX_THREADS],
 }
 
 impl SharedMemoryLayout {

@@ -93,6 +93,12 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     accounts::maybe_add(&mut script);
     *script.draw = draw("eviction");
     eviction::maybe_add(&mut script);
+    *script.draw = draw("threads");
+    // Rebound cannot schedule the I/O threads of earlier releases.
+    if release >= (9, 1) && script.draw.once_in(4) {
+        let count = script.draw.one_of(&["2", "3"]);
+        script.set_unmodelled("io-threads", count);
+    }
     inputs.add_to(&mut script, number);
     let builds_may_differ = script.builds_may_differ;
     if steps.is_some() {
@@ -212,6 +218,7 @@ mod tests {
         for (feature, before, since) in [
             ("dual-channel", (7, 2), (8, 0)),
             ("MIGRATESLOTS", (8, 1), (9, 0)),
+            ("io-threads", (9, 0), (9, 1)),
             ("coordinated\"", (8, 1), (9, 0)),
         ] {
             assert!(!uses(before, feature) && uses(since, feature), "{feature}");

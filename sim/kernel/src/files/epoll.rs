@@ -162,6 +162,9 @@ impl OpenFileTable {
                 interest.events != 0
             });
         }
+        if self.reports_only_priority {
+            events.retain(|(_, interest)| Some(interest.file) == self.priority_socket);
+        }
         // The sort is stable, so the other descriptors keep the order of the ready list.
         events.sort_by_key(|(_, interest)| Some(interest.file) != self.priority_socket);
     }

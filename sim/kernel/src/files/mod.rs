@@ -313,6 +313,8 @@ pub struct OpenFileTable {
     pub(crate) changed_files: Vec<FileId>,
     /// The socket that epoll reports before all others.
     pub priority_socket: Option<FileId>,
+    /// True while epoll reports no other socket.
+    pub(crate) reports_only_priority: bool,
     /// The port whose connections, except `priority_socket`, yield [`KernelOutput::Received`].
     pub input_report_port: Option<u16>,
     pub output: Vec<KernelOutput>,
@@ -332,6 +334,7 @@ impl OpenFileTable {
             first_id,
             changed_files: Vec::new(),
             priority_socket: None,
+            reports_only_priority: false,
             input_report_port: None,
             output: Vec::new(),
         }

@@ -140,7 +140,9 @@ impl EmulatedKernel {
             request::EXHAUSTED => {
                 Err(KernelError::Exhausted(io::Error::from_raw_os_error(first as i32)).into())
             }
-            request::THREAD_RETURNED => unsupported("exit (of a single thread)"),
+            request::THREAD_RETURNED => self.end_thread(),
+            request::PREEMPTED => Ok(self.preempt()),
+            request::SPINNING => Ok(self.suspend(ThreadWait::Spinning, NEVER)),
             number => (self.file_request(pid, call, delays))
                 .unwrap_or_else(|| unsupported(format!("number {number}"))),
         }

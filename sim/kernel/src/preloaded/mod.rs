@@ -10,6 +10,7 @@ mod descriptors;
 mod file_requests;
 mod guest_cache;
 mod lookups;
+mod preemption;
 mod process;
 mod scheduler;
 
@@ -88,6 +89,7 @@ pub struct EmulatedKernel {
     current_pid: u32,
     futex_waiters: Vec<FutexWaiter>,
     limits: ResourceLimits,
+    preemption: Option<preemption::Preemption>,
     pub call_log: Option<CallLog>,
     /// The descriptors that have data in the channel's read-ahead buffer.
     read_ahead: Vec<usize>,
@@ -142,6 +144,7 @@ impl EmulatedKernel {
             current_pid: server_pid,
             futex_waiters: Vec::new(),
             limits: ResourceLimits::default(),
+            preemption: None,
             call_log: None,
             read_ahead: Vec::new(),
             journal: Vec::new(),

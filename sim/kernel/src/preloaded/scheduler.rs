@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::Time;
-use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART};
+use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART, request};
 use rustix::io::Errno;
 use rustix::thread::{futex, sched_yield};
 use syscalls::Sysno;
@@ -43,6 +43,10 @@ pub(super) enum ThreadWait {
     WakeUp,
     /// The end of a child. The call is then repeated.
     Child,
+    /// Only the deadline, which is now unless the thread is idle.
+    Preempted,
+    /// Another thread runs.
+    Spinning,
 }
 
 /// A thread that is suspended in a call.
@@ -57,6 +61,8 @@ pub(super) struct SuspendedThread {
     pub(crate) progress: BlockedCallProgress,
     /// True if its turn is over, even if it is ready again.
     yielded: bool,
+    /// Its readings of the clock since anything last happened.
+    pub(super) polled_readings: u32,
 }
 
 impl SuspendedThread {
@@ -68,6 +74,7 @@ impl SuspendedThread {
             call: Syscall::default(),
             progress: BlockedCallProgress::default(),
             yielded: false,
+            polled_readings: 0,
         }
     }
 }
@@ -110,12 +117,30 @@ impl EmulatedKernel {
         // Readings in the last turn may have moved the clock past `now`, and it must not go back.
         self.channel.now.fetch_max(UPTIME + now.nanos(), Relaxed);
         self.publish_disk_state();
+        // Threads can finish their reads in any order, so the priority socket needs its own iteration.
+        if self.preemption.is_some()
+            && self.is_polling()
+            && self
+                .files
+                .priority_socket
+                .is_some_and(|socket| self.files.has_input(socket))
+        {
+            self.files.reports_only_priority = true;
+            let result = self.run_ready_threads(delays);
+            self.files.reports_only_priority = false;
+            if result.is_err() || !self.is_polling() {
+                return result;
+            }
+        }
+        self.run_ready_threads(delays)
+    }
+
+    fn run_ready_threads(&mut self, delays: Delays<'_>) -> Result<(), KernelError> {
         for thread in self.threads.iter_mut().flatten() {
             thread.yielded = false;
         }
         let mut calls = 0;
-        // The lowest ready slot runs first, so the order of threads never depends on the real machine.
-        while let Some(slot) = (0..self.threads.len()).find(|slot| self.can_run(*slot)) {
+        while let Some(slot) = self.choose_thread() {
             self.current_slot = slot;
             self.current_pid = self.thread().pid;
             let mut outcome = self.complete_call(delays)?;
@@ -138,13 +163,18 @@ impl EmulatedKernel {
 
     /// Suspends the current thread, at most until `deadline`.
     pub(super) fn suspend(&mut self, wait: ThreadWait, deadline: u64) -> CallDisposition {
+        // The main thread may be waiting for the result of another thread's poll.
+        let polls_for_main = self.preemption.is_some()
+            && self.current_slot != 0
+            && matches!(wait, ThreadWait::Epoll(_));
         let thread = self.thread();
         // Virtual time passes only between turns, so a thread that polls or sleeps must not run twice
         // in one.
-        thread.yielded = matches!(
-            wait,
-            ThreadWait::Epoll(_) | ThreadWait::Sleep | ThreadWait::Done(_) | ThreadWait::Repeat
-        );
+        thread.yielded = !polls_for_main
+            && matches!(
+                wait,
+                ThreadWait::Epoll(_) | ThreadWait::Sleep | ThreadWait::Done(_) | ThreadWait::Repeat
+            );
         (thread.wait, thread.deadline) = (wait, deadline);
         CallDisposition::Reschedule
     }
@@ -162,7 +192,7 @@ impl EmulatedKernel {
         Ok(slot)
     }
 
-    fn can_run(&self, slot: usize) -> bool {
+    pub(super) fn can_run(&self, slot: usize) -> bool {
         matches!(&self.threads[slot], Some(thread) if !thread.yielded)
             && self.ready_at(slot) <= self.clock()
     }
@@ -197,9 +227,12 @@ impl EmulatedKernel {
                 (files.iter()).any(|(id, events)| self.files.poll(*id, *events) != 0)
             }
             ThreadWait::Child => self.processes.values().any(|child| child.exit.is_some()),
-            ThreadWait::Done(_) | ThreadWait::Sleep | ThreadWait::Repeat | ThreadWait::WakeUp => {
-                false
-            }
+            ThreadWait::Done(_)
+            | ThreadWait::Sleep
+            | ThreadWait::Repeat
+            | ThreadWait::WakeUp
+            | ThreadWait::Preempted
+            | ThreadWait::Spinning => false,
         };
         if ready || self.pending_signal_for(slot, thread.pid).is_some() {
             0
@@ -221,6 +254,7 @@ impl EmulatedKernel {
             self.channel.signal.store(signal as u32, Relaxed);
             return Ok(Some(match wait {
                 ThreadWait::Done(result) => result,
+                ThreadWait::Preempted | ThreadWait::Spinning => 0,
                 ThreadWait::Sleep | ThreadWait::Epoll(_) => errno_result(Errno::INTR),
                 ThreadWait::Files(_) | ThreadWait::Repeat if written > 0 => written,
                 ThreadWait::Files(_)
@@ -231,7 +265,7 @@ impl EmulatedKernel {
         }
         match wait {
             ThreadWait::Done(result) => Ok(Some(result)),
-            ThreadWait::Sleep => Ok(Some(0)),
+            ThreadWait::Sleep | ThreadWait::Preempted | ThreadWait::Spinning => Ok(Some(0)),
             ThreadWait::Epoll(epoll) => {
                 let count = self.report_events(pid, epoll, call);
                 self.log_call(Sysno::epoll_wait, &call.arguments[..4], &returning(count))?;
@@ -247,6 +281,7 @@ impl EmulatedKernel {
     fn resume(&mut self, result: i64, delays: Delays<'_>) -> Result<Option<i64>, KernelError> {
         let (slot, pid) = (self.current_slot, self.current_pid);
         self.publish_descriptors();
+        self.begin_slice();
         let channel = &self.channel;
         channel.thread.store(slot as u32, Relaxed);
         channel.pid.store(pid, Relaxed);
@@ -259,6 +294,16 @@ impl EmulatedKernel {
             let _ = futex::wake(channel.to_thread[slot].word(), futex::Flags::empty(), 1);
         }
         let call = self.await_call(Some(pid))?;
+        self.end_slice(
+            self.channel.journal.used() > 0
+                || !matches!(
+                    call,
+                    Some(Syscall {
+                        number: request::PREEMPTED | request::SPINNING,
+                        ..
+                    })
+                ),
+        );
         // The journaled calls came before this one, and count even if the process has died since.
         self.replay_journal(pid)?;
         let Some(call) = call else {
@@ -295,6 +340,7 @@ impl EmulatedKernel {
         }
         // Checks are counted instead of timed, so that suspending Rebound does not end the run.
         let (mut checks, mut checks_asleep, mut first_seconds) = (0, 0, None);
+        let mut probe_error = None;
         while !hand_off.try_take() {
             let flags = futex::Flags::empty();
             let waited = futex::wait(hand_off.word(), flags, HandOffFutex::SLEEPING, Some(&CHECK));
@@ -311,6 +357,13 @@ impl EmulatedKernel {
             if dead {
                 return Ok(None);
             }
+            // A failed probe matters only if the thread never calls back.
+            let probed = if checks < 4 || checks % 8 == 0 {
+                self.interrupt_if_spinning()
+            } else {
+                Ok(())
+            };
+            probe_error = probed.err().or(probe_error);
             checks += u64::from(!self.may_be_debugged);
             if checks > STALL_SECONDS * CHECKS_PER_SECOND {
                 return Err(KernelError::Stalled(STALL_SECONDS));
@@ -325,7 +378,7 @@ impl EmulatedKernel {
                 && let Some(seconds) = procfs::processor_seconds(real_pid)
                 && seconds > *first_seconds.get_or_insert(seconds) + SPIN_SECONDS
             {
-                return Err(KernelError::Spinning(SPIN_SECONDS));
+                return Err(probe_error.unwrap_or(KernelError::Spinning(SPIN_SECONDS)));
             }
         }
         Ok(Some(Syscall {

@@ -2,7 +2,8 @@
 
 use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use crate::abi::SharedMemoryLayout;
+use super::scheduling::request;
+use crate::abi::{SharedMemoryLayout, request::PREEMPTED};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -20,8 +21,20 @@ pub(super) fn advance(shared: &SharedMemoryLayout, nanos: u64) -> u64 {
     now
 }
 
+/// Returns the monotonic clock. A thread that polls for work reads it, so threads switch here.
+fn read(shared: &SharedMemoryLayout) -> u64 {
+    match shared.readings_left.load(Relaxed) {
+        0 => {}
+        1 => {
+            request(shared, PREEMPTED, []);
+        }
+        left => shared.readings_left.store(left - 1, Relaxed),
+    }
+    advance(shared, READING_NANOS)
+}
+
 fn wall_clock(shared: &SharedMemoryLayout) -> u64 {
-    advance(shared, READING_NANOS) + shared.wall_offset.load(Relaxed)
+    read(shared) + shared.wall_offset.load(Relaxed)
 }
 
 /// Stores `value` at `address` unless that is null.
@@ -47,10 +60,10 @@ pub(super) unsafe fn clock_gettime(shared: &SharedMemoryLayout, clock: u64, time
         REALTIME | REALTIME_COARSE | TAI => wall_clock(shared),
         // A negative ID names the processor time of a given process or thread.
         PROCESS_CPUTIME | THREAD_CPUTIME | 0x8000_0000.. => {
-            advance(shared, READING_NANOS);
+            read(shared);
             PROCESSOR_TIME.fetch_add(READING_NANOS, Relaxed) + READING_NANOS
         }
-        _ => advance(shared, READING_NANOS),
+        _ => read(shared),
     };
     // SAFETY: The caller passes a `struct timespec`.
     unsafe { store(timespec, [now / SECOND, now % SECOND]) };

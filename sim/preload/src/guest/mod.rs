@@ -42,6 +42,7 @@ unsafe fn dispatch(shared: &SharedMemoryLayout, number: u64, arguments: Argument
             sys::GETPID => shared.pid.load(Relaxed).into(),
             // Sentinel looks for finished scripts in each run of its timer.
             sys::WAIT4 if !shared.has_children.load(Relaxed) => -sys::ECHILD,
+            sys::EXIT => scheduling::exit_thread(shared),
             sys::RT_SIGACTION => signals::sigaction(arguments),
             sys::CLONE if first & sys::CLONE_VM == 0 => scheduling::fork(shared, arguments),
             sys::EPOLL_WAIT | sys::EPOLL_PWAIT => sockets::epoll_wait(shared, arguments),

@@ -129,16 +129,27 @@ unsafe extern "C" fn pthread_create(
 }
 
 unsafe extern "C" fn run_thread(slot: *mut c_void) -> *mut c_void {
-    if let Some(shared) = start::shared() {
-        park(shared, slot as usize);
-        let [routine, argument] = &THREAD_STARTS[slot as usize];
-        // SAFETY: `pthread_create` stored a start routine and its argument in this slot.
-        unsafe {
-            let routine = core::mem::transmute::<*mut c_void, StartRoutine>(routine.load(Relaxed));
-            routine(argument.load(Relaxed));
-        }
-        // libc would tear the thread down in parallel with whichever thread runs next.
-        request(shared, THREAD_RETURNED, []);
+    let Some(shared) = start::shared() else {
+        runtime::abort("a thread has started outside the simulation\n")
+    };
+    // SAFETY: The call takes no arguments.
+    let real_id = unsafe { syscall(sys::GETTID, []) };
+    shared.real_thread_ids[slot as usize].store(real_id as i32, Relaxed);
+    park(shared, slot as usize);
+    let [routine, argument] = &THREAD_STARTS[slot as usize];
+    // SAFETY: `pthread_create` stored a start routine and its argument in this slot.
+    unsafe {
+        let routine = core::mem::transmute::<*mut c_void, StartRoutine>(routine.load(Relaxed));
+        routine(argument.load(Relaxed))
     }
-    runtime::abort("the simulator resumed a finished thread\n")
+}
+
+/// Ends the calling thread. The simulator runs no other until Linux has removed it.
+pub(super) fn exit_thread(shared: &SharedMemoryLayout) -> i64 {
+    shared.call.store(THREAD_RETURNED, Relaxed);
+    if shared.to_simulator.grant() {
+        futex(&shared.to_simulator, FUTEX_WAKE, 1);
+    }
+    // SAFETY: The C library has asked for this call, so it has finished with the thread.
+    unsafe { syscall(sys::EXIT, [0]) }
 }

@@ -4,7 +4,10 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::request;
 use super::{breakpoints, dispatch, start};
-use crate::abi::{SharedMemoryLayout, request::KILLED};
+use crate::abi::{
+    SharedMemoryLayout,
+    request::{KILLED, SPINNING},
+};
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The kernel kills a process that traps while the signal is blocked, so no mask may contain these.
@@ -83,10 +86,16 @@ pub(super) fn install() {
     swap_action(sys::SIGCHLD, Some(&ignore));
 }
 
-unsafe extern "C" fn on_trap(_signal: i32, _info: u64, context: &mut KernelUcontext) {
+unsafe extern "C" fn on_trap(_signal: i32, &[_, _, code]: &[i32; 3], context: &mut KernelUcontext) {
+    /// The `si_code` of a trapped call.
+    const SYS_SECCOMP: i32 = 1;
     let Some(shared) = start::shared() else {
         return;
     };
+    if code != SYS_SECCOMP {
+        request(shared, SPINNING, []);
+        return;
+    }
     let number = context.registers[RAX];
     let arguments = ARGUMENT_REGISTERS.map(|index| context.registers[index]);
     // SAFETY: The server passed these arguments to the system call.

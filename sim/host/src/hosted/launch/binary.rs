@@ -22,6 +22,7 @@ use rebound_sim::sentinel::InstanceId;
 use super::command_table::ServerCommandTable;
 use super::kept_logs::KeptLogs;
 use super::log_wording::{LogTopic, reworded_topics};
+use super::modules::ServerModule;
 use super::probe::ProbedProgram;
 use super::run_files::{self, write_error};
 use super::setting_table;
@@ -47,6 +48,7 @@ pub(crate) struct VerifiedServerBinary {
     pub(crate) sanitizer_runtime: Option<PathBuf>,
     /// The lines whose coverage its processes measure.
     pub(crate) watched_lines: Option<Arc<WatchedLines>>,
+    pub(super) modules: Arc<[ServerModule]>,
     reworded_topics: BTreeSet<LogTopic>,
     modified_at: Option<SystemTime>,
     fixed_addresses: bool,
@@ -110,6 +112,7 @@ impl VerifiedServerBinary {
     /// Runs `--version` under the simulated kernel.
     fn probe(
         given: &Path,
+        modules: &Arc<[ServerModule]>,
         watched_lines: Option<&Arc<WatchedLines>>,
     ) -> Result<VerifiedServerBinary, ServerError> {
         let problem = |why: String| {
@@ -173,6 +176,7 @@ impl VerifiedServerBinary {
         build.hash = binary_hash(&contents[..]).map_err(unreadable)?;
         let binary = VerifiedServerBinary {
             given_path: given.to_owned(),
+            modules: Arc::clone(modules),
             program,
             sanitizer_runtime,
             watched_lines: watched_lines
@@ -227,6 +231,7 @@ impl VerifiedServerBinary {
             path: &self.program,
             sanitizer_runtime: self.sanitizer_runtime.as_deref(),
             epoch: EPOCH,
+            modules: &self.modules,
         }
     }
 
@@ -278,8 +283,14 @@ impl VerifiedBinarySet {
         selection: ServerBinarySelection,
     ) -> Result<VerifiedBinarySet, ServerError> {
         let watched_lines = selection.watched_lines.as_ref();
-        let probe =
-            |program: &Path| VerifiedServerBinary::probe(program, watched_lines).map(Arc::new);
+        let modules = selection
+            .modules
+            .iter()
+            .map(|given| ServerModule::read(given))
+            .collect::<Result<_, _>>()?;
+        let probe = |program: &Path| {
+            VerifiedServerBinary::probe(program, &modules, watched_lines).map(Arc::new)
+        };
         let default = probe(&selection.default)?;
         if !default.fixed_addresses {
             (selection.warn)(
@@ -407,6 +418,7 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
             .iter()
             .map(NodeScript::label)
             .chain(folder)
+            .chain(self.default.modules.iter().map(ServerModule::label))
             .collect()
     }
 
@@ -446,6 +458,7 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
             .iter()
             .map(NodeScript::option)
             .chain(folder)
+            .chain(self.default.modules.iter().map(ServerModule::option))
             .chain(self.script_variable_options.clone())
             .map(|option| option + " ");
         format!(

@@ -10,6 +10,7 @@ use rebound_kernel::{
     EmulatedKernel, EmulatedKernelOptions, FileId, KernelError, KernelOutput, OpenFileTable,
 };
 
+use super::modules::{self, ServerModule};
 use crate::hosted::admin::AdminConnection;
 use crate::reply::Resp;
 
@@ -35,6 +36,7 @@ pub(super) struct ProbedProgram<'a> {
     pub(super) sanitizer_runtime: Option<&'a Path>,
     /// The wall clock at its start.
     pub(super) epoch: Duration,
+    pub(super) modules: &'a [ServerModule],
 }
 
 /// A process under the simulated kernel, with one connection to it.
@@ -58,16 +60,31 @@ impl ProbedProgram<'_> {
         );
         fs::write(directory.path().join(FILE), config)
             .map_err(|error| ServerProbeError::Directory(error.to_string()))?;
-        let kernel = EmulatedKernel::boot(EmulatedKernelOptions {
+        let modules = if options.contains(&"--sentinel") {
+            &[]
+        } else {
+            self.modules
+        };
+        let loads = modules::install(modules, directory.path(), "")
+            .map_err(|error| ServerProbeError::Directory(error.to_string()))?;
+        let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program: self.path,
             sanitizer_runtime: self.sanitizer_runtime,
-            arguments: &[&[FILE], options].concat(),
+            arguments: &[
+                &[FILE],
+                options,
+                &Vec::from_iter(loads.iter().map(String::as_str)),
+            ]
+            .concat(),
             directory: directory.path(),
             seed: 0,
             files: OpenFileTable::new(Ipv4Addr::LOCALHOST, FileId(0)),
             watch_files: false,
         })?;
         kernel.set_wall_clock(self.epoch);
+        if !modules.is_empty() {
+            kernel.enable_preemption();
+        }
         Ok(ServerProbe {
             kernel,
             connection: AdminConnection::new(PORT, None),

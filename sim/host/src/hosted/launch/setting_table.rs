@@ -28,7 +28,12 @@ pub(super) fn query(
     for (name, default) in &defaults {
         let modern_name = setting_name(name);
         let is_alias = modern_name != *name && defaults.contains_key(&modern_name);
-        if is_alias || is_access_setting(name) || server_config_refusal(name, default).is_some() {
+        // Setups add I/O threads themselves, and only at the start.
+        if is_alias
+            || name.starts_with("io-threads")
+            || is_access_setting(name)
+            || server_config_refusal(name, default).is_some()
+        {
             continue;
         }
         let setting = prober.probe_setting(name, default)?;

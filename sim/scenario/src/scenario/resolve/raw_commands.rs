@@ -129,6 +129,11 @@ fn check_allowed(words: &[&str]) -> std::result::Result<(), String> {
                 "{name:?} could lock out the clients: set it in \"server_config\""
             ));
         }
+        if name == "io-threads" && pair[1] != "1" {
+            return Err(format!(
+                "{name:?} cannot be raised during a run: set it in \"server_config\""
+            ));
+        }
         if let Some(reason) = refusal(&name, pair[1]) {
             return Err(format!("{name:?} {reason}: remove it"));
         }

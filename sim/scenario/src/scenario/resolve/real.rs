@@ -30,9 +30,10 @@ const REFUSED: [(&[&str], &str); 8] = [
         "reaches outside the run's private directory",
     ),
     (
-        &["loadmodule", "enable-*", "sentinel *script*"],
-        "can load or run code",
+        &["loadmodule"],
+        "can load or run code, which only --module may do",
     ),
+    (&["enable-*", "sentinel *script*"], "can load or run code"),
     (
         &[
             "daemonize",
@@ -133,9 +134,6 @@ pub fn refusal(name: &str, value: &str) -> Option<&'static str> {
         "sentinel announce-hostnames" => None,
         _ if ANNOUNCEMENTS.contains(&name) => (!is_host_name(&value))
             .then_some("must be a host name, because Rebound assigns the IP addresses"),
-        "io-threads" if value != "1" => {
-            Some("must be 1: I/O threads spin without system calls, so they cannot be scheduled")
-        }
         "loglevel" if !matches!(value.as_str(), "debug" | "verbose" | "notice") => {
             Some("must be notice, verbose or debug, because Rebound reads the log")
         }
@@ -405,7 +403,6 @@ mod tests {
                 "subcommand",
             ),
             (r#""bio_cpulist": "1""#, "control"),
-            (r#""io-threads": 4"#, "must be 1"),
             (r#""loglevel": "warning""#, "reads the log"),
             (r#""hz": "10\nloadmodule x.so""#, "one line"),
             (r#""\"dir\"": "/etc""#, "name of a setting"),

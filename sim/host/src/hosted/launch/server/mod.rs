@@ -36,7 +36,7 @@ use super::padding::{
     LOAD_STEP_SETTING, PADDED_FILES, SLOW_LOAD, add_filler, has_load_step_setting,
     may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
 };
-use super::{crash_report, sanitizer};
+use super::{crash_report, io_threads, modules, sanitizer};
 use crate::hosted::addresses;
 use crate::hosted::admin::AdminConnection;
 use crate::hosted::launch::run_files::write_error;
@@ -428,6 +428,20 @@ impl RealServerInstance {
         if starts_at_once {
             arguments.extend([option.as_str(), &never]);
         }
+        let config_text =
+            fs::read(directory.join(CONFIG_FILE)).map_err(|error| write_error(&error))?;
+        let config_text = String::from_utf8_lossy(&config_text).into_owned();
+        let has_io_threads = io_threads::are_configured(&config_text);
+        if has_io_threads {
+            if !io_threads::can_be_scheduled(&self.binary) {
+                return Err(self.server_error(io_threads::UNSUPPORTED));
+            }
+            arguments.extend(io_threads::ALWAYS_ACTIVE);
+        }
+        let modules = self.node().map_or(&[][..], |_| &self.binary.modules);
+        let loads = modules::install(modules, &directory, &config_text)
+            .map_err(|error| write_error(&error))?;
+        arguments.extend(loads.iter().map(String::as_str));
         let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &self.binary.program,
             arguments: &arguments,
@@ -443,8 +457,9 @@ impl RealServerInstance {
         if let Some(lines) = &self.binary.watched_lines {
             kernel.set_breakpoints(&lines.offsets);
         }
-        let config_text =
-            fs::read(directory.join(CONFIG_FILE)).map_err(|error| write_error(&error))?;
+        if has_io_threads || !modules.is_empty() {
+            kernel.enable_preemption();
+        }
         self.disk_faults.forget_restart();
         self.idle_disk.mount(&directory);
         kernel.disk = std::mem::take(&mut self.idle_disk);
@@ -455,7 +470,7 @@ impl RealServerInstance {
         });
         Ok(StartedProcess {
             directory,
-            config_text: String::from_utf8_lossy(&config_text).into_owned(),
+            config_text,
             needs_load_step: starts_at_once && may_resync_slowly(plan, &self.config),
         })
     }

@@ -1,0 +1,154 @@
+//! Switches between the threads of a server that poll for each other's work, and never block.
+//!
+//! Such a thread is preempted after a seeded number of clock readings, or when it [spins](spin). One
+//! that goes on polling while nothing else happens is idle, and rests until another thread acts.
+
+use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
+
+use rebound_preload::traced::{Tracee, TraceeStatus};
+
+use super::EmulatedKernel;
+use super::scheduler::ThreadWait;
+use crate::calls::time::NEVER;
+use crate::calls::{CallDisposition, CallResult, Caller, futex};
+use crate::entropy::SeededEntropy;
+use crate::error::{KernelError, unsupported};
+use crate::spin::{self, SpinProbe};
+
+/// The readings of the clock, without any other call, after which a thread is idle.
+const IDLE_READINGS: u32 = 256;
+
+/// The seeded schedule of a server's threads.
+pub(super) struct Preemption {
+    random: SeededEntropy,
+    /// The most readings in a time slice, unless the thread is only polling.
+    longest_slice: u64,
+    /// The readings that the running thread was given.
+    slice: u32,
+}
+
+impl EmulatedKernel {
+    /// Lets the seed interleave the server's threads. Otherwise each runs until it blocks, which is
+    /// faster, and enough for threads that wait on condition variables.
+    pub fn enable_preemption(&mut self) {
+        let mut random = SeededEntropy::new(self.entropy.next_u64());
+        self.preemption = Some(Preemption {
+            longest_slice: 4 << random.below(5),
+            slice: 0,
+            random,
+        });
+    }
+
+    /// Returns the slot of the thread that runs next.
+    pub(super) fn choose_thread(&mut self) -> Option<usize> {
+        let mut ready = (0..self.threads.len()).filter(|slot| self.can_run(*slot));
+        if self.preemption.is_none() {
+            return ready.next();
+        }
+        // Finding a spin again is slow, so a spinning thread waits for all the others.
+        let (spinning, others): (Vec<_>, Vec<_>) = ready.partition(|slot| matches!(&self.threads[*slot], Some(thread) if thread.wait == ThreadWait::Spinning));
+        let index = self.preemption.as_mut()?.random.below(others.len() as u64);
+        others.get(index as usize).or(spinning.first()).copied()
+    }
+
+    /// Gives the current thread a time slice.
+    pub(super) fn begin_slice(&mut self) {
+        if self.preemption.is_none() {
+            return;
+        }
+        let main_is_waiting = self.current_slot != 0 && !self.can_run(0);
+        let polled = self.thread().polled_readings;
+        let Some(preemption) = &mut self.preemption else {
+            return;
+        };
+        preemption.slice = match (self.current_pid == self.server_pid, main_is_waiting) {
+            (false, _) => 0,
+            (_, true) => IDLE_READINGS,
+            // The slices of a long loop grow, so that it does not pay for a switch at each reading.
+            _ => 1 + preemption.random.below(preemption.longest_slice) as u32 + polled / 4,
+        };
+        self.channel.readings_left.store(preemption.slice, Relaxed);
+    }
+
+    /// Makes the resting threads ready if the current one may have given them work.
+    pub(super) fn end_slice(&mut self, has_made_call: bool) {
+        if self.preemption.is_none() {
+            return;
+        }
+        let has_acted = has_made_call || self.current_slot == 0;
+        if has_made_call {
+            self.thread().polled_readings = 0;
+        }
+        for thread in self.threads.iter_mut().flatten() {
+            if thread.wait == ThreadWait::Spinning
+                || (has_acted && thread.wait == ThreadWait::Preempted)
+            {
+                (thread.deadline, thread.polled_readings) = (0, 0);
+            }
+        }
+    }
+
+    pub(super) fn preempt(&mut self) -> CallDisposition {
+        let slice = self
+            .preemption
+            .as_ref()
+            .map_or(0, |preemption| preemption.slice);
+        let thread = self.thread();
+        thread.polled_readings = thread.polled_readings.saturating_add(slice);
+        let is_idle = thread.polled_readings >= IDLE_READINGS && self.current_slot != 0;
+        self.suspend(ThreadWait::Preempted, if is_idle { NEVER } else { 0 })
+    }
+
+    fn real_thread_id(&self) -> i32 {
+        match self.current_slot {
+            0 => self.processes[&self.current_pid].real_pid(),
+            slot => self.channel.real_thread_ids[slot].load(Relaxed),
+        }
+    }
+
+    /// Looks at the running thread through `ptrace`, and makes it call back if it spins.
+    pub(super) fn interrupt_if_spinning(&self) -> Result<(), KernelError> {
+        if self.preemption.is_none() || self.current_pid != self.server_pid {
+            return Ok(());
+        }
+        let (tracee, status) =
+            Tracee::seize(self.real_thread_id()).map_err(KernelError::Unprobed)?;
+        let outcome = if status == TraceeStatus::Signal(0) {
+            spin::probe(tracee, self.memory())
+        } else {
+            Ok(SpinProbe::Stopped(status))
+        };
+        let signal = match outcome {
+            Ok(SpinProbe::Spinning) => libc::SIGSYS,
+            Ok(SpinProbe::Stopped(TraceeStatus::Signal(signal))) => signal,
+            _ => 0,
+        };
+        tracee
+            .detach(signal)
+            .and(outcome)
+            .map(drop)
+            .map_err(KernelError::Unprobed)
+    }
+
+    /// Frees the slot of the current thread, which is making its real `exit`.
+    pub(super) fn end_thread(&mut self) -> CallResult {
+        let pid = self.current_pid;
+        if self.current_slot == 0 || pid != self.server_pid {
+            return unsupported("exit (of the first thread alone)");
+        }
+        // Linux clears the word on which `pthread_join` waits before it removes the thread.
+        let task = format!(
+            "/proc/{}/task/{}",
+            self.process(pid).real_pid(),
+            self.real_thread_id()
+        );
+        while Path::new(&task).exists() {
+            std::thread::yield_now();
+        }
+        self.channel.real_thread_ids[self.current_slot].store(0, Relaxed);
+        self.threads[self.current_slot] = None;
+        futex::wake_matching(self, |waiter| waiter.pid == pid && waiter.is_shared)?;
+        Ok(CallDisposition::Reschedule)
+    }
+}
