@@ -1,9 +1,23 @@
 //! The built-in scenario library: the files of `scenarios/`, embedded at build time.
 
+use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, ScenarioError, parse};
 
 /// Name and JSON text of each scenario, sorted by name.
 const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
+
+/// A plan needs a node, but the program cannot reach this one.
+const PROGRAM_ONLY: BuiltInScenario = BuiltInScenario {
+    name: NO_SCENARIO,
+    json: r#"{
+        "name": "no-scenario",
+        "behaviour": "9.1",
+        "config": {"hz": 1},
+        "nodes": [{"name": "unused"}],
+        "clients": [{"name": "program"}],
+        "phases": {"faults_until": "0s", "load_until": "1ms", "settle_within": "59m"}
+    }"#,
+};
 
 /// A scenario of the built-in library.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -31,7 +45,9 @@ impl BuiltInScenario {
 
     /// Looks up a scenario by its exact name.
     pub fn find(name: &str) -> Option<BuiltInScenario> {
-        BuiltInScenario::all().find(|scenario| scenario.name == name)
+        BuiltInScenario::all()
+            .chain([PROGRAM_ONLY])
+            .find(|scenario| scenario.name == name)
     }
 
     /// Parses the scenario. The plan's path is the name, so printed commands work in any directory.

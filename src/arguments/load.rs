@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use itertools::Itertools;
+use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{self, Plan, SCENARIO_EXTENSIONS, ScenarioError, nearest};
 use rebound_sim::valkey::Behaviour;
 
@@ -56,6 +57,11 @@ pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
 /// A message that names the step.
 pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), Failure> {
     if let Some(binaries) = behaviour.binaries() {
+        if plan.name == NO_SCENARIO {
+            return Err(Failure::usage(
+                "--server needs a scenario: name one, or let the program start its own servers",
+            ));
+        }
         let builds = binaries.builds();
         let defaults = builds.iter().filter(|it| it.node.is_none()).count();
         match (defaults, plan.changes_versions()) {

@@ -10,7 +10,7 @@ use clap::Args;
 use itertools::Itertools;
 use rebound_host::programs::ProgramCommand;
 use rebound_serve::ProgramSet;
-use rebound_sim::scenario::programs::{ALL_CLIENTS, ProgramLauncher};
+use rebound_sim::scenario::programs::{ALL_CLIENTS, NO_SCENARIO, ProgramLauncher};
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::ScenarioSource;
@@ -81,6 +81,10 @@ impl ProgramArguments {
             let with_programs = plan.with_programs(Arc::new(self.resolve()?));
             plan = Arc::new(with_programs.map_err(Failure::usage)?);
             self.warn_of_other_hashes(&plan);
+        } else if plan.name == NO_SCENARIO {
+            return Err(Failure::usage(
+                "there is nothing to run: name a scenario, or add -- PROGRAM",
+            ));
         } else if !self.for_scripts.has_scripts
             && (!self.variables.is_empty() || !self.plain_variables.is_empty())
         {

@@ -7,6 +7,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
 use rebound_sim::results::RecordedRandomChoices;
 use rebound_sim::scenario::portable_file_name;
+use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
@@ -34,7 +35,9 @@ impl BehaviourAndSetArguments {
 /// The arguments of a run, except for its seed.
 #[derive(Args)]
 pub struct RunArguments {
-    /// A scenario file in JSON or YAML, - for standard input, or the name of a built-in scenario
+    /// A scenario file in JSON or YAML, - for standard input, or the name of a built-in scenario.
+    /// Leave it out for a program that starts its own servers, such as a test suite
+    #[arg(required_unless_present = ProgramArguments::TRAILING, default_value = NO_SCENARIO, hide_default_value = true)]
     pub scenario: PathBuf,
     #[command(flatten)]
     pub behaviour: ModelOrServerArguments,

@@ -10,6 +10,7 @@ use rebound_sim::check::OperationHistorySink;
 use rebound_sim::results::{
     Cause, Finding, FindingsOfCause, RunExtensions, RunReport, StepReport, Verdict,
 };
+use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 
@@ -138,6 +139,9 @@ fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
     let (path, behaviour) = (case.plan.arguments(), case.behaviour.options());
     let run = format!("{path} --seed {} {behaviour}", case.seed);
     match report.verdict {
+        Verdict::Flagged if case.plan.name == NO_SCENARIO => Some(format!(
+            "Next, keep its output and files:\n  rebound run {run} --keep-files reports/out\n"
+        )),
         Verdict::Flagged => Some(format!(
             "Next, see it in a diagram:\n  rebound report {run} --open\n"
         )),

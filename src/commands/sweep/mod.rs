@@ -16,6 +16,7 @@ use std::time::Duration;
 use clap::Args;
 use rebound_batch::SweepOptions;
 use rebound_batch::check::FileLocation;
+use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, ScenarioError};
 use rebound_sim::valkey::Behaviour;
 
@@ -34,7 +35,9 @@ use swarm::SwarmArguments;
 /// Arguments of `rebound sweep`.
 #[derive(Args)]
 pub struct Arguments {
-    /// A scenario file, or the name of a built-in scenario
+    /// A scenario file, or the name of a built-in scenario.
+    /// Leave it out for a program that starts its own servers, such as a test suite
+    #[arg(required_unless_present = ProgramArguments::TRAILING, default_value = NO_SCENARIO, hide_default_value = true)]
     scenario: PathBuf,
     #[command(flatten)]
     seeds: SeedArguments,

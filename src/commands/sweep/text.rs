@@ -31,9 +31,8 @@ use crate::render::text::{baseline, latency, width};
 pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let report = finished.report;
     let mut text = format!(
-        "{} under {}, seeds {}: {}\n",
-        report.scenario,
-        report.behaviour,
+        "{}, seeds {}: {}\n",
+        programs::subject(&report.scenario, &report.behaviour),
         finished.seeds,
         verdict(out, finished.verdict())
     );

@@ -598,8 +598,11 @@ pub fn abridged(first: &[String], total: u64) -> String {
 
 /// Formats a run's scenario, behaviour and seed.
 pub fn run_title(report: &RunReport) -> String {
-    let (scenario, behaviour) = (&report.scenario, &report.behaviour);
-    format!("{scenario} under {behaviour}, seed {}", report.seed)
+    format!(
+        "{}, seed {}",
+        super::programs::subject(&report.scenario, &report.behaviour),
+        report.seed
+    )
 }
 
 /// Formats a run's number of events and its length.

@@ -2,9 +2,18 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::escape;
-use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
+use rebound_sim::scenario::programs::{NO_SCENARIO, ProgramReport, split_program_option};
 
 use super::format::wrapped_row;
+
+/// Names what ran, for the first line of a report.
+pub fn subject(scenario: &str, behaviour: &str) -> String {
+    if scenario == NO_SCENARIO {
+        "The program".to_owned()
+    } else {
+        format!("{scenario} under {behaviour}")
+    }
+}
 
 /// Identifies a program by its group, command, hash and variables, and lists its unsupported calls.
 pub fn describe(program: &ProgramReport) -> String {

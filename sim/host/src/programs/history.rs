@@ -26,6 +26,25 @@ fn is_quotable(line: &str) -> bool {
     !line.is_empty() && !TRAILERS.iter().any(|start| line.starts_with(start))
 }
 
+/// Returns whether a line marks a failed test in one of the common styles. A marker stands at an end
+/// of its line, whereas the name of a test that passes can contain any word.
+fn reports_test_failure(line: &str) -> bool {
+    const MARKERS: [&str; 8] = [
+        "[err]",
+        "[exception]",
+        "[TIMEOUT]",
+        "FAIL",
+        "not ok ",
+        "✖",
+        "✕",
+        "Failure:",
+    ];
+    let line = line.trim_start_matches([' ', '-', '*']);
+    MARKERS.iter().any(|marker| line.starts_with(marker))
+        || line.ends_with("FAILED")
+        || line.contains(": FAILED")
+}
+
 /// The history of one machine. All its text is masked.
 #[derive(Default)]
 pub(super) struct ProgramHistory {
@@ -128,6 +147,19 @@ impl ProgramHistory {
     pub(super) fn last_message(&self) -> Option<String> {
         let line = self.output.lines().rfind(|line| is_quotable(line))?;
         Some(truncate(line, MAX_LINE_CHARS))
+    }
+
+    /// Returns the first line that reports a failed test, with the next, which often gives the reason.
+    pub(super) fn first_test_failure(&self) -> Option<String> {
+        let lines = self
+            .output
+            .lines()
+            .skip_while(|line| !reports_test_failure(line));
+        let quoted = lines
+            .filter(|line| line.contains(char::is_alphanumeric))
+            .take(2)
+            .map(|line| truncate(line.trim(), MAX_LINE_CHARS));
+        quoted.reduce(|first, next| format!("{first} | {next}"))
     }
 
     /// Returns the last `count` lines, each cut to `chars` characters.

@@ -441,6 +441,11 @@ impl ProgramMachine {
         self.history.last_message()
     }
 
+    /// Returns the first lines in which a test runner reports a failure.
+    pub fn first_test_failure(&self) -> Option<String> {
+        self.history.first_test_failure()
+    }
+
     /// Returns the end of its output and its failed children. Call this after its last turn.
     pub fn summarize(&mut self) -> ProgramExecution {
         self.record_remaining_lines();

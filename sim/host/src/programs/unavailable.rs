@@ -48,6 +48,7 @@ impl ProgramMachine {
         terminate() -> ();
         read_file(&str) -> std::io::Result<Vec<u8>>;
         last_message() -> Option<String>;
+        first_test_failure() -> Option<String>;
         summarize() -> ProgramExecution;
         export_files(&Path) -> Vec<(PathBuf, std::io::Error)>;
         unsupported_calls() -> Vec<String>;

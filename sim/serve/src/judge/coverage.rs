@@ -7,7 +7,7 @@ use rebound_net::ConnectFailure;
 use rebound_sim::check::RawFinding;
 use rebound_sim::results::{Cause, ClientTraffic};
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::programs::{ALL_CLIENTS, OPERATOR};
+use rebound_sim::scenario::programs::{ALL_CLIENTS, NO_SCENARIO, OPERATOR};
 use rebound_sim::trace::ClientOutage;
 
 use super::commands::ClientCommands;
@@ -81,7 +81,7 @@ pub(super) fn find_idle_programs(config: &SessionConfig, all: &ClientCommands) -
     let idle = (0..config.program_count()).filter(|program| !working.contains(program));
     let names = idle
         .map(|program| config.plan.program_name(program))
-        .filter(|name| *name != OPERATOR);
+        .filter(|name| *name != OPERATOR && config.plan.name != NO_SCENARIO);
     let describe = |name| {
         let why = format!(
             "The program {name} did not read, write or subscribe, so there is nothing to judge. Point it at REBOUND_HOST and REBOUND_PORT, or name it {OPERATOR} if it only administers the servers."

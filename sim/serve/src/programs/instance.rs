@@ -11,7 +11,7 @@ use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
 use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::sockets::{EndpointAction, ProgramEndpoint};
-use rebound_sim::scenario::programs::{EXIT_GRACE, ProgramEvent};
+use rebound_sim::scenario::programs::{EXIT_GRACE, NO_SCENARIO, ProgramEvent};
 
 use super::connections::ProgramConnectionTable;
 use super::routes::{ProgramRoute, ProgramRoutes};
@@ -69,7 +69,10 @@ impl<'a> ProgramInstance<'a> {
         };
         let mut options = ProgramMachineOptions::new(seed, program_ip(index));
         options.host_name = config.plan.program_name(index).to_owned();
-        options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
+        options.is_self_contained = config.plan.name == NO_SCENARIO;
+        if !options.is_self_contained {
+            options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
+        }
         if config.plan.dns().is_configured {
             options.variables.extend(host_name_variables(&own));
         }
@@ -196,7 +199,7 @@ impl<'a> ProgramInstance<'a> {
                     bytes,
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
                 ProgramOutput::Line(line) => self.log(format!("prints: {line}"), table),
-                ProgramOutput::Exited(exit) => return self.judge_exit(exit, table),
+                ProgramOutput::Exited(exit) => return self.judge_exit(now, exit, table),
                 ProgramOutput::ServerExec { .. } => {}
             }
         }
@@ -250,7 +253,12 @@ impl<'a> ProgramInstance<'a> {
     }
 
     /// Logs an exit, and reports it as a finding unless it is a success or the simulation caused it.
-    fn judge_exit(&self, exit: ProgramExit, table: &mut ProgramConnectionTable) -> ProgramStatus {
+    fn judge_exit(
+        &self,
+        now: Time,
+        exit: ProgramExit,
+        table: &mut ProgramConnectionTable,
+    ) -> ProgramStatus {
         let (how, is_sigterm) = match exit {
             ProgramExit::Code(code) => (
                 format!("with code {code}"),
@@ -259,19 +267,32 @@ impl<'a> ProgramInstance<'a> {
             ProgramExit::Signal(signal) => (format!("on signal {signal}"), signal == SIGTERM),
         };
         self.log(format!("exits {how}"), table);
+        let is_test = self.config.plan.name == NO_SCENARIO;
+        if is_test && self.kill_at.is_some() {
+            // A test that had to be stopped has not passed, whatever its exit code.
+            return self.status_when_stopped(now);
+        }
         if is_sigterm && self.kill_at.is_some() {
             // That is how a daemon ends.
             return ProgramStatus::Ended;
         }
         if exit != ProgramExit::Code(0) {
-            let name = self.config.plan.program_name(self.index);
-            let output = match self.machine.last_message() {
-                Some(line) => format!("Its last message was: {}", escape(&line)),
-                None => "It printed no message.".to_owned(),
+            let subject = if is_test {
+                "The program".to_owned()
+            } else {
+                format!("The program {}", self.config.plan.program_name(self.index))
+            };
+            let output = match (
+                self.machine.first_test_failure().filter(|_| is_test),
+                self.machine.last_message(),
+            ) {
+                (Some(lines), _) => format!("Its first failure was: {}", escape(&lines)),
+                (_, Some(line)) => format!("Its last message was: {}", escape(&line)),
+                (None, None) => "It printed no message.".to_owned(),
             };
             let failed = ProgramEvent::Failed {
                 by_signal: matches!(exit, ProgramExit::Signal(_)),
-                why: format!("The program {name} exited {how}. {output}"),
+                why: format!("{subject} exited {how}. {output}"),
             };
             table.push_event(self.index, failed);
         }

@@ -10,6 +10,7 @@ use rebound_sim::results::{
     BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic,
     Finding, RunExtensions, RunReport, StepOutcome, StepReport, StepSweepSummary, SweepReport,
 };
+use rebound_sim::scenario::programs::NO_SCENARIO;
 
 use crate::render::text::format::{
     RunOrSweepMetrics, count, count_of_cause, counts, grouped, share, short_span,
@@ -81,6 +82,7 @@ impl SummaryOpening {
                 .map_or(0, |count| count.findings),
             has_real_clients: !extensions.traffic.is_empty() || !extensions.programs.is_empty(),
             traffic: &extensions.traffic,
+            has_scenario: report.scenario != NO_SCENARIO,
             has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
@@ -159,6 +161,7 @@ impl SummaryOpening {
                 .map_or(0, |count| count.findings),
             has_real_clients: programs::options(&report.overrides).is_some(),
             traffic: &[],
+            has_scenario: report.scenario != NO_SCENARIO,
             has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
@@ -300,6 +303,7 @@ struct ClientImpactMetrics<'a> {
     lost_pops: u64,
     has_real_clients: bool,
     has_unknowns: bool,
+    has_scenario: bool,
     traffic: &'a [ClientTraffic],
     checks_off: &'a [CheckId],
     real_servers: Option<&'a RealServersReport>,
@@ -309,6 +313,9 @@ struct ClientImpactMetrics<'a> {
 impl ClientImpactMetrics<'_> {
     fn describe_impact(&self) -> String {
         let (commands, writes) = (self.figures.commands, self.figures.writes);
+        if !self.has_scenario {
+            return "Only the program's exit code was judged.".to_owned();
+        }
         if self.figures.clients.total == 0 {
             return "The scenario has no clients, so only the servers were checked.".to_owned();
         }

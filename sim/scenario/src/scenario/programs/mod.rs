@@ -36,6 +36,10 @@ pub const ALL_CLIENTS: &str = "clients";
 /// The target of a program that administers the servers. The scenario need not have such a group.
 pub const OPERATOR: &str = "operator";
 
+/// The name of the scenario that stands in when the command line has only a program. That program
+/// starts its own servers, and its exit code is the verdict.
+#[doc(hidden)]
+pub const NO_SCENARIO: &str = "no-scenario";
 /// The time between `SIGTERM` and `SIGKILL` for a program that outlives the scenario.
 pub const EXIT_GRACE: Duration = Duration::secs(5);
 
