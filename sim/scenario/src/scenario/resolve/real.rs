@@ -14,7 +14,7 @@ use rebound_server::sentinel::InstanceId;
 
 /// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
 /// a name stands for any text.
-const REFUSED: [(&[&str], &str); 8] = [
+const REFUSED: [(&[&str], &str); 9] = [
     (
         &[
             "dir",
