@@ -1,6 +1,5 @@
-//! Runs one C program on the simulated kernel and on Linux, and compares the answers.
+//! Runs one C program on Linux and through both transports, and compares the answers.
 
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
@@ -9,56 +8,11 @@ use rebound_engine::{Duration, Time};
 use rustix::io::Errno;
 
 use super::{EmulatedKernel, EmulatedKernelOptions, FileId, KernelOutput, OpenFileTable};
+use crate::traced::{
+    FilePolicy, MachineLoad, RealDirectories, TracedKernel, TracedKernelOptions, TracedOutput,
+};
 
-/// Connects a machine to itself without delay, and collects its log.
-#[derive(Default)]
-struct LoopbackNetwork {
-    peers: BTreeMap<FileId, FileId>,
-    log: String,
-}
-
-impl LoopbackNetwork {
-    fn carry_output(&mut self, files: &mut OpenFileTable, output: KernelOutput) {
-        match output {
-            KernelOutput::Log(line) => self.log.extend([&line, "\n"]),
-            KernelOutput::Connect { to, .. } if files.is_backlog_full(to.port()) => {}
-            KernelOutput::Connect { socket, to } => match files.queue_incoming(to.port(), *to.ip())
-            {
-                Some(accepted) => {
-                    self.peers.extend([(socket, accepted), (accepted, socket)]);
-                    files.complete_connect(socket);
-                }
-                None => files.fail(socket, Errno::CONNREFUSED),
-            },
-            KernelOutput::Wrote { socket, bytes, .. } => {
-                if let Some(peer) = self.peers.get(&socket) {
-                    files.receive(*peer, &bytes, None);
-                }
-            }
-            KernelOutput::HalfClosed(socket) => files.end_input(self.peers[&socket]),
-            KernelOutput::Reset(socket) => {
-                if let Some(peer) = self.peers.remove(&socket) {
-                    files.fail(peer, Errno::CONNRESET);
-                }
-            }
-            KernelOutput::Closed(socket) => {
-                if let Some(peer) = self.peers.remove(&socket) {
-                    files.finish(peer);
-                }
-            }
-            KernelOutput::Listening { .. }
-            | KernelOutput::Read { .. }
-            | KernelOutput::Received { .. }
-            | KernelOutput::Keepalive(..)
-            | KernelOutput::DnsQuery { .. }
-            | KernelOutput::Renamed
-            | KernelOutput::Disk(_)
-            | KernelOutput::Exited { .. } => {}
-        }
-    }
-}
-
-fn output_on_simulated_kernel(program: &Path, directory: &Path, watch_files: bool) -> String {
+fn output_when_preloaded(program: &Path, directory: &Path, watch_files: bool) -> String {
     let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
         program,
         arguments: &[],
@@ -69,15 +23,63 @@ fn output_on_simulated_kernel(program: &Path, directory: &Path, watch_files: boo
         watch_files,
     })
     .unwrap();
-    let (mut network, mut now) = (LoopbackNetwork::default(), Time::ZERO);
+    kernel.enable_preemption();
+    let (mut log, mut now) = (String::new(), Time::ZERO);
     while now != Time::NEVER {
         kernel.run(now, &mut |_| Duration::ZERO).unwrap();
         for output in std::mem::take(&mut kernel.files.output) {
-            network.carry_output(&mut kernel.files, output);
+            let files = &mut kernel.files;
+            if let KernelOutput::Log(line) = &output {
+                log.extend([line, "\n"]);
+            } else if let KernelOutput::Connect { socket, to } = output {
+                if !files.is_backlog_full(to.port()) && files.deliver_locally(&output).is_none() {
+                    files.fail(socket, Errno::CONNREFUSED);
+                }
+            } else {
+                files.deliver_locally(&output);
+            }
         }
         now = kernel.next_turn();
     }
-    network.log
+    log
+}
+
+fn output_when_traced(program: &Path, directory: &Path) -> String {
+    let mut kernel = TracedKernel::boot(&TracedKernelOptions {
+        program,
+        arguments: &[program.into()],
+        environment: &[],
+        directories: RealDirectories {
+            working: directory,
+            home: None,
+            volume: None,
+        },
+        container: None,
+        file_policy: &FilePolicy {
+            is_unlisted: |_| false,
+            hidden_from_containers: &[],
+            container_files: &[],
+        },
+        seed: 0,
+        load: MachineLoad::Light,
+        is_isolated: true,
+        memory_limit: 100,
+        address: Ipv4Addr::new(192, 0, 2, 1),
+        host_name: "probe",
+        wall_clock: Duration::ZERO,
+        intercepted_programs: &[],
+    })
+    .unwrap();
+    let (mut log, mut now) = (Vec::new(), Time::ZERO);
+    while now != Time::NEVER {
+        for output in kernel.run(now).unwrap() {
+            if let TracedOutput::Line { bytes, .. } = output {
+                log.extend(bytes);
+            }
+        }
+        now = kernel.next_turn();
+    }
+    String::from_utf8(log).unwrap()
 }
 
 #[test]
@@ -88,7 +90,7 @@ fn the_simulated_kernel_answers_as_linux_does() {
     // Rust links through `cc`, so every machine that runs this test has it.
     let built = Command::new("cc")
         .current_dir(directory)
-        .args("-Wall -Wextra -Werror -rdynamic probe.c -o probe".split(' '))
+        .args("-Wall -Wextra -Werror -rdynamic -pthread probe.c -o probe".split(' '))
         .status();
     assert!(built.unwrap().success());
     let program = directory.join("probe");
@@ -96,10 +98,20 @@ fn the_simulated_kernel_answers_as_linux_does() {
     let expected = String::from_utf8(on_linux.unwrap().stdout).unwrap();
     assert!(expected.ends_with("done\n"), "{expected}");
     // Calls on files take the journal in one run, and wake the simulator in the other.
-    for watch_files in [false, true] {
-        let found = output_on_simulated_kernel(&program, directory, watch_files);
+    for (transport, found) in [
+        (
+            "journaled",
+            output_when_preloaded(&program, directory, false),
+        ),
+        ("watched", output_when_preloaded(&program, directory, true)),
+        ("traced", output_when_traced(&program, directory)),
+    ] {
         let pairs = expected.lines().zip(found.lines());
         let differences: Vec<_> = pairs.filter(|(linux, own)| linux != own).collect();
-        assert!(found == expected, "{differences:#?}\n{found}");
+        assert!(
+            found == expected,
+            "{transport} ends with {:?}: {differences:#?}",
+            found.lines().last()
+        );
     }
 }

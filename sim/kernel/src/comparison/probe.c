@@ -3,14 +3,19 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/futex.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -211,6 +216,75 @@ static void files(void) {
     SHOW(syscall(SYS_unlink, 1));
 }
 
+static void addresses(void) {
+    struct sockaddr_in own, seen;
+    socklen_t size = sizeof own;
+    listen_with_backlog(8);
+    connect_pair();
+    getsockname(near, (struct sockaddr *)&own, &size);
+    getpeername(far, (struct sockaddr *)&seen, &size);
+    SHOW(memcmp(&own, &seen, sizeof own));
+    SHOW(ntohl(own.sin_addr.s_addr));
+    SHOW(bind(socket(AF_INET, SOCK_STREAM, 0), (struct sockaddr *)&address, sizeof address));
+    SHOW(listen(near, 1));
+}
+
+static void vectors_and_messages(void) {
+    struct iovec parts[] = {{buffer, 2}, {buffer + 8, 3}};
+    struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+    connect_pair();
+    SHOW(sendmsg(near, &message, 0));
+    SHOW(writev(near, parts, 1));
+    settle();
+    SHOW(readv(far, parts, 2));
+    SHOW(recvmsg(far, &message, 0));
+}
+
+static void edges_and_counters(void) {
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
+    int counter = eventfd(3, EFD_NONBLOCK), epoll = epoll_create(1);
+    fd_set readers;
+    epoll_ctl(epoll, EPOLL_CTL_ADD, counter, &event);
+    SHOW(epoll_wait(epoll, &event, 1, 0));
+    SHOW(epoll_wait(epoll, &event, 1, 0));
+    FD_ZERO(&readers);
+    FD_SET(counter, &readers);
+    SHOW(select(counter + 1, &readers, NULL, NULL, NULL));
+    SHOW(read(counter, buffer, 4));
+    SHOW(read(counter, buffer, 8));
+    SHOW(read(counter, buffer, 8));
+}
+
+static volatile int phase;
+
+static void *answer(void *result) {
+    while (phase == 0) {}
+    phase = 2;
+    return result;
+}
+
+static void futexes_and_spinning(void) {
+    struct timespec moment = {.tv_nsec = 1000};
+    pthread_t thread;
+    void *result;
+    SHOW(syscall(SYS_futex, &phase, FUTEX_WAIT, 1, &moment));
+    SHOW(syscall(SYS_futex, &phase, FUTEX_WAIT, 0, &moment));
+    pthread_create(&thread, NULL, answer, buffer);
+    settle();
+    phase = 1;
+    while (phase == 1) {}
+    SHOW(pthread_join(thread, &result));
+    SHOW(result == buffer);
+}
+
+static void limits(void) {
+    struct rlimit limit = {.rlim_cur = 201, .rlim_max = 200};
+    SHOW(setrlimit(RLIMIT_NOFILE, &limit));
+    limit.rlim_cur = 199;
+    SHOW(setrlimit(RLIMIT_NOFILE, &limit));
+    SHOW(sysconf(_SC_OPEN_MAX));
+}
+
 int main(void) {
     signal(SIGPIPE, SIG_IGN);
     setvbuf(stdout, NULL, _IONBF, 0);
@@ -224,6 +298,11 @@ int main(void) {
     backlog_and_refusal();
     clocks();
     files();
+    addresses();
+    vectors_and_messages();
+    edges_and_counters();
+    futexes_and_spinning();
+    limits();
     puts("done");
     return 0;
 }

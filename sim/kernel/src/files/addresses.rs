@@ -86,7 +86,7 @@ impl OpenFileTable {
         self.address
     }
 
-    pub(super) fn is_local(&self, ip: Ipv4Addr) -> bool {
+    pub(crate) fn is_local(&self, ip: Ipv4Addr) -> bool {
         ip.is_loopback() || ip.is_unspecified() || ip == self.address
     }
 

@@ -16,7 +16,6 @@ impl OpenFileTable {
             to.set_ip(Ipv4Addr::LOCALHOST);
         }
         let listener = self.listener_for(to).filter(|_| self.is_local(*to.ip()))?;
-        // Linux would retransmit the SYN while the backlog is full, so it has no limit here.
         let accepted = self.queue_at(listener, to, Some(self.open(socket)?.local));
         self.link([socket, accepted]);
         self.complete_connect(socket);

@@ -147,3 +147,74 @@ pub(crate) fn classify(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn markdown() -> String {
+        let mut text = String::new();
+        for section in TABLE {
+            text += &format!(
+                "\n## {}\n\n| Entries | Support |\n|---|---|\n",
+                section.title
+            );
+            for row in section.rows {
+                let names = Vec::from_iter(row.entries.iter().map(|(name, _)| format!("`{name}`")));
+                let support = match row.support {
+                    Support::Exact => "Exact".to_owned(),
+                    Support::Approximate(difference) => format!("Approximate. {difference}"),
+                    Support::Absent(errno) => format!(
+                        "Unsupported: `{}`",
+                        syscalls::Errno::new(errno.raw_os_error()).name().unwrap()
+                    ),
+                };
+                text += &format!("| {} | {support} |\n", names.join(", "));
+            }
+        }
+        text
+    }
+
+    #[test]
+    fn the_reference_shows_the_table() {
+        const MARKER: &str = "<!-- Below: generated from the kernel's table. -->\n";
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/reference/system-calls.md"
+        );
+        let page = std::fs::read_to_string(path).unwrap();
+        let (introduction, table) = page.split_once(MARKER).unwrap();
+        if std::env::var_os("REBOUND_BLESS").is_some() {
+            std::fs::write(path, [introduction, MARKER, &markdown()].concat()).unwrap();
+        } else {
+            assert!(table == markdown(), "run this test with REBOUND_BLESS=1");
+        }
+    }
+
+    #[test]
+    fn an_unlisted_flag_command_or_option_fails_by_name() {
+        let error = |number, arguments: [i32; 6]| {
+            classify(number, arguments.map(|value| value as u64), |_, _| Ok(()))
+                .unwrap_err()
+                .to_string()
+        };
+        assert_eq!(
+            error(
+                Sysno::sendto,
+                [3, 0, 0, libc::MSG_NOSIGNAL | libc::MSG_OOB, 0, 0]
+            ),
+            "sendto with the flag 0x1"
+        );
+        assert_eq!(
+            error(Sysno::fcntl, [3, libc::F_NOTIFY, 0, 0, 0, 0]),
+            "fcntl with 0x402"
+        );
+        assert_eq!(
+            error(
+                Sysno::setsockopt,
+                [3, libc::SOL_TCP, libc::TCP_MD5SIG, 0, 0, 0]
+            ),
+            "setsockopt with option 14 of level 6"
+        );
+    }
+}

@@ -84,7 +84,8 @@ pub static TABLE: &[SupportSection] = &[
         Exact => socket socketpair connect accept accept4 shutdown getsockname getpeername
             setsockopt getsockopt sendto recvfrom recvmsg sendmmsg;
         Approximate("Any user can bind any port, and no port stays in `TIME_WAIT`.") => bind;
-        Approximate("The backlog does not limit connections from the same machine.") => listen;
+        Approximate("A local connection enters the backlog as soon as that has room, and the backlog \
+            of a Unix domain socket has no limit.") => listen;
         Approximate("A regular file that is passed with `SCM_RIGHTS` gets an offset of its own.")
             => sendmsg;
     },

@@ -143,6 +143,8 @@ pub struct TracedKernel {
     passed_files: BTreeMap<AttachmentId, PassedFiles>,
     /// The signalfds and pidfds, whose readiness follows from the state of processes.
     derived_files: Vec<FileId>,
+    /// The local connection attempts that wait for room in a listener's backlog.
+    deferred_connects: Vec<KernelOutput>,
     is_isolated: bool,
     standard_output: StandardOutputReader,
     entropy: SeededEntropy,
@@ -201,6 +203,7 @@ impl TracedKernel {
             timers: BTreeMap::new(),
             passed_files: BTreeMap::new(),
             derived_files: Vec::new(),
+            deferred_connects: Vec::new(),
             is_isolated: options.is_isolated,
             standard_output,
             schedule,

@@ -8,7 +8,21 @@ use crate::files::{EmulatedFileKind, KernelOutput};
 
 impl TracedKernel {
     pub(super) fn route_output(&mut self) -> Result<(), KernelError> {
-        for output in std::mem::take(&mut self.files.output) {
+        let mut outputs = std::mem::take(&mut self.deferred_connects);
+        outputs.append(&mut self.files.output);
+        for output in outputs {
+            if let KernelOutput::Connect { socket, to } = output {
+                if !self
+                    .files
+                    .stream(socket)
+                    .is_some_and(|stream| stream.connecting)
+                {
+                    continue;
+                } else if self.files.is_local(*to.ip()) && self.files.is_backlog_full(to.port()) {
+                    self.deferred_connects.push(output);
+                    continue;
+                }
+            }
             if self.files.deliver_locally(&output).is_some() {
                 continue;
             }

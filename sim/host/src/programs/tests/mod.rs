@@ -58,11 +58,20 @@ fn error_of(script: &str) -> String {
 
 #[test]
 fn a_program_gets_the_answers_of_linux_and_changes_no_real_file() {
+    compare_with_linux(include_str!("probe.py"));
+}
+
+#[test]
+fn local_sockets_files_and_processes_behave_as_on_linux() {
+    compare_with_linux(include_str!("machine.py"));
+}
+
+fn compare_with_linux(probe: &str) {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     fs::create_dir(directory.join("folder")).unwrap();
     let files = [
-        ("probe.py", include_str!("probe.py")),
+        ("probe.py", probe),
         ("original", "text"),
         ("folder/inner", "inner"),
     ];
@@ -175,6 +184,29 @@ int main(void) {
     assert_eq!(
         lines(&mut start(&["bash", "-c", script, SOURCE])),
         ["100000", "exited with code 11"]
+    );
+}
+
+#[test]
+fn a_loop_that_changes_only_memory_is_not_taken_for_a_spin() {
+    const SOURCE: &str = r#"
+        #include <pthread.h>
+        #include <stdio.h>
+        #include <unistd.h>
+        long count;
+        void *idle(void *unused) { pause(); return unused; }
+        int main(void) {
+            pthread_t thread;
+            pthread_create(&thread, 0, idle, 0);
+            sleep(1);
+            /* The registers and the flags are the same in every round but the last. */
+            asm volatile("1: incq %0; testq $0x8000000, %0; jz 1b" : "+m"(count));
+            printf("%lx", count);
+        }"#;
+    let script = r#"cd "$TMPDIR" && cc -pthread -x c - <<< "$0" && exec ./a.out"#;
+    assert_eq!(
+        lines(&mut start(&["bash", "-c", script, SOURCE])),
+        ["8000000", "exited with code 0"]
     );
 }
 
