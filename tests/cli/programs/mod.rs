@@ -8,6 +8,7 @@ mod judging;
 pub mod network;
 pub mod observing;
 pub mod secrets;
+mod test_suites;
 
 use serde_json::{Value, json};
 

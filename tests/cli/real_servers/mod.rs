@@ -25,6 +25,7 @@ mod runs;
 mod safety;
 mod scripts;
 mod serve;
+mod threads;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

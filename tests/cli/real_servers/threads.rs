@@ -1,0 +1,69 @@
+//! Nodes with I/O threads and modules.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::{Workspace, server};
+
+fn workspace_with(timeline: Value) -> Workspace {
+    let workspace = Workspace::new();
+    let workload = json!({"pace": {"closed": {"workers": 1, "think": "20ms"}}});
+    let scenario = json!({
+        "name": "s",
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "clients": [{"name": "app", "count": 3, "workload": workload}],
+        "timeline": timeline,
+        "phases": {"faults_until": "1500ms", "load_until": "2s"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    workspace
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn io_threads_serve_a_failover_and_repeat() {
+    let script =
+        "return 'threaded: ' .. redis.call('INFO'):match('io_threaded_reads_processed:(%d+)')";
+    let workspace = workspace_with(json!([
+        {"at": "900ms", "do": {"send": {"node": "a", "run": ["CLIENT LIST", ["EVAL", script, "0"]]}}},
+        {"at": "1s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}},
+    ]));
+    let report = workspace.json("run s.json --set io-threads=4 --verify", &server("9.1.0"));
+    assert_eq!(report["verdict"], "clean", "{report}");
+    let story = workspace.text("replay s.json --set io-threads=4", &server("9.1.0"));
+    let (_, rest) = story.rsplit_once("threaded: ").expect(&story);
+    let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
+    assert!(digits.parse::<u32>().expect(rest) > 100);
+
+    let refused = workspace.run("run s.json --set io-threads=4", &server("8.0.1"));
+    assert_eq!(refused.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("--set io-threads=1"));
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn a_threaded_module_is_loaded_again_after_a_rewrite_and_a_restart() {
+    let workspace = workspace_with(json!([
+        {"at": "100ms", "do": {"send": {"node": "b", "run": ["threaded.answer", "CONFIG REWRITE"]}}},
+        {"at": "200ms", "do": {"crash": {"node": "b", "restart_after": "100ms"}}},
+        {"at": "1400ms", "do": {"send": {"node": "b", "run": ["threaded.answer"]}}},
+    ]));
+    workspace.write("module.c", include_str!("module.c"));
+    let built = Command::new("cc")
+        .current_dir(workspace.path())
+        .args("-Wall -Werror -shared -fPIC -pthread module.c -o module.so".split(' '))
+        .status();
+    assert!(built.unwrap().success());
+    for server in ["7.0.15", "9.1.0"].map(server) {
+        let story = workspace.text("replay s.json --module module.so", &server);
+        assert_eq!(story.matches("from a thread").count(), 2, "{story}");
+        assert!(
+            workspace
+                .text("run s.json --module module.so --verify", &server)
+                .contains("--module module.so")
+        );
+    }
+    let refused = workspace.run("run s.json --module module.c", &server("9.1.0"));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("not an ELF file"));
+}
