@@ -102,7 +102,7 @@ fn a_node_can_take_the_address_of_another_only_once_that_has_stopped() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs Redis 7.2.4 of `.ci/servers --old`"]
 fn a_moved_cluster_node_announces_its_old_address_unless_it_is_told_the_new_one() {
     let (workspace, server) = (Workspace::new(), server("7.2.4"));
     for announce_ip in [false, true] {
