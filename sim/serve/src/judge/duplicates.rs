@@ -67,7 +67,7 @@ impl<'a> SurvivingWrites<'a> {
             .unwrap_or_default()
     }
 
-    /// Adds a finding for each repeated command, and returns a record for each certain repetition.
+    /// Adds a finding for each repeated command, and returns a record for each certain one.
     pub(super) fn find_duplicates(
         &self,
         findings: &mut Vec<RawFinding>,
@@ -105,7 +105,9 @@ impl<'a> SurvivingWrites<'a> {
                 .as_ref()
                 .is_some_and(|found| found.cause == Cause::EffectAgain);
             findings.extend(found);
-            for &id in executed.iter().skip(1).filter(|_| is_certain) {
+            // Reports count these records as writes, so a third execution adds none.
+            if is_certain {
+                let id = executed[1];
                 let attempt = facts.attempt(id);
                 let peer = self.plan.client_host(self.all.identify(command).0);
                 let event = ServerEvent::Repeated {

@@ -22,7 +22,7 @@ pub(crate) struct ServerHistory {
     roles: BTreeMap<(NodeId, Time), Role>,
     deaths: BTreeSet<(NodeId, Time)>,
     pub last_promotion: Option<(Time, NodeId)>,
-    /// The time of the first fault or operator command.
+    /// The time of the first fault, operator command or promotion.
     pub disturbed_at: Option<Time>,
     /// The program and the time of each lookup of a scenario's name that returned no address.
     pub failed_lookups: Vec<(usize, Time)>,
@@ -99,6 +99,8 @@ impl ServerEndReader<'_> {
         } else if let ServerEvent::Role { role, .. } = event {
             if (servers.role_at(node, at), role) == (Some(Role::Replica), Role::Primary) {
                 servers.last_promotion = Some((at, node));
+                // A failover that the operator asks of a Sentinel has no other event on a node.
+                servers.disturbed_at.get_or_insert(at);
             }
             servers.roles.insert((node, at), role);
         } else if let ServerEvent::Operator { .. } = event {
