@@ -7,6 +7,7 @@ mod breakpoints;
 mod clock;
 mod exports;
 mod files;
+mod libraries;
 mod resolver;
 mod runtime;
 mod scheduling;
