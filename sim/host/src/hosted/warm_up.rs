@@ -200,14 +200,15 @@ impl WarmUpScheduler<'_, '_> {
         self.check_scripted_start()
     }
 
-    /// Brings the pods up in the same order. Outside a cluster, each waits for the one before it.
+    /// Brings up the pods of primaries, of replicas and then of Sentinels, whose scripts often ask a
+    /// replica for its primary. Outside a cluster, each waits for the one before it.
     fn start_pods(&mut self, spread: Duration) -> Result<(), ServerError> {
         let plan = self.deployment.plan().clone();
         let mut order = Vec::from_iter(0..self.deployment.servers().len());
         order.sort_by_key(|index| match plan.nodes.get(*index) {
             Some(node) if node.replica_of.is_none() => 0,
-            None => 1,
-            Some(_) => 2,
+            Some(_) => 1,
+            None => 2,
         });
         if plan.cluster.is_some() {
             self.start(order.drain(..), spread)?;
@@ -247,7 +248,8 @@ impl WarmUpScheduler<'_, '_> {
                 return Err(initial_start_error(
                     self.deployment.servers(),
                     &format!(
-                        "The script made {} a {role}, which contradicts \"replica_of\" in the scenario.",
+                        "The script made {} a {role}, which contradicts \"replica_of\" in the \
+                         scenario.",
                         node.name
                     ),
                 ));
@@ -331,7 +333,8 @@ impl WarmUpScheduler<'_, '_> {
                     return Ok(());
                 }
                 let what = format!(
-                    "did not {lacking} within {limit} of virtual time before the scenario's start"
+                    "did not {lacking} within {limit} of virtual time before the scenario's \
+                     start"
                 );
                 return Err(self.deployment.servers()[index].failure_with_log(&what));
             }
