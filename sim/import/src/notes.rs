@@ -3,9 +3,29 @@
 use std::fmt::Display;
 
 use itertools::Itertools;
+use rebound_sim::scenario::{shell_word, truncate};
 
 use crate::directive::ConfigDirective;
+use crate::process::ProcessConfig;
 use crate::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
+use crate::source::InputPlace;
+use crate::template::is_unknown;
+
+/// The advice for an unknown that the deployment's own scripts answer.
+pub(crate) const RUN_SCRIPTS: &str = "Run the scripts with --export-scripts DIR";
+
+/// The kind of an input that is neither simulated nor known to be harmless.
+#[derive(Copy, Clone, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub enum UnreadKind {
+    Directive,
+    Field,
+    #[strum(to_string = "entry point of the image")]
+    Image,
+    Object,
+    Service,
+    Variable,
+}
 
 /// A mistake that breaks the deployment, and that no run reproduces.
 #[derive(Clone)]
@@ -28,12 +48,12 @@ pub struct ImportUnknown {
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
 #[derive(Clone, Default)]
 pub struct ImportNotes {
+    /// The names that `--ignore` declares harmless.
+    ignored: Vec<String>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.
     pub unknowns: Vec<ImportUnknown>,
     /// Mistakes that prevent a scenario.
     pub errors: Vec<String>,
-    /// Advice that follows the errors, if there are any.
-    pub error_hint: Option<&'static str>,
     /// Mistakes that make every drill inconclusive.
     pub problems: Vec<KnownProblem>,
     /// Other reasons why a failover will go wrong or the drill may mislead, each with its fix.
@@ -44,6 +64,70 @@ pub struct ImportNotes {
 }
 
 impl ImportNotes {
+    pub fn ignoring(ignored: Vec<String>) -> ImportNotes {
+        ImportNotes {
+            ignored,
+            ..ImportNotes::default()
+        }
+    }
+
+    /// Returns whether the user has declared `name` harmless, and states that as an assumption.
+    pub fn is_ignored(&mut self, name: &str) -> bool {
+        let is_ignored = self.ignored.iter().any(|own| own == name);
+        if is_ignored {
+            self.assume(format!("{name} cannot affect a failover (--ignore)."));
+        }
+        is_ignored
+    }
+
+    /// Notes an unknown that `--ignore` can answer. Only the first place of each name is kept.
+    pub fn unread(&mut self, kind: UnreadKind, place: &InputPlace, name: &str) {
+        let name = truncate(name, 200);
+        let condition = if kind == UnreadKind::Service {
+            "is only a client, or does not use the servers"
+        } else {
+            "cannot affect a failover"
+        };
+        let text = format!(
+            "the {kind} {name} is not simulated. If it {condition}, pass --ignore {}.",
+            shell_word(&name)
+        );
+        if !self.is_ignored(&name)
+            && !self
+                .unknowns
+                .iter()
+                .any(|unknown| unknown.text.ends_with(&text))
+        {
+            self.unknown(format!("{place}: {text}"));
+        }
+    }
+
+    /// Notes that a directive of `process` is invalid. That is an error only if its value is known.
+    pub fn reject(&mut self, process: &ProcessConfig, directive: &ConfigDirective, error: String) {
+        match &process.container {
+            Some(facts) if facts.is_uncertain => {}
+            Some(facts) if is_unknown(&directive.value()) => {
+                let fix = if facts.is_pod {
+                    "Pass the object that defines it"
+                } else {
+                    "Run `docker compose config | rebound init -`"
+                };
+                self.unknown(directive.error(&format!(
+                    "a value is not in the files, so the drill has the default. {fix}."
+                )));
+            }
+            Some(_) | None => self.errors.push(error),
+        }
+    }
+
+    /// Adds the notes of another drill for the same inputs.
+    pub fn merge(&mut self, other: ImportNotes) {
+        self.unknowns.extend(other.unknowns);
+        self.problems.extend(other.problems);
+        self.warnings.extend(other.warnings);
+        self.assumptions.extend(other.assumptions);
+    }
+
     pub fn error(&mut self, place: &impl Display, message: impl Display) {
         self.errors.push(format!("{place}: {message}"));
     }
@@ -71,8 +155,17 @@ impl ImportNotes {
         });
     }
 
-    /// Notes an unknown that a run with the deployment's own scripts answers.
+    /// Notes an unknown that a run with the deployment's own scripts answers. Of those that differ
+    /// only in their place, the first is kept.
     pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
+        let message = text.split_once(": ").map_or(&*text, |(_, message)| message);
+        if self
+            .unknowns
+            .iter()
+            .any(|unknown| unknown.text.ends_with(message))
+        {
+            return;
+        }
         self.unknowns.push(ImportUnknown {
             text,
             script: Some(script),
@@ -112,6 +205,19 @@ impl ImportNotes {
         directive: &ConfigDirective,
         (treatment, reason): (SettingTreatment, Option<&'static str>),
     ) {
+        let runs_code = matches!(
+            &*directive.name,
+            "loadmodule" | "sentinel client-reconfig-script"
+        );
+        if treatment == SettingTreatment::Unknown
+            || treatment == SettingTreatment::Unsupported && runs_code
+        {
+            self.unread(
+                UnreadKind::Directive,
+                &directive.place,
+                directive.name.trim_start_matches("sentinel "),
+            );
+        }
         let input = self.input(&directive.place.file, InitInputFormat::ValkeyConf);
         if input.format == InitInputFormat::ValkeyConf && directive.name.starts_with("sentinel ") {
             input.format = InitInputFormat::SentinelConf;

@@ -16,6 +16,8 @@ pub struct ImportOptions {
     pub mode: Option<DeploymentMode>,
     pub replicas: Option<u8>,
     pub service: Option<String>,
+    /// Whether the drill is for the deployment's own scripts, which decide the settings.
+    pub has_scripts: bool,
     /// The values of `--set`.
     pub overrides: Vec<ScenarioOverride>,
 }

@@ -17,10 +17,18 @@ pub struct ProcessConfig {
 /// The facts that a manifest gives about a process, besides its settings.
 #[derive(Clone, Default)]
 pub struct ContainerFacts {
+    pub place: InputPlace,
     /// The name of the pod, or of the Compose service.
     pub host: String,
     /// The name of the container in its pod, or of the Compose service.
     pub container: String,
+    /// Its position among the servers and Sentinels of that container.
+    pub process_index: usize,
+    /// Whether the container keeps running without it.
+    pub is_background: bool,
+    /// The Service below whose name that of the pod resolves.
+    pub subdomain: Option<String>,
+    pub namespace: Option<String>,
     /// Further names and addresses that lead to it.
     pub aliases: Vec<String>,
     /// Whether those are Kubernetes Services, which can forward to another port.
@@ -36,13 +44,26 @@ pub struct ContainerFacts {
     pub storage: DataStorage,
     /// The seconds from SIGTERM until SIGKILL.
     pub grace: u64,
-    /// Whether its restart policy starts it again at once after a crash.
-    pub restarts_at_once: bool,
+    pub sigterm: SigtermReceiver,
+    pub restart: RestartPolicy,
+    pub second_start: SecondStart,
     /// The place of a hook that runs before it gets SIGTERM.
     pub pre_stop_hook: Option<InputPlace>,
-    /// Whether the process reads a configuration file.
-    pub has_config_file: bool,
-    /// The error to report unless another input supplies the configuration file.
+    /// The path of its configuration file in the container.
+    pub config_file: Option<String>,
+    /// The path of its data directory there.
+    pub directory: String,
+    /// The origin of the file with its state, if other containers can mount that too.
+    pub shared_file: Option<String>,
+    /// Whether a Sentinel finds no state of an earlier start in its file.
+    pub has_fresh_config: bool,
+    /// Whether that is also so at its second start.
+    pub resets_config: bool,
+    /// Whether its settings are a guess, which an unknown reports.
+    pub is_uncertain: bool,
+    /// Whether that is because of a script, so that no configuration file settles it.
+    pub has_script_doubt: bool,
+    /// The unknown to report unless another input supplies the configuration file.
     pub missing_file: Option<String>,
 }
 
@@ -51,6 +72,40 @@ impl ContainerFacts {
     pub fn network_namespace(&self) -> &str {
         self.shared_network.as_ref().unwrap_or(&self.host)
     }
+}
+
+/// The platform's reaction to a crash.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub enum RestartPolicy {
+    #[default]
+    Unstated,
+    Never,
+    AfterSeconds(u64),
+}
+
+impl RestartPolicy {
+    /// The time that a container takes to start.
+    pub const AT_ONCE: RestartPolicy = RestartPolicy::AfterSeconds(1);
+}
+
+/// The effect of SIGTERM, which only a container's first process gets.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub enum SigtermReceiver {
+    #[default]
+    Server,
+    /// A shell handles it.
+    Trap,
+    /// A shell ignores it, so the server is killed after the grace period.
+    Nobody,
+}
+
+/// The result of a start script that finds the files of an earlier start.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub enum SecondStart {
+    #[default]
+    Same,
+    Differs,
+    Exits,
 }
 
 /// The lifetime of a container's data directory.

@@ -170,3 +170,9 @@ pub fn matches_glob(text: &str, pattern: &str) -> bool {
         .and_then(|middle| parts.try_fold(middle, |rest, part| Some(rest.split_once(part)?.1)))
         .is_some()
 }
+
+/// Returns whether `text` matches one of the patterns in `list`, which spaces separate.
+pub fn is_listed(text: &str, list: &str) -> bool {
+    list.split_whitespace()
+        .any(|pattern| matches_glob(text, pattern))
+}

@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
-/// The brackets of Go templates, Jinja, ERB, the shell, Kubernetes and common `sed` markers, and
-/// whether they may contain spaces.
-const BRACKETS: [(&str, &str, bool); 10] = [
+/// The brackets of [`unknown_value`], Go templates, Jinja, ERB, the shell, Kubernetes and common
+/// `sed` markers, and whether they may contain spaces.
+const BRACKETS: [(&str, &str, bool); 11] = [
+    ("‹", "›", false),
     ("{{", "}}", true),
     ("{%", "%}", true),
     ("<%", "%>", true),
@@ -20,6 +21,42 @@ const BRACKETS: [(&str, &str, bool); 10] = [
 /// The length of the longest placeholder, in bytes.
 const MAX_LENGTH: usize = 200;
 
+/// The output of a program that is not followed.
+pub const UNKNOWN_OUTPUT: &str = "‹command-output›";
+
+/// Returns the placeholder for a value that only the running container has. None of its characters
+/// means anything to a shell or ends a pattern of `sed`.
+pub fn unknown_value(name: &str) -> String {
+    format!(
+        "‹{}›",
+        name.replace(
+            |char: char| !char.is_ascii_alphanumeric() && !"-_".contains(char),
+            "."
+        )
+    )
+}
+
+pub fn is_unknown(value: &str) -> bool {
+    value.contains('‹')
+}
+
+/// Returns the placeholder for the IP address of `host`.
+pub fn address_of(host: &str) -> String {
+    if is_unknown(host) {
+        host.to_owned()
+    } else {
+        unknown_value(&format!("ip.{host}"))
+    }
+}
+
+/// Reverses [`address_of`], and returns any other address as it is.
+pub fn host_of(address: &str) -> &str {
+    address
+        .strip_prefix("‹ip.")
+        .and_then(|rest| rest.strip_suffix('›'))
+        .unwrap_or(address)
+}
+
 /// Returns the name of a variable with which `text` starts. It may be empty.
 pub fn leading_identifier(text: &str) -> &str {
     let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
@@ -28,7 +65,7 @@ pub fn leading_identifier(text: &str) -> &str {
 
 /// Returns the position of the first placeholder.
 pub fn find_placeholder(text: &str) -> Option<Range<usize>> {
-    text.match_indices(['{', '<', '$', '%', '@', '_'])
+    text.match_indices(['{', '<', '$', '%', '@', '_', '‹'])
         .find_map(|(start, _)| {
             let rest = &text[start..text.floor_char_boundary(start + MAX_LENGTH)];
             let bracketed = BRACKETS.iter().find_map(|(open, close, allows_spaces)| {

@@ -80,7 +80,7 @@ impl DrillOutcome {
         if let Some((true, skipped_hooks)) = plan.describe_unknowns(behaviour) {
             return not_run(Some(Verdict::Inconclusive), &skipped_hooks);
         }
-        match (behaviour.binaries(), plan.unsimulated_setting()) {
+        match (behaviour.binaries(), why_real_servers(&plan)) {
             (Some(binaries), _) if plan.changes_versions() && binaries.builds().len() < 2 => {
                 return not_run(None, "needs --server once for each version");
             }
@@ -139,6 +139,12 @@ impl DrillOutcome {
     }
 }
 
+/// Returns the reason why the model cannot run `plan`, as a clause.
+pub fn why_real_servers(plan: &Plan) -> Option<String> {
+    plan.unsimulated_setting()
+        .or_else(|| Some(plan.unsimulated_step()?.1))
+}
+
 /// Returns the exit code of the worst verdict.
 pub fn exit_code(drills: &[DrillOutcome]) -> Exit {
     let occurs = |verdict: &Verdict| drills.iter().any(|it| it.verdict == Some(*verdict));
@@ -156,8 +162,9 @@ pub fn table(drills: &[DrillOutcome], out: &Output) -> String {
     drills.iter().for_each(|it| table.push(it.cells(out)));
     let mut text = table.render() + "\n";
     if !out.quiet() {
-        let caption = "The outage is the longest of any client, and recovery is the time from the drill's \
-                       start until it ended. To examine a drill, write it with --drill NAME --out FILE.";
+        let caption = "The outage is the longest of any client, and recovery is the time from \
+            the drill's start until it ended. To examine a drill, write it with --drill NAME \
+            --out FILE.";
         text += &wrap(caption, "");
     }
     for reason in drills.iter().flat_map(|it| &it.reason).unique() {

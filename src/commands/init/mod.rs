@@ -82,7 +82,7 @@ fn read_deployment(
     arguments: &Arguments,
     options: &ImportOptions,
 ) -> Result<(ImportedDeployment, ImportNotes), Failure> {
-    let mut notes = ImportNotes::default();
+    let mut notes = ImportNotes::ignoring(arguments.ignore.clone());
     let texts = arguments
         .files
         .iter()
@@ -95,12 +95,7 @@ fn read_deployment(
         let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
         let last = (omitted > 0).then(|| format!("and {omitted} more"));
         return Err(report_all(
-            notes
-                .errors
-                .into_iter()
-                .take(MAX_ERRORS)
-                .chain(last)
-                .chain(notes.error_hint.map(str::to_owned)),
+            notes.errors.into_iter().take(MAX_ERRORS).chain(last),
         ));
     }
     let names: Vec<String> = arguments
@@ -124,22 +119,21 @@ fn build(
 ) -> Result<InitReport, Failure> {
     let options = arguments.import_options()?;
     let (deployment, mut notes) = read_deployment(arguments, &options)?;
-    let has_scripts =
-        arguments.export_scripts.is_some() || arguments.servers.scripts.folder.is_some();
+    let of_inputs = notes.clone();
     let mut script_files = None;
     let mut plan_of = |drill| {
         // A drill that does not fit leaves no notes.
-        let mut own = notes.clone();
+        let mut own = of_inputs.clone();
         drill::build(&deployment, drill, &options, &mut own)
             .and_then(|built| {
-                if !has_scripts {
+                if !options.has_scripts {
                     return Ok(built.plan);
                 }
                 let scripted = rebound_import::scripts::export(&deployment, &built)?;
                 script_files = Some(scripted.files);
                 Ok(scripted.plan)
             })
-            .inspect(|_| notes = own)
+            .inspect(|_| notes.merge(own))
     };
     let plan = match selection {
         Some(DrillSelection::One(drill)) => plan_of(drill),
@@ -160,6 +154,10 @@ fn build(
         }
     }
     notes.remove_repetitions();
+    if arguments.servers.scripts.folder.is_some() {
+        // The scripts have run, so the table has the answers.
+        notes.unknowns.retain(|unknown| unknown.script.is_none());
+    }
     let export = arguments.export_scripts.as_ref().zip(script_files);
     Ok(InitReport {
         script_instructions: export
@@ -178,8 +176,7 @@ fn build(
             .collect(),
         assumptions: notes.assumptions,
         scenario: Value::clone(&plan.written),
-        needs_real_servers: plan
-            .unsimulated_setting()
+        needs_real_servers: all_drills::why_real_servers(&plan)
             .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,
     })

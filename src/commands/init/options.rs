@@ -42,6 +42,10 @@ pub struct Arguments {
     /// The primary to rehearse, if the Sentinels monitor several [default: the first]
     #[arg(long, value_name = "NAME")]
     pub(super) service: Option<String>,
+    /// Services, fields, variables or directives that init reports as not simulated, and that cannot
+    /// affect a failover
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub(super) ignore: Vec<String>,
     #[command(flatten)]
     pub(super) overrides: OverrideArguments,
     /// Write the scenario to this file [default: print it, with the report on standard error]
@@ -82,11 +86,13 @@ impl Arguments {
         const UPGRADE: DrillSelection = DrillSelection::One(FailoverDrill::RollingUpgrade);
         match self.drill.or(self.to.as_ref().map(|_| UPGRADE)) {
             Some(DrillSelection::All) if self.out.is_some() => Err(
-                "--drill all prints a table and writes no scenario: remove --out, or name one drill",
+                "--drill all prints a table and writes no scenario: remove --out, or name \
+                    one drill",
             ),
             all @ Some(DrillSelection::All) => Ok(all),
             _ if self.servers.is_given() => Err(
-                "--server applies only to --drill all: pass it to `rebound run` with the scenario",
+                "--server applies only to --drill all: pass it to `rebound run` with the \
+                    scenario",
             ),
             Some(drill) if drill != UPGRADE && self.to.is_some() => {
                 Err("--to applies only to --drill rolling-upgrade")
@@ -107,6 +113,7 @@ impl Arguments {
             mode: self.mode,
             replicas: self.replicas,
             service: self.service.clone(),
+            has_scripts: self.export_scripts.is_some() || self.servers.scripts.folder.is_some(),
             overrides: self.overrides.parse()?,
         })
     }

@@ -2,9 +2,11 @@
 
 mod connectivity;
 mod containers;
+mod export;
 mod formats;
 mod mistakes;
 mod platforms;
+mod unknowns;
 
 use itertools::Itertools;
 use serde_json::{Value, json};

@@ -4,6 +4,8 @@ use serde_json::{Value, json};
 
 use super::{LIGHT_LOAD, init, lab, names, warnings};
 
+const SENTINEL: &str = "sentinel resolve-hostnames yes\nsentinel monitor m a 6379 2\n";
+
 /// Returns the reports of `init` and of the drill's run.
 fn rehearse(file: &str, drill: &str) -> (Value, Value) {
     let lab = lab();
@@ -71,22 +73,43 @@ fn sidecars_ordinals_and_images_are_read_as_their_platform_does() {
     assert_eq!(names(&scenario("ordinals.yaml")), ["db-1", "db-2", "db-3"]);
     assert_eq!(names(&scenario("official-as-bitnami.yml")), ["a"]);
     assert_eq!(scenario("old-image.yml")["behaviour"], json!("6.2"));
+    assert_eq!(
+        scenario("namespaces.yaml")["sentinel"]["down_after"],
+        "30000ms"
+    );
+    assert_eq!(
+        scenario("bitnami-overrides.yml")["nodes"][1]["config"]["replica-priority"],
+        0
+    );
+    assert_eq!(
+        warnings(&init(&lab, "fixed-myid.yaml --drill zone-loss")),
+        ""
+    );
 }
 
 #[test]
 fn a_deployment_that_may_not_work_names_the_reason_in_its_scenario() {
     let lab = lab();
+    lab.write("sentinel.conf", SENTINEL);
     for (file, field, reason) in [
         (
             "bitnami-no-password.yml",
             "known_problems",
             "ALLOW_EMPTY_PASSWORD",
         ),
-        ("bitnami-tls.yml", "unknowns", "REDIS_TLS_ENABLED"),
-        ("bitnami-overrides.yml", "unknowns", "REDIS_OVERRIDES_FILE"),
-        ("second-start.yaml", "unknowns", "start script"),
+        ("bitnami-tls.yml", "known_problems", "needs TLS"),
+        ("read-only.yml", "known_problems", "read-only file"),
+        (
+            "second-start.yaml --drill rolling-restart",
+            "known_problems",
+            "never returns",
+        ),
+        (
+            "fixed-myid.yaml --drill all-pods-restart",
+            "unknowns",
+            "keeps its ID",
+        ),
         ("networks.yml", "unknowns", "share no network"),
-        ("namespaces.yaml", "unknowns", "namespace"),
         ("wrong-service-name.yaml", "unknowns", "serviceName"),
     ] {
         assert!(
@@ -99,32 +122,121 @@ fn a_deployment_that_may_not_work_names_the_reason_in_its_scenario() {
 }
 
 #[test]
-fn a_command_whose_effect_is_not_followed_is_unknown() {
+fn a_script_can_calculate_hash_and_start_two_processes() {
     let lab = lab();
-    for command in [
-        "",
-        "rm -f v",
-        "(N=2)",
-        "f() { local N=2; }; f",
-        "unset N",
-        "echo -n '# ' > v",
-        "echo hz 1 | tee --append v",
-        "cp -n v w",
-        "set -- a",
-        "sed -i 's/z ./z 3/' v",
-        "sed -i 's/2/& /' v",
-        "perl -i x v",
+    let scenario = |arguments| {
+        let mut report = init(&lab, arguments);
+        assert_eq!(warnings(&report), "", "{arguments}");
+        report["scenario"].take()
+    };
+    assert_eq!(scenario("arithmetic.yml")["sentinel"]["quorum"], 2);
+    assert_eq!(
+        scenario("hashed-acl.yml")["server_config"]["user"][0],
+        "default on >password-1 ~* &* +@all"
+    );
+    let both = scenario("two-processes.yml --drill primary-crash");
+    assert_eq!(names(&both), ["a", "b-1", "b-2"]);
+    assert_eq!(both["sentinel"]["count"], 3);
+    assert_eq!(both["timeline"][1]["do"]["crash"]["node"], "sentinel/0");
+}
+
+#[test]
+fn a_crashed_primary_returns_when_its_policy_says() {
+    let lab = lab();
+    for (policy, delay) in [
+        ("", json!("25s")),
+        ("restart: 'no'", Value::Null),
+        ("restart: on-failure:3", json!("1s")),
+        ("deploy: {restart_policy: {condition: none}}", Value::Null),
+        ("deploy: {restart_policy: {delay: 1m5s}}", json!("65s")),
     ] {
-        let script = format!("echo hz 2 > v\n{command}\nexec redis-server");
         lab.write(
             "compose",
-            &json!({"services": {"a": {"image": "redis", "command": ["bash", "-c", script]}}})
-                .to_string(),
+            &lab.read("restart-always.yml")
+                .replace("restart: always", policy),
         );
-        assert_eq!(
-            init(&lab, "compose")["scenario"]["unknowns"].is_null(),
-            command.is_empty(),
-            "{command}"
-        );
+        let step = &init(&lab, "compose --drill primary-crash")["scenario"]["timeline"][0];
+        assert_eq!(step["do"]["crash"]["restart_after"], delay, "{policy}");
     }
+}
+
+#[test]
+fn a_server_below_a_shell_gets_no_time_to_shut_down() {
+    let lab = lab();
+    for (command, grace) in [("redis-server", "1ms"), ("exec redis-server", "10s")] {
+        lab.write(
+            "compose",
+            &format!("services:\n  a: {{image: redis, command: sh -c '{command}'}}"),
+        );
+        let step = &init(&lab, "compose --drill rolling-restart")["scenario"]["timeline"][0];
+        assert_eq!(step["do"]["terminate"]["grace"], grace);
+    }
+}
+
+#[test]
+fn a_dockerfile_gives_its_files_variables_and_command() {
+    let lab = lab();
+    lab.write(
+        "compose",
+        "services:\n  a: {image: redis}\n  watch: {build: ., scale: 3}",
+    );
+    assert!(warnings(&init(&lab, "compose")).contains("the service watch is not simulated"));
+    lab.write("s.conf", SENTINEL);
+    let steps = [
+        "FROM redis:7.2",
+        "ENV QUORUM 1",
+        "COPY s.conf /etc/db/",
+        "RUN sed -i \\",
+        "  s/2$/$QUORUM/ /etc/db/s.conf",
+        "CMD redis-sentinel /etc/db/s.conf",
+    ];
+    lab.write("Dockerfile", &steps.join("\n"));
+    let scenario = &init(&lab, "compose")["scenario"];
+    assert_eq!(scenario["sentinel"]["count"], 3);
+    assert_eq!(scenario["sentinel"]["quorum"], 1);
+    assert!(scenario["unknowns"].is_null());
+}
+
+#[test]
+fn a_cluster_has_the_replicas_and_announcements_of_its_commands() {
+    let lab = lab();
+    for (option, replicas) in [("", 0), ("--cluster-replicas 1", 3)] {
+        let announcement = if replicas > 0 {
+            "--cluster-announce-ip $IP"
+        } else {
+            ""
+        };
+        let services = json!({
+            "db": {"image": "redis", "scale": 6, "command": format!("--cluster-enabled yes {announcement}")},
+            "setup": {"image": "redis", "command": format!("redis-cli --cluster create $NODES {option}")},
+        });
+        lab.write("compose", &json!({"services": services}).to_string());
+        let scenario = &init(&lab, "compose")["scenario"];
+        assert_eq!(
+            scenario["nodes"].to_string().matches("replica_of").count(),
+            replicas
+        );
+        assert_eq!(scenario["cluster"]["announce_ip"] == true, replicas > 0);
+        assert!(scenario["unknowns"].is_null());
+    }
+}
+
+#[test]
+fn sentinels_need_their_servers_and_can_make_replicas_of_them() {
+    let lab = lab();
+    lab.write(
+        "s.conf",
+        &format!("{SENTINEL}sentinel known-replica m b 6379"),
+    );
+    let watch = "{image: redis, command: redis-sentinel /c/s.conf, volumes: ['.:/c']}";
+    lab.write("sentinels", &format!("services:\n  watch: {watch}"));
+    lab.write(
+        "servers",
+        "services:\n  a: {image: redis}\n  b: {image: redis}",
+    );
+    assert!(warnings(&init(&lab, "sentinels")).contains("but not their servers"));
+    assert_eq!(
+        names(&init(&lab, "sentinels servers")["scenario"]),
+        ["a", "b"]
+    );
 }

@@ -36,6 +36,21 @@ fn write_case(workspace: &Workspace, script: &str, timeline: &Value) {
     workspace.write("s.json", &scenario.to_string());
 }
 
+/// Writes a drill to `s.json`, and its scripts to `pods`.
+fn export(workspace: &Workspace, arguments: &str) {
+    let options = "--clients 1 --set pace.closed.think=1s --out s.json --force --export-scripts \
+        pods";
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"))
+        .args(format!("init {arguments} {options}").split(' '))
+        .current_dir(workspace.path())
+        .output()
+        .unwrap();
+    assert_has(
+        &String::from_utf8_lossy(&output.stdout),
+        &["--scripts pods"],
+    );
+}
+
 fn restart(node: &str) -> Value {
     json!({"at": "1s", "do": {"crash": {"node": node, "restart_after": "100ms"}}})
 }
@@ -214,16 +229,7 @@ fn a_kept_seed_runs_only_with_a_script_and_a_program_in_the_same_places() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn exported_pods_get_their_mounts_accounts_and_image_files() {
     let (workspace, server) = (example_workspace(), server("9.1.0"));
-    let init = "init statefulset.yaml --drill rolling-restart --clients 1 --set pace.closed.think=1s --out s.json --export-scripts pods";
-    let output = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"))
-        .args(init.split(' '))
-        .current_dir(workspace.path())
-        .output()
-        .unwrap();
-    assert_has(
-        &String::from_utf8_lossy(&output.stdout),
-        &["--scripts pods"],
-    );
+    export(&workspace, "statefulset.yaml --drill rolling-restart");
     let pods = std::fs::read_to_string(workspace.path().join("pods/pods.json")).unwrap();
     assert!(!pods.contains("example-secret"), "{pods}");
     let report = workspace.json("run s.json --scripts pods", &server);
@@ -246,4 +252,82 @@ fn exported_pods_get_their_mounts_accounts_and_image_files() {
         ],
     );
     assert!(!outside.exists());
+}
+
+/// Exports a crash of a Compose deployment whose Sentinel asks the replica for the primary.
+fn compose_workspace() -> Workspace {
+    let workspace = Workspace::new();
+    let script = [
+        "P=$(redis-cli -h b role | sed -n 2p)",
+        "echo sentinel monitor m $P 6379 1 > s.conf",
+        "echo sentinel down-after-milliseconds m 1000 >> s.conf",
+        "exec redis-sentinel s.conf",
+    ];
+    workspace.write("watch.sh", &script.join("\n"));
+    let services = json!({
+        "a": {"image": "redis", "networks": {"default": {"ipv4_address": "172.20.0.2"}}},
+        "b": {"image": "redis", "command": "--replicaof 172.20.0.2 6379"},
+        "watch": {"image": "redis", "command": "sh /w.sh", "volumes": ["./watch.sh:/w.sh"]},
+    });
+    workspace.write("compose", &json!({"services": services}).to_string());
+    export(&workspace, "compose --drill primary-crash");
+    workspace
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_exported_compose_file_fails_over_with_a_program_beside_it() {
+    let (workspace, server) = (compose_workspace(), server("9.1.0"));
+    workspace.write(
+        "probe.sh",
+        "sleep 15; echo role $(\"$1\" -h b role | head -n 1)",
+    );
+    let program = format!(
+        "operator=sh probe.sh {}",
+        server.with_file_name("valkey-cli").display()
+    );
+    let output = workspace
+        .command("replay s.json --scripts pods", &server)
+        .args(["--program", &program])
+        .output()
+        .unwrap();
+    assert_has(&String::from_utf8_lossy(&output.stdout), &["role master"]);
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn a_shrunk_drill_still_runs_with_its_scripts() {
+    let (workspace, server) = (compose_workspace(), server("9.1.0"));
+    workspace.text(
+        "shrink s.json --seed 1 --scripts pods --out small.json",
+        &server,
+    );
+    assert_eq!(
+        workspace.json("run small.json --scripts pods", &server)["verdict"],
+        "flagged"
+    );
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn a_hook_fails_over_only_if_its_sentinel_outlives_it() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let manifest = include_str!("../init/inputs/prestop.yaml");
+    for hook in ["", "lifecycle: {preStop: {sleep: {seconds: 20}}}"] {
+        workspace.write(
+            "db.yaml",
+            &manifest.replace(
+                "name: sentinel\n",
+                &format!("name: sentinel\n        {hook}\n"),
+            ),
+        );
+        export(&workspace, "db.yaml --drill rolling-restart");
+
+        let report = workspace.json("run s.json --scripts pods", &server);
+        assert_eq!(
+            report["causes"]["no-primary"].is_object(),
+            hook.is_empty(),
+            "{report}"
+        );
+    }
 }

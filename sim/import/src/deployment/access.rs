@@ -12,8 +12,9 @@ use crate::process::ProcessConfig;
 use crate::template::is_placeholder;
 
 /// The ACL rules that are single words (`ACLSetUser`, acl.c).
-const ACL_KEYWORDS: &str = "on off nopass resetpass reset allkeys resetkeys allchannels resetchannels \
-    allcommands nocommands alldbs resetdbs clearselectors sanitize-payload skip-sanitize-payload";
+const ACL_KEYWORDS: &str = "on off nopass resetpass reset allkeys resetkeys allchannels \
+    resetchannels allcommands nocommands alldbs resetdbs clearselectors sanitize-payload \
+    skip-sanitize-payload";
 
 /// Replaces the new names of commands, which serve as passwords, with `renamed-1` and so on.
 pub fn mask_command_names(processes: &mut [ProcessConfig]) {
@@ -83,8 +84,8 @@ pub fn import(
         (_, [value]) => {
             if is_placeholder(value) {
                 notes.assume(format!(
-                    "{} is a template's placeholder, or a secret that is not among the inputs. It \
-                     matches only the same placeholder.",
+                    "{} is a template's placeholder, or a secret that is not among the inputs. \
+                     Equal placeholders have the same value.",
                     directive.name
                 ));
             }

@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 pub(crate) mod network;
+mod passwords;
 pub(crate) mod sentinel;
 pub(crate) mod service;
 pub(crate) mod settings;
@@ -9,7 +10,7 @@ pub(crate) mod topology;
 
 use rebound_sim::client::preset;
 
-use crate::files::containers::Manifest;
+use crate::files::containers::{ClusterCreation, PodSpec};
 use crate::files::{ClusterNodesEntry, InfoOutput, InitInputs};
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions};
@@ -20,8 +21,11 @@ use settings::ImportedSettings;
 /// The facts that the inputs give about a deployment.
 #[derive(Default)]
 pub struct ImportedDeployment {
-    /// The Kubernetes manifests and Compose files.
-    pub manifests: Vec<Manifest>,
+    /// The pods and Compose services that run a server or a Sentinel.
+    pub pods: Vec<PodSpec>,
+    /// The passwords in all settings.
+    pub(crate) passwords: Vec<String>,
+    pub cluster_creation: Option<ClusterCreation>,
     /// The settings of the files that describe no other node, merged in order.
     pub primary: Option<ImportedSettings>,
     /// The settings of each file with `replicaof`, outside a cluster.
@@ -49,7 +53,11 @@ impl ImportedDeployment {
         notes: &mut ImportNotes,
     ) -> ImportedDeployment {
         access::mask_command_names(&mut inputs.processes);
-        let mut deployment = ImportedDeployment::default();
+        let mut deployment = ImportedDeployment {
+            passwords: passwords::collect(&inputs.processes),
+            ..ImportedDeployment::default()
+        };
+        passwords::match_unknown(&mut inputs.processes, notes);
         for process in inputs.processes.iter().filter(|it| !it.is_sentinel) {
             deployment.add_server(ImportedSettings::read(process, notes), notes);
         }
@@ -68,7 +76,8 @@ impl ImportedDeployment {
         deployment.has_sentinels = inputs.processes.iter().any(|it| it.is_sentinel)
             || !inputs.sentinel_replies.is_empty()
             || !deployment.sentinel_infos.is_empty();
-        deployment.manifests = inputs.manifests;
+        deployment.pods = inputs.pods;
+        deployment.cluster_creation = inputs.cluster_creation;
         deployment.cluster_nodes = inputs.cluster_nodes;
         deployment.cluster_replicas = inputs.cluster_replicas;
         deployment

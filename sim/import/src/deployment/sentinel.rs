@@ -81,7 +81,9 @@ impl ImportedSentinel {
             } else {
                 sentinel.apply_to_process(directive, notes)
             };
-            notes.accept(result);
+            if let Err(error) = result {
+                notes.reject(process, directive, error);
+            }
         }
         sentinel
     }
@@ -176,8 +178,8 @@ impl ImportedSentinel {
                 directive.check_rendered(&directive.value())?;
                 return Err(directive.error("expected a name, a host, a port and a quorum"));
             }
-            // A manifest lists the processes itself.
-            ("known-replica" | "known-sentinel", _) if self.settings.container.is_some() => {}
+            // A manifest lists the Sentinels itself.
+            ("known-sentinel", _) if self.settings.container.is_some() => {}
             ("known-replica", [host, port]) => self.replicas.extend(node_name(host, port)),
             ("known-replica", _) => {
                 return Err(directive.error("expected a name, a host and a port"));

@@ -68,11 +68,16 @@ impl MonitoredPrimary {
                 .as_ref()
                 .map_or(&*file.place.file, |it| &it.workload);
             if services(file).next().is_none() {
-                notes.warn(format!(
-                    "{origin} has no `sentinel monitor` line. The drill assumes that a script or an \
-                     operator adds one, with a majority as quorum (--set quorum=N)."
-                ));
-            } else if sentinel.primary.is_none() {
+                let text = format!(
+                    "{origin} has no `sentinel monitor` line. The drill assumes that a script or \
+                     an operator adds one, with a majority as quorum (--set quorum=N)."
+                );
+                match &file.container {
+                    Some(facts) if facts.is_uncertain => notes.assume(text),
+                    Some(_) => notes.unknown_in_script("start", format!("{}: {text}", file.place)),
+                    None => notes.warn(text),
+                }
+            } else if !services(file).contains(&&*self.name) {
                 notes.warn(format!(
                     "{origin} does not monitor {name}, so it takes no part in the failover. Give \
                      `sentinel monitor` the same name in every file."
@@ -106,13 +111,14 @@ impl MonitoredPrimary {
                 .or(self.replica_count);
             if entry.has_flag("s_down") || entry.has_flag("disconnected") {
                 notes.problem(
-                    "The Sentinel cannot reach the primary. If the primary \
-                     runs, check its address, bind and `sentinel auth-pass`.",
+                    "The Sentinel cannot reach the primary. If the primary runs, check its \
+                     address, bind and `sentinel auth-pass`.",
                 );
             }
             if has_files {
                 notes.assume(
-                    "The Sentinels have the settings of their files, not those of SENTINEL MASTER.",
+                    "The Sentinels have the settings of their files, not those of SENTINEL \
+                     MASTER.",
                 );
             } else if entry.field("quorum").is_none() {
                 notes.error(
@@ -163,8 +169,8 @@ impl MonitoredPrimary {
         };
         if entry.has_flag("s_down") || entry.get("primary-link-status") == "err" {
             notes.warn(format!(
-                "The replica {name} is down or does not replicate, so the drill leaves it out. Repair \
-                 it, or remove it with SENTINEL RESET."
+                "The replica {name} is down or does not replicate, so the drill leaves it out. \
+                 Repair it, or remove it with SENTINEL RESET."
             ));
             self.replicas.retain(|it| *it != name);
             self.replica_count = Some(self.replicas.len());
@@ -272,7 +278,8 @@ fn choose_service(
         (None, Some(first)) => {
             if names.iter().any(|name| name != first) {
                 notes.assume(format!(
-                    "The Sentinels monitor several primaries, and the drill is for {} (--service).",
+                    "The Sentinels monitor several primaries, and the drill is for {} \
+                     (--service).",
                     quoted(first)
                 ));
             }

@@ -47,7 +47,10 @@ pub fn node_name(host: &str, port: &str) -> Option<String> {
 
 /// Warns that `directive` has no effect on the drill, because its file is missing.
 pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
-    notes.unknown(directive.error("the file is not among the inputs, so the drill lacks its settings. Pass it to init as well."));
+    notes.unknown(directive.error(
+        "the file is not among the inputs, so the drill lacks its settings. Pass \
+            it to init as well.",
+    ));
 }
 
 /// Tells the user if an address of a plain file is a placeholder.
@@ -66,7 +69,7 @@ impl ImportedSettings {
         for directive in &process.directives {
             match settings.apply(directive, notes) {
                 Ok(treatment) => notes.record(directive, treatment),
-                Err(error) => notes.errors.push(error),
+                Err(error) => notes.reject(process, directive, error),
             }
         }
         settings
@@ -114,6 +117,13 @@ impl ImportedSettings {
     fn topology_setting(&self, name: &str) -> Option<&str> {
         let value = self.topology.get(name)?.as_str();
         value.filter(|value| !["", "0"].contains(value))
+    }
+
+    /// Returns whether the settings are a guess, which an unknown reports.
+    pub fn is_uncertain(&self) -> bool {
+        self.container
+            .as_ref()
+            .is_some_and(|facts| facts.is_uncertain)
     }
 
     pub fn is_cluster(&self) -> bool {

@@ -50,13 +50,11 @@ pub fn build(
         document["behaviour"].as_str().unwrap_or_default(),
         notes,
     );
-    if !notes.problems.is_empty() {
-        let problems = notes.problems.iter().map(|it| &it.text).unique();
-        document["known_problems"] = problems.map(|it| escape(it)).collect();
-    }
+    servers.check_restarts(drill, options, notes);
     servers.assign_machines(&mut document, notes);
     let containers = servers.containers();
-    add_unknowns(&mut document, &containers, drill, notes);
+    let is_uncertain = containers.iter().any(|(_, facts)| facts.is_uncertain);
+    add_caveats(&mut document, is_uncertain, notes);
     mask_passwords(&mut document);
     let running = document["behaviour"]
         .as_str()
@@ -66,9 +64,7 @@ pub fn build(
             .map(|it| versions::upgrade_target(it, options))
             .transpose()?,
         grace_periods: servers.grace_periods(),
-        restarts_at_once: containers
-            .first()
-            .is_some_and(|(_, facts)| facts.restarts_at_once),
+        containers: containers.clone(),
         sidecar_sentinels: servers.sidecar_sentinels(),
         sentinels_down: deployment.service.sentinels_down,
     };
@@ -87,10 +83,12 @@ pub fn build(
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
     let mut document = Value::clone(&plan.written);
-    // Certain failures come before the doubts about the inputs.
-    notes
-        .warnings
-        .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
+    // A mismatch between guesses says nothing about the deployment.
+    if !is_uncertain {
+        notes
+            .warnings
+            .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
+    }
     let timeline = steps::timeline(drill, &plan, &parameters)?;
     add_drill(&mut document, &plan, timeline, notes);
     Ok(ImportedDrill {
@@ -99,37 +97,25 @@ pub fn build(
     })
 }
 
-/// Adds the unknowns of the deployment, and the hooks that `drill` would trigger.
-fn add_unknowns(
-    document: &mut Value,
-    containers: &[(String, ContainerFacts)],
-    drill: FailoverDrill,
-    notes: &mut ImportNotes,
-) {
-    let is_terminated = |name: &str| {
-        drill == FailoverDrill::AllPodsRestart
-            || drill.is_rolling() && !name.starts_with("sentinel/")
-    };
-    // The notes are shared by all drills, so they may have the hooks of another.
-    let mut unknowns = notes.unknowns.clone();
-    unknowns.retain(|unknown| unknown.script != Some("pre-stop"));
-    for (_, facts) in containers.iter().filter(|(name, _)| is_terminated(name)) {
-        if let Some(place) = &facts.pre_stop_hook {
-            let option = if facts.is_pod {
-                "--export-scripts DIR"
-            } else {
-                "--pre-stop-script"
-            };
-            notes.unknown_in_script(
-                "pre-stop",
-                format!(
-                    "{place}: the drill skips the pre-stop hook of {}. Run it with {option}.",
-                    facts.workload
-                ),
-            );
-            unknowns.extend(notes.unknowns.last().cloned());
+/// Adds the known problems and the unknowns. `is_uncertain` says that some settings are a guess.
+fn add_caveats(document: &mut Value, is_uncertain: bool, notes: &mut ImportNotes) {
+    if is_uncertain {
+        for problem in std::mem::take(&mut notes.problems) {
+            notes.unknown(format!(
+                "{} This may follow from a wrong guess.",
+                problem.warning
+            ));
         }
     }
+    if !notes.problems.is_empty() {
+        document["known_problems"] = notes
+            .problems
+            .iter()
+            .map(|problem| escape(&problem.text))
+            .unique()
+            .collect();
+    }
+    let mut unknowns = notes.unknowns.clone();
     for unknown in &mut unknowns {
         unknown.text = escape(&unknown.text);
     }

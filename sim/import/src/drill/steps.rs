@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::drill::servers::ZONES;
 use crate::options::FailoverDrill;
+use crate::process::{ContainerFacts, RestartPolicy};
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
 pub const START: u64 = 10;
@@ -26,8 +27,8 @@ pub struct DrillParameters {
     pub grace_periods: Vec<u64>,
     /// The number of Sentinels that are down, but that their peers still count.
     pub sentinels_down: usize,
-    /// Whether the primary's restart policy starts it again at once.
-    pub restarts_at_once: bool,
+    /// The container of each process that has one.
+    pub containers: Vec<(String, ContainerFacts)>,
     /// Each node with a Sentinel that is replaced together with it.
     pub sidecar_sentinels: Vec<(String, String)>,
 }
@@ -77,10 +78,7 @@ fn drill_steps(
 ) -> Result<DrillTimeline, String> {
     let (primary, replica) = failover_pair(plan);
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
-    let is_quick = drill == FailoverDrill::QuickRestart
-        || drill == FailoverDrill::PrimaryCrash && parameters.restarts_at_once;
-    let window = detection_seconds(plan) + OVERRUN;
-    let lasts = if is_quick { 1 } else { window };
+    let lasts = detection_seconds(plan) + OVERRUN;
     let span = format!("{lasts}s");
     let (what, action) = match drill {
         FailoverDrill::PlannedFailover => {
@@ -104,10 +102,9 @@ fn drill_steps(
                 json!({"host_down": {"node": format!("zone/{zone}"), "lasts": span}}),
             )
         }
-        FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart => (
-            "crashes, and restarts after",
-            json!({"crash": {"node": name, "restart_after": span}}),
-        ),
+        FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart => {
+            return crash(drill, plan, node, parameters);
+        }
         FailoverDrill::HostLoss => (
             "loses its host, which stays silent for",
             json!({"host_down": {"node": name, "lasts": span}}),
@@ -127,7 +124,62 @@ fn drill_steps(
     Ok(DrillTimeline {
         description: format!("The primary {name} {what} {lasts} s."),
         steps: vec![json!({"at": format!("{START}s"), "do": action})],
-        ends_at: START + window,
+        ends_at: START + lasts,
+        recovery: startup_seconds(node) + recovery_seconds(plan, node),
+        moves_service: false,
+    })
+}
+
+/// Kills `node`, and the processes that end with its container.
+fn crash(
+    drill: FailoverDrill,
+    plan: &Plan,
+    node: &NodePlan,
+    parameters: &DrillParameters,
+) -> Result<DrillTimeline, String> {
+    let (name, window) = (&node.name, detection_seconds(plan) + OVERRUN);
+    let own = parameters
+        .containers
+        .iter()
+        .find(|(process, _)| process == name)
+        .map(|(_, facts)| facts);
+    let is_quick = drill == FailoverDrill::QuickRestart;
+    let delay = match own.map(|facts| facts.restart).unwrap_or_default() {
+        RestartPolicy::Never | RestartPolicy::AfterSeconds(2..) if is_quick => {
+            return Err(
+                "quick-restart contradicts the restart policy: choose another --drill".to_owned(),
+            );
+        }
+        RestartPolicy::Never => None,
+        RestartPolicy::AfterSeconds(delay) => Some(delay.max(1)),
+        RestartPolicy::Unstated => Some(if is_quick { 1 } else { window }),
+    };
+    let ends_too = |other: &ContainerFacts| {
+        own.is_some_and(|own| {
+            !own.is_background
+                && other.is_background
+                && (&own.host, &own.container) == (&other.host, &other.container)
+        })
+    };
+    let companions = parameters
+        .containers
+        .iter()
+        .filter(|(_, other)| ends_too(other))
+        .map(|(process, _)| process);
+    let step = |process: &String| {
+        let mut action = json!({"node": process});
+        if let Some(delay) = delay {
+            action["restart_after"] = format!("{delay}s").into();
+        }
+        json!({"at": format!("{START}s"), "do": {"crash": action}})
+    };
+    let outcome = delay.map_or("its restart policy leaves it stopped".to_owned(), |delay| {
+        format!("restarts after {delay} s")
+    });
+    Ok(DrillTimeline {
+        description: format!("The primary {name} crashes, and {outcome}."),
+        steps: [name].into_iter().chain(companions).map(step).collect(),
+        ends_at: START + window.max(delay.unwrap_or(0)),
         recovery: startup_seconds(node) + recovery_seconds(plan, node),
         moves_service: false,
     })

@@ -18,7 +18,7 @@ use crate::process::ProcessConfig;
 use crate::report::InitInputFormat;
 use crate::source::{self, InputPlace, InputText, find_by_path};
 pub use cluster_nodes::ClusterNodesEntry;
-use containers::Manifest;
+use containers::{ClusterCreation, Manifest, PodSpec, ServerPods};
 use detect::{EXPECTED, InitInputContent};
 pub use info::InfoOutput;
 pub use sentinel_reply::SentinelReplyEntry;
@@ -26,7 +26,8 @@ pub use sentinel_reply::SentinelReplyEntry;
 /// The content of all inputs.
 #[derive(Default)]
 pub struct InitInputs {
-    pub manifests: Vec<Manifest>,
+    pub pods: Vec<PodSpec>,
+    pub cluster_creation: Option<ClusterCreation>,
     pub processes: Vec<ProcessConfig>,
     pub infos: Vec<InfoOutput>,
     pub sentinel_replies: Vec<SentinelReplyEntry>,
@@ -40,9 +41,18 @@ impl InitInputs {
     pub fn parse(given: Vec<InputText>, notes: &mut ImportNotes) -> InitInputs {
         let (manifests, mut texts) = separate_manifests(given, notes);
         texts.extend(containers::embedded_files(&manifests));
+        let ServerPods {
+            pods,
+            processes,
+            cluster_creation,
+        } = ServerPods::read(&manifests, &texts, notes);
+        let created = cluster_creation.as_ref().map(|creation| creation.replicas);
         let mut inputs = InitInputs {
-            processes: containers::processes(&manifests, &texts, notes),
-            cluster_replicas: manifests.iter().find_map(Manifest::cluster_replicas),
+            pods,
+            processes,
+            cluster_creation,
+            cluster_replicas: created
+                .or_else(|| manifests.iter().find_map(Manifest::cluster_replicas)),
             ..InitInputs::default()
         };
         let mut files = Vec::new();
@@ -57,23 +67,19 @@ impl InitInputs {
         for (text, file) in &mut files {
             expand_includes(text, file, &texts, notes);
         }
+        let has_embedded_file = files.iter().any(|(text, _)| text.is_embedded);
         files.retain(|(text, _)| !text.is_used.get());
-        if inputs.processes.is_empty() && !files.iter().any(|(text, _)| text.is_embedded) {
-            let is_unused =
-                |_: &&Manifest| !texts.iter().any(|it| it.is_embedded && it.is_used.get());
-            notes.errors.extend(
-                manifests
-                    .iter()
-                    .filter(is_unused)
-                    .map(Manifest::explain_no_server),
-            );
+        if inputs.processes.is_empty() && !has_embedded_file {
+            notes
+                .errors
+                .extend(manifests.iter().map(Manifest::explain_no_server));
         }
         let mut files = join_replies(files.into_iter().map(|(_, file)| file));
         for is_sentinel in [false, true] {
             inputs.give_files_to_containers(is_sentinel, &mut files, notes);
         }
         inputs.processes.extend(files);
-        inputs.manifests = manifests;
+
         inputs
     }
 
@@ -100,16 +106,20 @@ impl InitInputs {
             .filter(|it| it.is_sentinel == file.is_sentinel);
         if of_kind
             .flat_map(|it| &it.container)
-            .any(|it| it.has_config_file)
+            .any(|facts| facts.config_file.is_some() && facts.missing_file.is_none())
         {
             return None;
         }
         if !self.processes.is_empty() {
-            notes.unknown_in_script("start", format!("No container is seen to read {} ({}). The drill assumes that it is in use. Check that \
-                 a container's command names it.",
-                text.path.display(),
-                file.place
-            ));
+            notes.unknown_in_script(
+                "start",
+                format!(
+                    "No container is seen to read {} ({}). The drill assumes that it is in use. \
+                     Check that a container's command names it.",
+                    text.path.display(),
+                    file.place
+                ),
+            );
         }
         notes.errors.extend(errors);
         Some(file)
@@ -135,9 +145,10 @@ impl InitInputs {
             }
             InitInputContent::ParameterGroup(directives) => {
                 notes.warn(
-                    "ElastiCache's own failover logic is not simulated, and neither are the parameters \
-                     that depend on the node type. The drill shows plain servers with your parameters. \
-                     Measure the service with `aws elasticache test-failover`.",
+                    "ElastiCache's own failover logic is not simulated, and neither are \
+                    the parameters that depend on the node type. The drill shows plain servers \
+                    with your parameters. Measure the service with `aws elasticache \
+                    test-failover`.",
                 );
                 (InitInputFormat::Elasticache, reply(directives))
             }
@@ -184,12 +195,15 @@ impl InitInputs {
         let files: Vec<_> = files.extract_if(.., |it| is_of_kind(it)).collect();
         let is_one_each = files.len() == containers.len();
         for (index, process) in containers.into_iter().enumerate() {
-            let Some(facts) = &process.container else {
+            let Some(facts) = &mut process.container else {
                 continue;
             };
-            if files.is_empty() {
-                notes.errors.extend(facts.missing_file.clone());
+            if let Some(text) = facts.missing_file.clone().filter(|_| files.is_empty()) {
+                notes.unknown_in_script("start", text);
             }
+            // The user has supplied the settings that an image hides.
+            facts.is_uncertain &=
+                files.is_empty() || facts.missing_file.is_none() || facts.has_script_doubt;
             let own = if is_one_each {
                 &files[index..=index]
             } else {

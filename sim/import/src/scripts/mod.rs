@@ -1,6 +1,6 @@
-//! Exports the containers of Kubernetes pods as a folder for `--scripts`, and fits a drill to them.
+//! Exports the containers of a deployment as a folder for `--scripts`, and fits a drill to them.
 
-mod containers;
+mod addresses;
 mod passwords;
 mod pods;
 mod scenario;
@@ -8,13 +8,12 @@ mod scenario;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use itertools::Itertools;
 use rebound_host::script_folder::{PODS_FILE, ScriptPodList};
 use rebound_sim::scenario::Plan;
 use serde_json::json;
 
 use self::passwords::PasswordPlaceholders;
-use self::pods::ManifestPod;
+use self::pods::DrillPod;
 use crate::deployment::ImportedDeployment;
 use crate::drill::ImportedDrill;
 
@@ -30,23 +29,30 @@ pub fn export(
     deployment: &ImportedDeployment,
     drill: &ImportedDrill,
 ) -> Result<ScriptedDrill, String> {
-    let objects = deployment
-        .manifests
+    let pods = DrillPod::find_all(deployment, drill)?;
+    let mut files = BTreeMap::new();
+    let mut specs: Vec<_> = pods
         .iter()
-        .flat_map(|manifest| manifest.objects())
-        .collect_vec();
-    let pods = ManifestPod::find_all(&objects, drill).ok_or("scripts can be exported only if every server and Sentinel is in a Kubernetes manifest: use --start-script and --pre-stop-script")?;
-    let (mut files, mut passwords) = (BTreeMap::new(), PasswordPlaceholders::default());
-    let mut specs = pods
-        .iter()
-        .map(|pod| pod.export(&pods, &mut files, &mut passwords))
-        .collect_vec();
-    passwords.mask_all(&mut specs, &mut files);
+        .map(|pod| pod.export(&pods, &mut files))
+        .collect();
+    let secrets = pods.iter().flat_map(|pod| &pod.spec.secrets);
+    PasswordPlaceholders::new(deployment.passwords.iter().chain(secrets))
+        .mask_all(&mut specs, &mut files);
     let plan = scenario::adapt(&drill.plan, &pods)?;
     let list = ScriptPodList {
         schema: ScriptPodList::SCHEMA.to_owned(),
         pods: specs,
     };
     files.insert(PODS_FILE.into(), format!("{:#}\n", json!(list)));
+    addresses::translate(drill, files.values_mut());
+    if let Some((name, _)) = files
+        .values()
+        .find_map(|text| text.split_once('‹')?.1.split_once('›'))
+    {
+        return Err(format!(
+            "the scripts need the value of {name}, which is not in the files: pass the object \
+             that defines it, or the output of `docker compose config`"
+        ));
+    }
     Ok(ScriptedDrill { plan, files })
 }

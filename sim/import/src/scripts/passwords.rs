@@ -6,12 +6,31 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use rebound_host::script_folder::ScriptPod;
 
+use crate::directive::sha256;
+use crate::source::is_listed;
+use crate::template::is_unknown;
+
 const PREFIX: &str = "password-";
-/// A shorter password may be a word such as `redis`, so it is replaced only where one is expected.
-const MIN_DISTINCT_BYTES: usize = 9;
+/// The variables that may equal a password such as `redis` without being one.
+const NAME_VARIABLES: &str = "*HOST* *NAME* *USER *SET *PORT* *MODE *SERVICE *NODES";
+
+/// Returns whether `password` is unlike any word, name or number of a script. Any other is replaced
+/// only where a password is expected.
+fn is_distinct(password: &str) -> bool {
+    let is_word = password
+        .chars()
+        .all(|char| char.is_ascii_lowercase() || "-_".contains(char));
+    password.len()
+        >= if is_word || password.parse::<u64>().is_ok() {
+            9
+        } else {
+            6
+        }
+        || is_unknown(password)
+}
 
 /// Returns whether a variable's name says that its value is a secret.
-pub(super) fn names_password(name: &str) -> bool {
+fn names_password(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     [
         "PASSWORD", "PASSWD", "PASS", "_PWD", "AUTH", "TOKEN", "SECRET", "_KEY",
@@ -30,8 +49,15 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
             .map_or(String::new(), |word: &String| word.to_ascii_lowercase())
     };
     let has = |suffix| before.iter().any(|word| word.ends_with(suffix));
-    let follows_keyword = ["requirepass", "masterauth", "primaryauth", "sentinel-pass"]
-        .contains(&back(0).trim_start_matches('-'))
+    let follows_keyword = [
+        "requirepass",
+        "masterauth",
+        "primaryauth",
+        "sentinel-pass",
+        "tls-key-file-pass",
+        "tls-client-key-file-pass",
+    ]
+    .contains(&back(0).trim_start_matches('-'))
         || back(1) == "auth-pass"
         || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*back(0)));
     let password = if follows_keyword {
@@ -51,11 +77,52 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
 }
 
 /// The passwords seen so far. Equal ones get the same placeholder.
-#[derive(Default)]
 pub(super) struct PasswordPlaceholders(Vec<String>);
 
 impl PasswordPlaceholders {
-    pub(super) fn replace(&mut self, password: &str) -> String {
+    /// Starts with the passwords that the readers have found in settings and Secrets.
+    pub(super) fn new<'p>(known: impl Iterator<Item = &'p String>) -> PasswordPlaceholders {
+        let mut placeholders = PasswordPlaceholders(Vec::new());
+
+        for password in known {
+            placeholders.replace(password);
+        }
+        placeholders
+    }
+
+    fn is_known(&self, name: &str, value: &str) -> bool {
+        self.0.iter().any(|known| known == value) && !is_listed(name, NAME_VARIABLES)
+    }
+
+    /// Masks a variable or a file that is a password as a whole.
+    fn mask_value(&mut self, name: &str, value: &mut String) {
+        let password = value.trim_end_matches('\n');
+
+        let is_named = names_password(name) && !is_listed(password, "yes no true false /*");
+        if self.is_known(name, password) || is_named || password.starts_with("‹Secret.") {
+            *value = self.replace(password);
+        }
+    }
+
+    /// Replaces the hashes in ACL rules with those of placeholders.
+    fn mask_hashes(&mut self, text: &mut String) {
+        let hashes = text
+            .split('#')
+            .skip(1)
+            .filter_map(|rest| rest.get(..64))
+            .filter(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        for hash in hashes.map(str::to_owned).unique().collect_vec() {
+            let password = self
+                .0
+                .iter()
+                .find(|known| sha256(known) == hash)
+                .unwrap_or(&hash)
+                .clone();
+            *text = text.replace(&hash, &sha256(&self.replace(&password)));
+        }
+    }
+
+    fn replace(&mut self, password: &str) -> String {
         let password = password.trim_end_matches('\n');
         if password.is_empty()
             || password
@@ -87,7 +154,15 @@ impl PasswordPlaceholders {
                 .rev()
                 .join(&self.replace(password)),
             None if words.len() > 1 && word.contains([' ', '\n']) => self.mask_text(word),
-            None => word.clone(),
+
+            None => match word.trim_end_matches(';').split_once('=') {
+                Some((name, value)) if self.is_known(name, value) => word.replacen(
+                    &format!("={value}"),
+                    &format!("={}", self.replace(value)),
+                    1,
+                ),
+                Some(_) | None => word.clone(),
+            },
         };
         words.iter().enumerate().map(mask).collect()
     }
@@ -117,12 +192,15 @@ impl PasswordPlaceholders {
         masked
     }
 
-    /// Masks the places that expect a password, and then every other occurrence of a long one.
+    /// Masks the places that expect a password, and then every other occurrence of a distinct one.
     pub(super) fn mask_all(
         &mut self,
         pods: &mut [ScriptPod],
         files: &mut BTreeMap<PathBuf, String>,
     ) {
+        files
+            .values_mut()
+            .for_each(|text| self.mask_value("", text));
         let mut texts = files.values_mut().collect_vec();
         for container in pods.iter_mut().flat_map(|pod| &mut pod.containers) {
             for words in [
@@ -133,16 +211,28 @@ impl PasswordPlaceholders {
                 *words = self.mask_words(words);
                 texts.extend(words);
             }
+            container
+                .variables
+                .iter_mut()
+                .for_each(|(name, value)| self.mask_value(name, value));
             texts.extend(container.variables.values_mut());
         }
         for text in &mut texts {
             **text = self.mask_text(text);
+            self.mask_hashes(text);
+            for password in self.0.clone() {
+                // The default of a variable.
+                **text = text.replace(
+                    &format!(":-{password}}}"),
+                    &format!(":-{}}}", self.replace(&password)),
+                );
+            }
         }
         let distinct = self
             .0
             .clone()
             .into_iter()
-            .filter(|password| password.len() >= MIN_DISTINCT_BYTES);
+            .filter(|password| is_distinct(password));
         for password in distinct.sorted_by_key(String::len).rev() {
             let placeholder = self.replace(&password);
             for text in &mut texts {

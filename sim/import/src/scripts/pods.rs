@@ -1,189 +1,249 @@
-//! The pods of a drill in the manifests, with their labels, Services and start order.
+//! Describes the pods of a drill in the format of `pods.json`.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
-use rebound_host::script_folder::{ScriptContainerRole, ScriptPod, VolumeLifetime};
-use rebound_sim::scenario::ManifestNode;
+use rebound_host::script_folder::{
+    IMAGE_DIRECTORY, POD_IP_REFERENCE, ScriptContainer, ScriptContainerRole, ScriptMount,
+    ScriptMountSource, ScriptPod, VOLUMES_DIRECTORY, VolumeLifetime, leads_downward,
+};
 
-use super::containers::{ContainerExporter, mount_data_directory};
-use super::passwords::PasswordPlaceholders;
+use crate::deployment::ImportedDeployment;
 use crate::drill::ImportedDrill;
-use crate::process::{ContainerFacts, DataStorage};
+use crate::files::containers::{
+    ContainerEntry, ContainerMount, ContainerSpec, PodSpec, path_below,
+};
+use crate::process::{ContainerFacts, DataStorage, RestartPolicy};
+use crate::source::InputLine;
+use crate::template::address_of;
 
-pub(super) fn text(node: &ManifestNode) -> &str {
-    node.text().unwrap_or_default()
+/// The user of Bitnami's images.
+const BITNAMI_USER: u32 = 1_001;
+
+/// A pod that takes part in a drill.
+pub(super) struct DrillPod<'d> {
+    pub(super) spec: &'d PodSpec,
+    /// Its servers with their names in the scenario, the node first. There is at least one.
+    pub(super) members: Vec<&'d (String, ContainerFacts)>,
 }
 
-pub(super) fn name_of(object: &ManifestNode) -> &str {
-    text(&object["metadata"]["name"])
-}
-
-/// One pod of a workload.
-pub(super) struct ManifestPod<'m> {
-    pub(super) name: &'m str,
-    /// Its servers with their names in the scenario, the node first.
-    pub(super) members: Vec<&'m (String, ContainerFacts)>,
-    pub(super) template: &'m ManifestNode,
-    workload: &'m ManifestNode,
-    objects: &'m [&'m ManifestNode],
-}
-
-fn template_of(object: &ManifestNode) -> &ManifestNode {
-    if object["spec"].has("template") {
-        &object["spec"]["template"]
-    } else {
-        object
-    }
-}
-
-impl<'m> ManifestPod<'m> {
-    /// Returns the pods by ordinal, or `None` if a process of the drill is in none.
+impl<'d> DrillPod<'d> {
     pub(super) fn find_all(
-        objects: &'m [&'m ManifestNode],
-        drill: &'m ImportedDrill,
-    ) -> Option<Vec<ManifestPod<'m>>> {
-        let mut pods = Vec::new();
-        for (_, facts) in drill.containers.iter().unique_by(|(_, facts)| &facts.host) {
-            let workload = *objects.iter().find(|object| {
-                name_of(object) == facts.workload && template_of(object)["spec"].has("containers")
-            })?;
-            let members = drill
+        deployment: &'d ImportedDeployment,
+        drill: &'d ImportedDrill,
+    ) -> Result<Vec<DrillPod<'d>>, &'static str> {
+        let distinct = drill
+            .containers
+            .iter()
+            .unique_by(|(_, facts)| (&facts.host, &facts.container));
+        if distinct.count() != drill.plan.nodes.len() + drill.plan.sentinels().count() {
+            return Err(
+                "scripts can be exported only if every server and Sentinel has a \
+                container of its own in the files: use --start-script and --pre-stop-script",
+            );
+        }
+        let pods = deployment.pods.iter().map(|spec| DrillPod {
+            spec,
+            members: drill
                 .containers
                 .iter()
-                .filter(|(_, other)| other.host == facts.host)
-                .collect();
-            pods.push(ManifestPod {
-                name: &facts.host,
-                members,
-                template: template_of(workload),
-                workload,
-                objects,
-            });
-        }
-        pods.sort_by_key(|pod| (pod.name.len(), pod.name));
-        (drill.containers.len() == drill.plan.nodes.len() + drill.plan.sentinels().count())
-            .then_some(pods)
+                .filter(|(_, facts)| facts.host == spec.facts.host)
+                .collect(),
+        });
+        Ok(pods.filter(|pod| !pod.members.is_empty()).collect())
     }
 
-    pub(super) fn namespace(&self) -> &str {
-        self.workload["metadata"]["namespace"]
-            .text()
-            .unwrap_or("default")
-    }
-
-    /// Returns the objects of one kind in its namespace.
-    pub(super) fn neighbours(&self, kind: &str) -> impl Iterator<Item = &'m ManifestNode> {
-        self.objects.iter().copied().filter(move |object| {
-            text(&object["kind"]) == kind
-                && object["metadata"]["namespace"]
-                    .text()
-                    .is_none_or(|own| own == self.namespace())
-        })
-    }
-
-    pub(super) fn label(&self, key: &str) -> Option<&str> {
-        match key {
-            "statefulset.kubernetes.io/pod-name" => Some(self.name),
-            "apps.kubernetes.io/pod-index" => self.name.rsplit('-').next(),
-            _ => self.template["metadata"]["labels"][key].text(),
-        }
-    }
-
-    /// Returns the Services that select it.
-    pub(super) fn services(&self) -> impl Iterator<Item = &'m ManifestNode> {
-        self.neighbours("Service").filter(|service| {
-            let selector = service["spec"]["selector"].fields();
-            !selector.is_empty()
-                && selector
-                    .iter()
-                    .all(|(key, value)| self.label(key) == value.text())
-        })
-    }
-
-    pub(super) fn service_dns_name(&self, service: &str) -> String {
-        format!("{service}.{}.svc.cluster.local", self.namespace())
-    }
-
-    pub(super) fn dns_name(&self) -> Option<String> {
-        let service = self.workload["spec"]["serviceName"]
-            .text()
-            .filter(|name| !name.is_empty())?;
-        Some(format!("{}.{}", self.name, self.service_dns_name(service)))
-    }
-
-    pub(super) fn starts_in_order(&self) -> bool {
-        text(&self.workload["kind"]) == "StatefulSet"
-            && text(&self.workload["spec"]["podManagementPolicy"]) != "Parallel"
-    }
-
-    /// Returns the longest initial delay of a probe that readiness depends on.
-    pub(super) fn ready_after_seconds(&self) -> u16 {
-        let containers = self.template["spec"]["containers"].items().iter();
-        let probes = containers
-            .flat_map(|container| [&container["readinessProbe"], &container["startupProbe"]]);
-        probes
-            .filter_map(|probe| text(&probe["initialDelaySeconds"]).parse().ok())
-            .max()
-            .unwrap_or(0)
-    }
-
-    /// Describes the pod for `pods.json`, and adds its mounted `files`.
+    /// Describes the pod, and adds its `files`.
     pub(super) fn export(
         &self,
-        all: &[ManifestPod<'_>],
+        all: &[DrillPod<'_>],
         files: &mut BTreeMap<PathBuf, String>,
-        passwords: &mut PasswordPlaceholders,
     ) -> ScriptPod {
-        let mut exporter = ContainerExporter {
-            pod: self,
-            files,
-            passwords,
-        };
-        let mut containers = Vec::new();
-        for list in ["initContainers", "containers"] {
-            for container in self.template["spec"][list].items() {
-                let member = self
-                    .members
-                    .iter()
-                    .find(|(_, facts)| facts.container == text(&container["name"]));
-                let role = match member {
-                    Some((name, _)) => ScriptContainerRole::Server(name.clone()),
-                    None if list == "initContainers" && !container.has("restartPolicy") => {
-                        ScriptContainerRole::Init
-                    }
-                    // A metrics exporter only reads.
-                    None if text(&container["image"]).contains("exporter") => continue,
-                    None => ScriptContainerRole::Sidecar,
-                };
-                containers.push(exporter.export(container, role));
-            }
-        }
-        let (first, facts) = self.members[0];
-        if !first.starts_with("sentinel/") {
-            mount_data_directory(&mut containers, &facts.container);
-        }
-        let earlier = all.iter().take_while(|other| other.name != self.name);
+        let (spec, facts) = (self.spec, &self.members[0].1);
+        let earlier = all
+            .iter()
+            .map(|other| other.spec)
+            .take_while(|other| other.facts.host != facts.host);
         let predecessor = earlier
-            .filter(|other| self.starts_in_order() && std::ptr::eq(other.workload, self.workload))
+            .filter(|other| spec.starts_in_order && other.facts.workload == facts.workload)
             .last();
         ScriptPod {
-            name: self.name.to_owned(),
-            dns_name: self.dns_name(),
-            starts_after: predecessor.map(|pod| pod.name.to_owned()),
-            ready_after_seconds: self.ready_after_seconds(),
-            reuses_containers: false,
-            restarts_servers: matches!(
-                text(&self.template["spec"]["restartPolicy"]),
-                "" | "Always"
-            ),
+            name: spec.host_name.clone(),
+            dns_name: spec.dns_name.clone(),
+            starts_after: predecessor.map(|pod| pod.host_name.clone()),
+            ready_after_seconds: spec.ready_after_seconds,
+            reuses_containers: !facts.is_pod,
+            restarts_servers: matches!(facts.restart, RestartPolicy::AfterSeconds(_)),
             data: match facts.storage {
                 DataStorage::Persistent => VolumeLifetime::Persistent,
                 DataStorage::Pod => VolumeLifetime::Pod,
                 DataStorage::Container => VolumeLifetime::Container,
             },
-            containers,
+            containers: spec
+                .containers
+                .iter()
+                .map(|container| self.export_container(container, files))
+                .collect(),
         }
     }
+
+    fn export_container(
+        &self,
+        container: &ContainerSpec,
+        files: &mut BTreeMap<PathBuf, String>,
+    ) -> ScriptContainer {
+        let text = |text: &str| text.replace(&address_of(&self.spec.facts.host), POD_IP_REFERENCE);
+        let words = |words: &[InputLine]| words.iter().map(|word| text(&word.text)).collect_vec();
+        let image = &container.image;
+        let mut variables: BTreeMap<_, _> = container
+            .variables
+            .exported()
+            .map(|(name, value)| (name, text(&value)))
+            .collect();
+        let mut command = words(&container.command());
+        if image.is_bitnami {
+            // The Dockerfiles set this variable, and the entry points fail without it.
+            variables.insert("BITNAMI_APP_NAME".to_owned(), image.name.clone());
+            if container.entrypoint.is_empty() {
+                command.insert(
+                    0,
+                    format!("/opt/bitnami/scripts/{}/entrypoint.sh", image.name),
+                );
+            }
+        } else if command.is_empty()
+            || container.has_default_program() && !image.resembles_official()
+        {
+            // A run names this file as missing, until the user supplies it.
+            command.insert(0, format!("/{}-entrypoint", image.name));
+        }
+        let mut mounts = container
+            .mounts
+            .iter()
+            .unique_by(|mount| &mount.target)
+            .map(|mount| self.export_mount(mount, files))
+            .collect_vec();
+        mounts.extend(self.export_image_files(container, files));
+        ScriptContainer {
+            name: container.name.clone(),
+            image: image.reference.clone(),
+            role: match self
+                .members
+                .iter()
+                .find(|(_, facts)| facts.container == container.name)
+            {
+                Some((name, _)) => ScriptContainerRole::Server(name.clone()),
+                None if container.is_init => ScriptContainerRole::Init,
+                None => ScriptContainerRole::Sidecar,
+            },
+            command,
+            post_start: words(&container.post_start),
+            pre_stop: words(&container.pre_stop),
+            directory: container.directory().to_owned(),
+            user: container
+                .user
+                .unwrap_or(if image.is_bitnami { BITNAMI_USER } else { 0 }),
+            sh_is_bash: image.has_busybox(),
+            variables,
+            mounts,
+        }
+    }
+
+    /// Returns the path below `volumes` for the source of a mount, or for a file in it.
+    fn volume_path(&self, source: &str) -> String {
+        let parts = source
+            .split(['/', ':'])
+            .filter(|part| !["", "."].contains(part));
+        format!(
+            "{}.{}",
+            self.spec.facts.workload,
+            parts
+                .map(|part| if part == ".." { "parent" } else { part })
+                .join("/")
+                .replacen('/', if source.contains(':') { "/" } else { "." }, 1)
+        )
+    }
+
+    fn export_mount(
+        &self,
+        mount: &ContainerMount,
+        files: &mut BTreeMap<PathBuf, String>,
+    ) -> ScriptMount {
+        let mut has_files = false;
+        for (source, entry) in &self.spec.volumes {
+            if let (Some(_), ContainerEntry::File(text)) =
+                (path_below(source, &mount.source), entry)
+            {
+                add_file(
+                    files,
+                    VOLUMES_DIRECTORY,
+                    &self.volume_path(source),
+                    text.concat(),
+                );
+                has_files = true;
+            }
+        }
+        let path = self.volume_path(&mount.source);
+        ScriptMount {
+            path: mount.target.clone(),
+            source: match mount.storage {
+                _ if !has_files && self.data_source() == Some(&mount.source) => {
+                    ScriptMountSource::Data
+                }
+                DataStorage::Persistent => ScriptMountSource::Persistent(path),
+                DataStorage::Pod | DataStorage::Container => ScriptMountSource::Pod(path),
+            },
+            read_only: mount.is_read_only,
+        }
+    }
+
+    /// Returns the source of the volume at the data directory of the pod's node.
+    fn data_source(&self) -> Option<&String> {
+        let (name, facts) = self.members[0];
+        let server = self.spec.containers.iter().find(|container| {
+            container.name == facts.container && !name.starts_with("sentinel/")
+        })?;
+        server
+            .mounts
+            .iter()
+            .find(|mount| mount.target == facts.directory && !mount.is_read_only)
+            .map(|mount| &mount.source)
+    }
+
+    /// Adds the files of a Dockerfile. All containers share `image`, so a file that differs from
+    /// another container's becomes a mount.
+    fn export_image_files(
+        &self,
+        container: &ContainerSpec,
+        files: &mut BTreeMap<PathBuf, String>,
+    ) -> Vec<ScriptMount> {
+        let mut mounts = Vec::new();
+        for (path, entry) in &container.image_files {
+            let (Some(relative), ContainerEntry::File(text)) = (path.strip_prefix('/'), entry)
+            else {
+                continue;
+            };
+            if !add_file(files, IMAGE_DIRECTORY, relative, text.concat()) {
+                let source = format!("{}.image{path}", container.name);
+                add_file(files, VOLUMES_DIRECTORY, &source, text.concat());
+                mounts.push(ScriptMount {
+                    path: path.clone(),
+                    source: ScriptMountSource::Pod(source),
+                    read_only: false,
+                });
+            }
+        }
+        mounts
+    }
+}
+
+/// Adds a file, unless its path is taken or would leave the folder. Returns whether it is there.
+fn add_file(
+    files: &mut BTreeMap<PathBuf, String>,
+    directory: &str,
+    path: &str,
+    text: String,
+) -> bool {
+    let path = Path::new(directory).join(path);
+    leads_downward(&path) && *files.entry(path).or_insert_with(|| text.clone()) == text
 }

@@ -2,22 +2,24 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use rebound_sim::scenario::{Plan, parse};
 use serde_json::{Value, json};
 
-use super::pods::{ManifestPod, name_of, text};
+use super::pods::DrillPod;
+use crate::deployment::network::is_host_name;
 
 /// The seconds that a drill allows for the scripts of one pod.
 const SCRIPT_SECONDS: u64 = 20;
 /// The latest end of the load, in seconds, that leaves time to settle within an hour.
 const LATEST_END: u64 = 3_450;
 
-pub(super) fn adapt(plan: &Plan, pods: &[ManifestPod<'_>]) -> Result<Plan, String> {
+pub(super) fn adapt(plan: &Plan, pods: &[DrillPod<'_>]) -> Result<Plan, String> {
     let mut document = Value::clone(&plan.written);
-    document["dns"]["records"] = dns_records(pods).into();
+    document["dns"]["records"] = dns_records(plan, pods).into();
     let ready = pods
         .iter()
-        .map(ManifestPod::ready_after_seconds)
+        .map(|pod| pod.spec.ready_after_seconds)
         .max()
         .unwrap_or(0);
     let written = plan.written["timeline"]
@@ -37,7 +39,7 @@ pub(super) fn adapt(plan: &Plan, pods: &[ManifestPod<'_>]) -> Result<Plan, Strin
     }
     document["timeline"] = steps.into();
     let is_sequential = is_rolling
-        || (written.iter().any(terminates) && pods.iter().any(ManifestPod::starts_in_order));
+        || (written.iter().any(terminates) && pods.iter().any(|pod| pod.spec.starts_in_order));
     let extra = if is_sequential {
         pods.len() as u64 * (SCRIPT_SECONDS + u64::from(ready))
     } else {
@@ -59,18 +61,28 @@ pub(super) fn adapt(plan: &Plan, pods: &[ManifestPod<'_>]) -> Result<Plan, Strin
 }
 
 /// Returns a record for each pod and Service. A Service of several pods leads only to the ready ones.
-fn dns_records(pods: &[ManifestPod<'_>]) -> Vec<Value> {
+fn dns_records(plan: &Plan, pods: &[DrillPod<'_>]) -> Vec<Value> {
     let mut targets: BTreeMap<(String, bool), Vec<&str>> = BTreeMap::new();
     for pod in pods {
-        let services = pod.services().map(|service| {
-            (
-                pod.service_dns_name(name_of(service)),
-                text(&service["spec"]["publishNotReadyAddresses"]) != "true",
-            )
-        });
-        for key in services.chain(pod.dns_name().map(|name| (name, false))) {
+        let spec = pod.spec;
+        let own = spec
+            .dns_name
+            .iter()
+            .chain((!spec.facts.is_pod).then_some(&spec.host_name))
+            .map(|name| (name.clone(), false));
+        let names = spec.service_names.iter().cloned().chain(own).unique();
+        // The names of nodes resolve anyway.
+        for key in names.filter(|(name, _)| {
+            is_host_name(name) && (spec.facts.is_pod || plan.dns().find(name).is_none())
+        }) {
             targets.entry(key).or_default().push(&pod.members[0].0);
         }
     }
-    targets.into_iter().map(|((name, needs_readiness), all)| json!({"name": name, "leads_to": all, "vanish": needs_readiness && all.len() > 1})).collect()
+    targets
+        .into_iter()
+        .map(|((name, needs_readiness), all)| {
+            let vanish = needs_readiness && all.len() > 1;
+            json!({"name": name, "leads_to": all, "vanish": vanish})
+        })
+        .collect()
 }

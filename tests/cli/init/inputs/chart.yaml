@@ -31,12 +31,19 @@ data:
     esac
     exec valkey-server /files/valkey.conf "${FLAGS[@]}"
 ---
+apiVersion: v1
+kind: Service
+metadata: {name: db}
+spec: {clusterIP: None, selector: {app: db}}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: db}
 spec:
   replicas: 4
+  serviceName: db
   template:
+    metadata: {labels: {app: db}}
     spec:
       terminationGracePeriodSeconds: 45
       initContainers:
@@ -49,6 +56,7 @@ spec:
             - sh
             - -ec
             - |
+              [ -f /out/live.conf ] && exit
               sed 's/QUORUM/3/' /files/sentinel.conf > /out/live.conf
               cat >> /out/live.conf <<END
               sentinel auth-pass shop $PASSWORD

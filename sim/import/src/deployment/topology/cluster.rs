@@ -27,6 +27,16 @@ pub fn nodes(
     }
     let entries = &deployment.cluster_nodes;
     let is_complete = !deployment.containers.is_empty() || members.len() >= 2 * ASSUMED_SHARDS;
+    if let Some(creation) = deployment.cluster_creation.as_ref().filter(|creation| {
+        entries.is_empty() && creation.nodes.is_some_and(|nodes| nodes != members.len())
+    }) {
+        notes.unknown(format!(
+            "{}: this command does not name the {} that the drill has. Pass the output of \
+             CLUSTER NODES as well.",
+            creation.place,
+            count(members.len() as u64, "node")
+        ));
+    }
     let shards = match (entries.is_empty(), replicas) {
         (true, _) if is_complete => {
             created_shards(&members, replicas.or(deployment.cluster_replicas), notes)
@@ -52,7 +62,8 @@ pub fn nodes(
     }
     if kept == 0 {
         return Err(format!(
-            "the cluster has no usable shard: expected a primary with fewer than {MAX_NODES} replicas"
+            "the cluster has no usable shard: expected a primary with fewer than {MAX_NODES} \
+             replicas"
         ));
     }
     if kept < total {
@@ -85,8 +96,8 @@ fn created_shards(
     }
     .max(1);
     notes.assume(format!(
-        "The cluster has {} in {}, with the primaries first (--replicas). Pass the output of CLUSTER \
-         NODES for yours.",
+        "The cluster has {} in {}, with the primaries first (--replicas). Pass the output of \
+         CLUSTER NODES for yours.",
         count(members.len() as u64, "node"),
         count(shards as u64, "shard")
     ));
@@ -160,8 +171,8 @@ pub fn leaves_slots_uncovered(nodes: &[ImportedNode]) -> bool {
 
 fn assumed_shards(replicas: usize, notes: &mut ImportNotes) -> Vec<Vec<ImportedNode>> {
     notes.assume(format!(
-        "The cluster has {ASSUMED_SHARDS} shards with {} each. Pass the output of CLUSTER NODES for \
-         yours.",
+        "The cluster has {ASSUMED_SHARDS} shards with {} each. Pass the output of CLUSTER NODES \
+         for yours.",
         count(replicas as u64, "replica")
     ));
     let node = |shard, ordinal| ImportedNode {
@@ -225,8 +236,8 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
         .iter()
         .any(|it| it.is_migrating || it.has_flag("fail"))
     {
-        let text =
-            "The cluster starts healthy: every slot's owner is up, and no slot is migrating.";
+        let text = "The cluster starts healthy: every slot's owner is up, and no slot is \
+            migrating.";
         notes.assume(text);
     }
     shards

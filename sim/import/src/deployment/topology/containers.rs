@@ -8,7 +8,8 @@ use crate::deployment::ImportedDeployment;
 use crate::deployment::network::{is_host_name, is_loopback};
 use crate::deployment::settings::{ImportedSettings, node_name};
 use crate::notes::ImportNotes;
-use crate::template::find_placeholder;
+use crate::process::ContainerFacts;
+use crate::template::{UNKNOWN_OUTPUT, find_placeholder, host_of, is_unknown};
 
 /// Returns the name of the server at `index`: that of its container, if that is valid and unique.
 pub fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
@@ -79,6 +80,52 @@ fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
     }
 }
 
+/// Returns whether the cluster's DNS has the name `host`, which starts with that of `pod` or of one
+/// of its Services.
+fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
+    let mut labels = host.split('.');
+    let first = labels.next().unwrap_or_default();
+    let has_service = pod.aliases.iter().any(|alias| alias == first)
+        || first == pod.host
+            && pod.subdomain.is_some()
+            && labels.next() == pod.subdomain.as_deref();
+    has_service
+        && labels
+            .next()
+            .zip(pod.namespace.as_deref())
+            .is_none_or(|(named, own)| named == own)
+}
+
+/// Notes the reason why `host` may not lead to the server at `index`, whose name it resembles.
+fn check_name(servers: &[&ImportedSettings], index: usize, host: &str, notes: &mut ImportNotes) {
+    let Some(facts) = servers[index]
+        .container
+        .as_ref()
+        .filter(|_| is_host_name(host))
+    else {
+        return;
+    };
+    let named = servers
+        .iter()
+        .filter(|server| find_by_name(&[server], host).is_some());
+    let mistake = if facts.is_pod && !resolves_in_cluster(facts, host) {
+        "resolves through no Service in the files. Check serviceName, the selector and the \
+         namespace, or pass that Service"
+    } else if !named
+        .flat_map(|server| &server.container)
+        .map(|other| &other.host)
+        .all_equal()
+    {
+        "leads to several servers. Name only the primary"
+    } else {
+        return;
+    };
+    notes.unknown(format!(
+        "{}: {host} {mistake}. The drill assumes that it leads to {}.",
+        facts.place, facts.host
+    ));
+}
+
 /// Returns the index of the server to which an address leads, and notes a wrong address.
 fn resolve_address(
     deployment: &ImportedDeployment,
@@ -88,7 +135,31 @@ fn resolve_address(
 ) -> Option<usize> {
     const FIX: &str = "Check replicaof and `sentinel monitor`";
     let listens = |server: &&ImportedSettings| server.network.may_listen_on(port);
-    let by_name = find_by_name(servers, host);
+    let by_name = find_by_name(servers, host_of(host)).map(|(first, is_forwarded)| {
+        check_name(servers, first, host, notes);
+        // Several servers can share an address.
+        let machine = |index: usize| {
+            servers[index]
+                .container
+                .as_ref()
+                .map(ContainerFacts::network_namespace)
+        };
+        let listener = servers
+            .iter()
+            .positions(listens)
+            .find(|index| machine(*index) == machine(first));
+        (listener.unwrap_or(first), is_forwarded)
+    });
+    let host = host_of(host);
+    if is_unknown(host) && !host.contains(UNKNOWN_OUTPUT) {
+        notes.unknown(format!(
+            "{}: the address {} is not in the files. The drill assumes that it leads to the \
+             primary. Pass the object that defines it, or the output of `docker compose \
+             config`.",
+            servers[0].place.file,
+            host.to_ascii_uppercase()
+        ));
+    }
     let by_port = servers.iter().positions(listens).exactly_one().ok();
     match (
         node_name(host, port).filter(|_| find_placeholder(host).is_none()),
@@ -115,10 +186,16 @@ fn resolve_address(
             "{name} is not the address of any server or Service in the files. {FIX}, or pass the \
              file that defines it."
         )),
-        (Some(name), None) if by_port.is_none() => notes.warn(format!(
-            "{name} is not the address of any container in the files. The drill assumes that it \
-             leads to the primary. {FIX}."
-        )),
+        (Some(name), None) if by_port.is_none() && !notes.is_ignored(host) => {
+            notes.unknown(format!(
+                "{}: {name} is not the address of any container in the files. {FIX}. If it leads \
+                 to the primary, as the drill assumes, pass --ignore {host}.",
+                servers[0].place.file
+            ))
+        }
+        (Some(name), None) => {
+            notes.assume(format!("{name} leads to a published port of the primary."))
+        }
         _ => {}
     }
     by_name.map(|(index, _)| index).or(by_port)
@@ -165,7 +242,11 @@ pub fn nodes(
         .last()
         .unwrap_or(start);
     if targets > 1 {
-        notes.problem(format!("The Sentinels monitor different servers. Give every `sentinel monitor` the address of {}.", names[primary]));
+        notes.problem(format!(
+            "The Sentinels monitor different servers. Give every `sentinel monitor` the address \
+             of {}.",
+            names[primary]
+        ));
     } else if monitored.is_some_and(|it| it != primary) {
         notes.problem(format!(
             "The Sentinels monitor the replica {}. Give `sentinel monitor` the address of {}.",
@@ -184,29 +265,34 @@ pub fn nodes(
             .as_ref()
             .map_or("", |it| &it.workload)
     };
+    let known = known_replicas(deployment, &servers);
     for (index, parent) in parents.iter_mut().enumerate() {
         if index == primary {
             *parent = None;
-        } else if servers[index].is_replica() {
+        } else if servers[index].is_replica() || known.contains(&index) {
             *parent = parent.filter(|it| *it != index).or(Some(primary));
+        } else if servers[index].is_uncertain() {
+            *parent = Some(primary);
+            notes.assume(format!(
+                "The servers whose settings are a guess replicate {}.",
+                names[primary]
+            ));
         } else if workload(index) == workload(primary) {
             *parent = Some(primary);
-            notes.unknown_in_script("start", format!("No instance of {} is seen to get replicaof, so each may be a primary with its own data. \
-                 The drill assumes that the others replicate {}. If nothing arranges that, add \
-                 replicaof to their start script.",
-                workload(index), names[primary]
-            ));
+            notes.unknown_in_script(
+                "start",
+                format!(
+                    "No instance of {} is seen to get replicaof, so each may be a primary with \
+                     its own data. The drill assumes that the others replicate {}. If nothing \
+                     arranges that, add replicaof to their start script.",
+                    workload(index),
+                    names[primary]
+                ),
+            );
         }
     }
     let order = replication_tree(&parents, primary);
-    let others = (0..servers.len())
-        .filter(|it| !order.contains(it))
-        .map(workload)
-        .unique()
-        .join(", ");
-    if !others.is_empty() {
-        notes.warn(format!("The drill leaves out the servers that do not replicate {}: {others}. A replica needs replicaof.", names[primary]));
-    }
+    warn_of_others(&servers, &order, &names[primary], notes);
     let node = |index: usize| ImportedNode {
         name: names[index].clone(),
         replica_of: parents[index].map(|it| names[it].clone()),
@@ -218,6 +304,36 @@ pub fn nodes(
         resize(&mut nodes, replicas + 1);
     }
     nodes
+}
+
+/// Returns the servers in `known-replica` lines, which Sentinel turns into replicas.
+fn known_replicas(deployment: &ImportedDeployment, servers: &[&ImportedSettings]) -> Vec<usize> {
+    deployment
+        .service
+        .replicas
+        .iter()
+        .filter_map(|name| Some(find_by_name(servers, name.split(':').next()?)?.0))
+        .collect()
+}
+
+/// Names the servers that are not in `order`.
+fn warn_of_others(
+    servers: &[&ImportedSettings],
+    order: &[usize],
+    primary: &str,
+    notes: &mut ImportNotes,
+) {
+    let others = (0..servers.len())
+        .filter(|index| !order.contains(index))
+        .filter_map(|index| Some(&servers[index].container.as_ref()?.workload))
+        .unique()
+        .join(", ");
+    if !others.is_empty() {
+        notes.warn(format!(
+            "The drill leaves out the servers that do not replicate {primary}: {others}. A replica \
+             needs replicaof.",
+        ));
+    }
 }
 
 /// Returns `root` and all servers that replicate it, each after its own primary.

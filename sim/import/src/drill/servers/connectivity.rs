@@ -117,7 +117,13 @@ impl DrillServers {
     ) {
         let shares_loopback = self.shares_loopback(deployment);
         if shares_loopback == Some(true) {
-            return notes.assume("Everything runs on one machine, because all addresses are loopback addresses. The drill gives each process its own.");
+            if deployment.containers.is_empty() {
+                notes.assume(
+                    "Everything runs on one machine, because all addresses are loopback \
+                     addresses. The drill gives each process its own.",
+                );
+            }
+            return;
         }
         for settings in self.settings() {
             let may_hide_password = settings.has_include
@@ -143,14 +149,47 @@ impl DrillServers {
             .chain(self.replicated())
             .filter(|it| is_loopback(it.host))
         {
-            notes.problem_at(&reference.sender.place.file, format!(
-                "`{}` has a loopback address, which leads each machine or container to itself. Give it the primary's address.",
-                reference.setting
-            ));
+            notes.problem_at(
+                &reference.sender.place.file,
+                format!(
+                    "`{}` has a loopback address, which leads each machine or container to \
+                     itself. Give it the primary's address.",
+                    reference.setting
+                ),
+            );
         }
     }
 
     fn check_announcements(&self, notes: &mut ImportNotes) {
+        for settings in self
+            .nodes
+            .iter()
+            .map(|node| &node.settings)
+            .filter(|settings| settings.container.is_some() && !self.sentinels.is_empty())
+        {
+            let network = &settings.network;
+            if let Some(port) = network.get("replica-announce-port").filter(|port| {
+                port.value() != "0"
+                    && network.get("replica-announce-ip").is_none()
+                    && !network.may_listen_on(&port.value())
+            }) {
+                notes.unknown(port.error(
+                    "the server announces its container's address with a port on which it does \
+                     not listen, but Sentinel reaches it in the drill. Announce its own port.",
+                ));
+            }
+        }
+        if self.settings().any(|settings| {
+            [
+                "replica-announce-ip",
+                "cluster-announce-ip",
+                "sentinel announce-ip",
+            ]
+            .iter()
+            .any(|name| settings.network.get(name).is_some())
+        }) {
+            notes.assume("Each announced address leads to the process that announces it.");
+        }
         // Nodes without a file of their own have a copy of another's settings.
         let described = self.nodes.iter().map(|it| &it.settings).unique_by(|it| {
             (
@@ -163,7 +202,10 @@ impl DrillServers {
             .duplicates();
         for name in names.filter(|it| !self.sentinels.is_empty() && find_placeholder(it).is_none())
         {
-            notes.problem(format!("Several servers announce {name}, so Sentinel sees only one. Give each its own replica-announce-ip or replica-announce-port."));
+            notes.problem(format!(
+                "Several servers announce {name}, so Sentinel sees only one. Give each its own \
+                 replica-announce-ip or replica-announce-port."
+            ));
         }
     }
 
@@ -174,9 +216,15 @@ impl DrillServers {
         };
         let fix = "Give `sentinel monitor` the primary's address in every file";
         if self.monitored().any(|it| it.contradicts(&first)) {
-            notes.problem(format!("The Sentinels monitor different addresses, and agree on a failure only for the same one. {fix}."));
+            notes.problem(format!(
+                "The Sentinels monitor different addresses, and agree on a failure only for the \
+                 same one. {fix}."
+            ));
         } else if self.monitored().any(|it| it.host != first.host) {
-            notes.warn(format!("The Sentinels name the primary differently. The drill assumes that the names have one address. {fix}."));
+            notes.warn(format!(
+                "The Sentinels name the primary differently. The drill assumes that the names \
+                 have one address. {fix}."
+            ));
         }
         let is_replicated = self.replicated().map(|it| !it.contradicts(&first)).max();
         // Only on loopback is the port certain not to be forwarded.
@@ -185,7 +233,10 @@ impl DrillServers {
                 it.network.get("port").is_some() && !it.network.may_listen_on(first.port)
             });
         if is_replicated == Some(false) {
-            notes.problem("No replica replicates the address that the Sentinels monitor. Give replicaof and `sentinel monitor` the same address.");
+            notes.problem(
+                "No replica replicates the address that the Sentinels monitor. Give \
+                replicaof and `sentinel monitor` the same address.",
+            );
         } else if is_closed {
             notes.problem(format!(
                 "The primary does not listen on the monitored port. {fix}."
@@ -204,11 +255,16 @@ impl DrillServers {
             .collect_vec();
         let uses_tls = |sender: &ImportedSettings| sender.network.flag("tls-replication");
         let mut report = |sender: &ImportedSettings, is_tls| {
-            notes.problem_at(&sender.place.file, if is_tls {
-                "A process with tls-replication connects to a port without TLS. Give every process a tls-port, and use that port."
-            } else {
-                "A process without tls-replication connects to a port that needs TLS. Set tls-replication yes on every server and Sentinel."
-            });
+            notes.problem_at(
+                &sender.place.file,
+                if is_tls {
+                    "A process with tls-replication connects to a port without TLS. Give every \
+                     process a tls-port, and use that port."
+                } else {
+                    "A process without tls-replication connects to a port that needs TLS. Set \
+                     tls-replication yes on every server and Sentinel."
+                },
+            );
         };
         for (senders, targets) in [
             (&nodes, &nodes),
@@ -241,7 +297,8 @@ impl DrillServers {
                 .all_equal()
         {
             notes.problem(
-                "Only some nodes use TLS on the cluster bus. Give all the same tls-cluster.",
+                "Only some nodes use TLS on the cluster bus. Give all the same \
+                tls-cluster.",
             );
         }
     }
@@ -269,9 +326,18 @@ impl DrillServers {
                 .is_some_and(|(host, _)| is_host_name(host))
             {
                 if is_whole_file {
-                    notes.problem_at(&settings.place.file, format!("From 6.2 on, a Sentinel that monitors a host name does not start. Add `{SETTING} yes`."));
+                    notes.problem_at(
+                        &settings.place.file,
+                        format!(
+                            "From 6.2 on, a Sentinel that monitors a host name does not start. \
+                             Add `{SETTING} yes`."
+                        ),
+                    );
                 } else {
-                    notes.assume(format!("The Sentinels can resolve the primary's host name, which needs `{SETTING} yes`."));
+                    notes.assume(format!(
+                        "The Sentinels can resolve the primary's host name, which needs \
+                         `{SETTING} yes`."
+                    ));
                 }
             }
             let mut announced = self.settings().filter_map(|it| {
@@ -280,7 +346,13 @@ impl DrillServers {
                     .or(it.network.get("sentinel announce-ip"))
             });
             if is_whole_file && announced.any(|it| is_host_name(&it.value())) {
-                notes.problem_at(&settings.place.file, format!("A Sentinel ignores the processes that announce a host name. Add `{SETTING} yes`."));
+                notes.problem_at(
+                    &settings.place.file,
+                    format!(
+                        "A Sentinel ignores the processes that announce a host name. Add \
+                         `{SETTING} yes`."
+                    ),
+                );
             }
         }
     }
@@ -291,15 +363,28 @@ fn local_only_settings(
     settings: &ImportedSettings,
     can_protect: bool,
 ) -> Vec<(&ConfigDirective, &'static str)> {
-    const ANNOUNCES: &str = "is a loopback address, to which other machines cannot connect. Announce the machine's address";
+    const ANNOUNCES: &str = "is a loopback address, to which other machines cannot connect. \
+        Announce the machine's address";
     let network = &settings.network;
     let is_protected =
         can_protect && network.flag("protected-mode") == Some(true) && !has_password(settings);
     [
-        (network.only_loopback("bind"), "has only loopback addresses, so no other machine can connect. Add the machine's address"),
-        (network.get("protected-mode").filter(|_| is_protected), "refuses other machines while the default user has no password. Set requirepass"),
+        (
+            network.only_loopback("bind"),
+            "has only loopback addresses, so no other machine can connect. Add the machine's \
+             address",
+        ),
+        (
+            network.get("protected-mode").filter(|_| is_protected),
+            "refuses other machines while the default user has no password. Set requirepass",
+        ),
         (network.only_loopback("replica-announce-ip"), ANNOUNCES),
-        (network.only_loopback("cluster-announce-ip").filter(|_| settings.is_cluster()), ANNOUNCES),
+        (
+            network
+                .only_loopback("cluster-announce-ip")
+                .filter(|_| settings.is_cluster()),
+            ANNOUNCES,
+        ),
         (network.only_loopback("sentinel announce-ip"), ANNOUNCES),
     ]
     .into_iter()

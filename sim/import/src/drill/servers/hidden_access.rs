@@ -51,14 +51,18 @@ impl DrillServers {
                         .map(quote_config_word)
                         .join(" ");
                     access::add_line(config, "user", &line);
-                    notes.assume("The ACL users that replicas and Sentinels name exist, with all permissions. Pass the output of ACL LIST for yours.");
+                    notes.assume(
+                        "The ACL users that replicas and Sentinels name exist, with all \
+                         permissions. Pass the output of ACL LIST for yours.",
+                    );
                 } else if is_unknown {
                     config.extend(
                         ["requirepass", "masterauth"]
                             .map(|it| (it.to_owned(), quote_config_word(password).into())),
                     );
                     notes.assume(
-                        "The servers have the Sentinels' auth-pass as requirepass and masterauth.",
+                        "The servers have the Sentinels' auth-pass as requirepass and \
+                         masterauth.",
                     );
                 }
             }
@@ -84,13 +88,32 @@ impl DrillServers {
         else {
             return;
         };
-        for sentinel in self.sentinels.iter_mut().filter(|it| !it.shows_credentials) {
+        for sentinel in self.sentinels.iter_mut().filter(|sentinel| {
+            !sentinel.shows_credentials
+                || sentinel.settings.is_uncertain()
+                    && !sentinel
+                        .settings
+                        .server_config
+                        .contains_key("sentinel auth-user")
+        }) {
             let line = format!("{} {password}", quote_config_word(&deployment.service.name));
             sentinel
                 .settings
                 .server_config
                 .insert("sentinel auth-pass".to_owned(), line.into());
-            notes.assume("The Sentinels have the servers' password as auth-pass. Pass sentinel.conf to check that.");
+            notes.assume(
+                "The Sentinels have the servers' password as auth-pass. Pass \
+                sentinel.conf to check that.",
+            );
+        }
+        let settings = self.nodes.iter_mut().map(|node| &mut node.settings);
+        for guessed in settings.filter(|settings| {
+            settings.is_uncertain() && !settings.server_config.contains_key("masteruser")
+        }) {
+            guessed.server_config.extend(
+                ["requirepass", "masterauth"]
+                    .map(|name| (name.to_owned(), password.as_str().into())),
+            );
         }
         if deployment.shows_replication() && deployment.servers().count() == 1 {
             for replica in self.nodes.iter_mut().filter(|it| it.replica_of.is_some()) {

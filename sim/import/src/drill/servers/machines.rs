@@ -27,7 +27,7 @@ impl DrillServers {
                 settings
                     .container
                     .as_ref()
-                    .map(|facts| (&facts.host, &facts.container))
+                    .map(|facts| (&facts.host, &facts.container, facts.process_index))
             })
             .collect_vec();
         let is_copy =
@@ -83,7 +83,11 @@ impl DrillServers {
             .filter(|(_, machine)| machine.is_some());
         for ((primary, one), (replica, other)) in placed.tuple_combinations() {
             if one == other && replica.replica_of.as_ref() == Some(&primary.name) {
-                notes.warn(format!("The replica {} is on the machine of its primary, so they fail together. Move it to another one.", replica.name));
+                notes.warn(format!(
+                    "The replica {} is on the machine of its primary, so they fail together. \
+                     Move it to another one.",
+                    replica.name
+                ));
             }
         }
     }

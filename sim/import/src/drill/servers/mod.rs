@@ -3,6 +3,7 @@
 mod connectivity;
 mod hidden_access;
 mod machines;
+mod restarts;
 
 use serde_json::{Map, Value, json};
 
@@ -15,7 +16,7 @@ use crate::files::InfoOutput;
 use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
-use crate::process::{ContainerFacts, DataStorage};
+use crate::process::{ContainerFacts, SigtermReceiver};
 
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
@@ -43,10 +44,21 @@ impl DrillServers {
             sentinels: Vec::new(),
             mode,
         };
+        if let Some(pod) = deployment
+            .pods
+            .first()
+            .filter(|_| deployment.servers().next().is_none() && deployment.server_infos.is_empty())
+        {
+            notes.unknown(format!(
+                "{}: the files have Sentinels, but not their servers. Pass the servers' files as \
+                 well.",
+                pod.containers[0].place
+            ));
+        }
         if deployment.servers().next().is_none() && !notes.inputs.is_empty() {
             notes.assume(
-                "Settings that the files do not show have their defaults. Pass valkey.conf or the \
-                 output of CONFIG GET * for yours.",
+                "Settings that the files do not show have their defaults. Pass \
+                valkey.conf or the output of CONFIG GET * for yours.",
             );
         }
         for node in servers
@@ -59,7 +71,8 @@ impl DrillServers {
                 .insert("save".to_owned(), DEFAULT_SAVE_POINTS.into());
             if !options.overrides_key("save") {
                 notes.assume(format!(
-                    "A server without `save` has the default save points, {DEFAULT_SAVE_POINTS}."
+                    "A server without `save` has the default save points, \
+                     {DEFAULT_SAVE_POINTS}."
                 ));
             }
         }
@@ -92,34 +105,46 @@ impl DrillServers {
             .collect()
     }
 
-    /// Returns the name of each node that has a Sentinel in its pod, and that Sentinel's name.
+    /// Returns the name of each node that has a Sentinel in its pod or container, and that Sentinel's.
     pub fn sidecar_sentinels(&self) -> Vec<(String, String)> {
-        let (machines, mut pairs) = (self.shared_machines(), Vec::new());
-        for ((sentinel, settings), pod) in self.named().zip(&machines).skip(self.nodes.len()) {
-            let is_in_pod = pod.is_some()
-                && settings
-                    .container
-                    .as_ref()
-                    .is_some_and(|facts| facts.is_pod);
-            let node = self
-                .nodes
-                .iter()
-                .zip(&machines)
-                .find(|(_, own)| is_in_pod && *own == pod);
-            pairs.extend(node.map(|(node, _)| (node.name.clone(), sentinel)));
-        }
-        pairs
+        let machines = self.shared_machines();
+        let mut placed = self
+            .named()
+            .zip(&machines)
+            .map(|((name, settings), machine)| {
+                Some((
+                    name,
+                    &machine.as_ref().and(settings.container.as_ref())?.host,
+                ))
+            });
+        let nodes: Vec<_> = placed.by_ref().take(self.nodes.len()).flatten().collect();
+        placed
+            .flatten()
+            .filter_map(|(sentinel, pod)| {
+                Some((
+                    nodes.iter().find(|(_, own)| *own == pod)?.0.clone(),
+                    sentinel,
+                ))
+            })
+            .collect()
     }
 
-    /// Returns the seconds from SIGTERM until SIGKILL for each node.
+    /// Returns the seconds that each node has for its shutdown.
     pub fn grace_periods(&self) -> Vec<u64> {
+        let grace = |facts: &ContainerFacts| {
+            if facts.sigterm == SigtermReceiver::Nobody && facts.pre_stop_hook.is_none() {
+                0
+            } else {
+                facts.grace
+            }
+        };
         self.nodes
             .iter()
-            .map(|it| {
-                it.settings
+            .map(|node| {
+                node.settings
                     .container
                     .as_ref()
-                    .map_or(DEFAULT_GRACE, |it| it.grace)
+                    .map_or(DEFAULT_GRACE, grace)
             })
             .collect()
     }
@@ -148,7 +173,7 @@ impl DrillServers {
             if let Some(own) = version_of(&node.settings)?.filter(|it| *it != version) {
                 entry["behaviour"] = own.into();
             }
-            if loses_files(&node.settings, drill, "data", notes) {
+            if restarts::loses_data(&node.settings, drill, notes) {
                 entry["config"]["persistence"] = "no-volume".into();
             }
             entries.push(entry);
@@ -159,11 +184,20 @@ impl DrillServers {
         }
         if drill == FailoverDrill::ZoneLoss {
             self.assign_zones(&mut entries);
-            notes.assume("The servers and Sentinels are spread over three zones in turn. Edit their \"zone\" for your layout.");
+            notes.assume(
+                "The servers and Sentinels are spread over three zones in turn. Edit \
+                their \"zone\" for your layout.",
+            );
         }
         document["nodes"] = entries.into();
         if self.mode == DeploymentMode::Cluster {
             document["cluster"] = json!({});
+            if self
+                .settings()
+                .all(|settings| settings.network.get("cluster-announce-ip").is_some())
+            {
+                document["cluster"]["announce_ip"] = true.into();
+            }
             if topology::leaves_slots_uncovered(&self.nodes) {
                 document["cluster"]["uncovered"] = true.into();
                 notes.assume("Some slots have no owner, as in CLUSTER NODES.");
@@ -204,17 +238,15 @@ impl DrillServers {
     }
 
     fn sentinels_json(&self, drill: FailoverDrill, notes: &mut ImportNotes) -> Value {
-        let count = self.sentinels.len();
+        let (count, restarted) = (self.sentinels.len(), self.restarted(drill));
         let mut entries = Vec::new();
         for (sentinel, zone) in self.sentinels.iter().zip(ZONES.iter().cycle()) {
             let mut entry = Value::Object(sentinel.settings.config.clone());
             entry["quorum"] = sentinel.quorum().unwrap_or(count as u64 / 2 + 1).into();
             entry["server_config"] = sentinel.settings.server_config.clone().into();
-            let restarts = matches!(
-                drill,
-                FailoverDrill::AllPodsRestart | FailoverDrill::ZoneLoss
-            );
-            if restarts && loses_files(&sentinel.settings, drill, "sentinel.conf", notes) {
+            if restarted[self.nodes.len() + entries.len()]
+                && restarts::loses_identity(&sentinel.settings, drill, notes)
+            {
                 entry["volume"] = false.into();
             }
             if drill == FailoverDrill::ZoneLoss {
@@ -256,18 +288,29 @@ fn all_sentinels(
     let wanted = options
         .override_value("sentinel:count")
         .and_then(|it| it.parse().ok());
-    let count = wanted.or(service.sentinel_count.map(|it| it.max(sentinels.len()))).unwrap_or_else(|| {
-        let quorum = first.quorum().map_or(1, |it| it.min(MAX_COUNT as u64) as usize);
-        let count = if sentinels.len() > 1 { sentinels.len() } else { (2 * quorum - 1).max(3) };
-        notes.assume(format!("There are {count} Sentinels (--set sentinel:count=N)."));
-        if count > sentinels.len().max(3) {
-            notes.warn(format!(
-                "A quorum of {quorum} never fails over with fewer than {quorum} running Sentinels. The \
-                 drill assumes {count}. Pass your number with --set sentinel:count=N."
+    let count = wanted
+        .or(service.sentinel_count.map(|it| it.max(sentinels.len())))
+        .unwrap_or_else(|| {
+            let quorum = first
+                .quorum()
+                .map_or(1, |it| it.min(MAX_COUNT as u64) as usize);
+            let count = if sentinels.len() > 1 {
+                sentinels.len()
+            } else {
+                (2 * quorum - 1).max(3)
+            };
+            notes.assume(format!(
+                "There are {count} Sentinels (--set sentinel:count=N)."
             ));
-        }
-        count
-    });
+            if count > sentinels.len().max(3) {
+                notes.warn(format!(
+                    "A quorum of {quorum} never fails over with fewer than {quorum} running \
+                     Sentinels. The drill assumes {count}. Pass your number with --set \
+                     sentinel:count=N."
+                ));
+            }
+            count
+        });
     if (2..count).contains(&sentinels.len()) {
         notes.assume(format!(
             "The Sentinels without a file have the settings of {}.",
@@ -275,37 +318,22 @@ fn all_sentinels(
         ));
     }
     sentinels.resize(count.clamp(1, MAX_COUNT), first);
+    if options.has_scripts {
+        align_with_dns_names(&mut sentinels);
+    }
     sentinels
 }
 
-/// Returns whether a restart in `drill` loses the `files` of a process, and tells the user.
-fn loses_files(
-    settings: &ImportedSettings,
-    drill: FailoverDrill,
-    files: &str,
-    notes: &mut ImportNotes,
-) -> bool {
-    let Some(facts) = settings
-        .container
-        .as_ref()
-        .filter(|it| it.storage != DataStorage::Persistent)
-    else {
-        return false;
-    };
-    notes.warn(format!(
-        "{} has no persistent volume for its {files}, so a replacement starts afresh, with a new ID. \
-         Mount one there.",
-        facts.workload
-    ));
-    let survives = facts.storage == DataStorage::Pod
-        && matches!(
-            drill,
-            FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart
-        );
-    if survives {
-        notes.assume("A crash restarts only the container, which keeps its emptyDir.");
+/// Moves a container named `sentinel-N` to index N, to which that name always leads in a run.
+fn align_with_dns_names(sentinels: &mut [ImportedSentinel]) {
+    for index in 0..sentinels.len() {
+        let name = format!("sentinel-{index}");
+        let has_name = |facts: &ContainerFacts| facts.host == name || facts.aliases.contains(&name);
+        let owner = sentinels
+            .iter()
+            .position(|sentinel| sentinel.settings.container.as_ref().is_some_and(has_name));
+        sentinels.swap(index, owner.unwrap_or(index));
     }
-    !survives
 }
 
 fn node_entry(node: &ImportedNode) -> Value {

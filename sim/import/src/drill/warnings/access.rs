@@ -114,9 +114,6 @@ impl ConfiguredProcess {
 
 /// Returns the first failure of each kind.
 pub fn warnings(plan: &Plan) -> Vec<String> {
-    if plan.access_restriction().is_none() {
-        return Vec::new();
-    }
     let describe = |id| ConfiguredProcess::new(plan, id);
     let nodes: Vec<_> = plan
         .addresses
@@ -127,6 +124,7 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
         .sentinels()
         .map(|id| describe(InstanceId::Sentinel(id)))
         .collect();
+    let nodes = representatives(nodes);
     let mut warnings = Vec::new();
     for (login, senders, targets) in [
         (SENTINEL_TO_NODE, &sentinels, &nodes),
@@ -146,6 +144,21 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
         }
     }
     warnings
+}
+
+/// Keeps two of the processes with equal settings, because a large cluster has too many pairs.
+fn representatives(processes: Vec<ConfiguredProcess>) -> Vec<ConfiguredProcess> {
+    let mut kept: Vec<ConfiguredProcess> = Vec::new();
+    for process in processes {
+        let is_equal = |other: &&ConfiguredProcess| {
+            other.lines == process.lines
+                && other.access.required_password == process.access.required_password
+        };
+        if kept.iter().filter(is_equal).count() < 2 {
+            kept.push(process);
+        }
+    }
+    kept
 }
 
 impl PeerLogin {

@@ -1,145 +1,233 @@
 //! The settings that Bitnami's images derive from environment variables.
 
+use std::collections::BTreeSet;
+
 use super::files::ContainerFiles;
-use super::shell::{ShellVariables, file_value, split_words};
+use super::shell::{ShellVariables, split_words};
+use super::spec::ContainerSpec;
+use crate::notes::{ImportNotes, UnreadKind};
+use crate::source::{InputLine, is_listed};
 
-/// The variables that are simulated or cannot matter, without the product's prefix.
-const KNOWN_VARIABLES: &str = "ACLFILE AOF_ENABLED CLUSTER_CREATOR CLUSTER_REPLICAS DISABLE_COMMANDS EXTRA_FLAGS \
-    MASTER_HOST MASTER_PASSWORD MASTER_PORT_NUMBER MASTER_SET NODES PASSWORD PORT_NUMBER RDB_POLICY \
-    REPLICATION_MODE SENTINEL_DOWN_AFTER_MILLISECONDS SENTINEL_FAILOVER_TIMEOUT SENTINEL_PASSWORD \
-    SENTINEL_PORT_NUMBER SENTINEL_QUORUM SENTINEL_RESOLVE_HOSTNAMES";
+/// The variables that cannot matter, without the product's prefix. The drill forms a cluster itself.
+const HARMLESS: &str = "CLUSTER_CREATOR CLUSTER_REPLICAS CLUSTER_DYNAMIC_IPS \
+    CLUSTER_ANNOUNCE_*PORT *DNS_LOOKUP* DNS_RETRIES NODES DATABASE PORT *TLS_*_FILE \
+    *TLS_AUTH_CLIENTS";
+/// The variables of the server's image, which that of Sentinel does not read.
+const ONLY_FOR_SERVERS: &str = "PASSWORD REPLICATION_MODE";
 
-/// Returns the variables for the image that [`arguments`] does not understand.
-pub fn unknown_variables(variables: &ShellVariables) -> Vec<&str> {
-    let is_unknown = |name: &&str| {
-        let own = name.strip_prefix("REDIS_").or(name.strip_prefix("VALKEY_"));
-        let own = own.map(|own| own.trim_end_matches("_FILE").replace("PRIMARY", "MASTER"));
-        own.is_some_and(|own| KNOWN_VARIABLES.split(' ').all(|known| known != own))
-    };
-    variables.names().filter(is_unknown).collect()
-}
-
-/// Returns the server's arguments that are equivalent to what `image` configures.
+/// Returns the server's arguments that are equivalent to what the image configures, and reports the
+/// variables that play no part in them.
 pub fn arguments(
-    image: &str,
+    spec: &ContainerSpec,
     variables: &ShellVariables,
     files: &ContainerFiles<'_>,
-) -> Vec<String> {
-    let product = if image.starts_with("redis") {
-        "redis"
-    } else {
-        "valkey"
-    };
+    notes: &mut ImportNotes,
+) -> Vec<InputLine> {
+    let product = spec.image.product();
+    let prefix = format!("{}_", product.to_ascii_uppercase());
     let mut setup = BitnamiSetup {
         product,
+        prefix: &prefix,
         variables,
         files,
+        read: BTreeSet::new(),
         arguments: Vec::new(),
     };
-    if image.contains("sentinel") {
-        if !setup.include(&format!(
-            "/opt/bitnami/{product}-sentinel/mounted-etc/sentinel.conf"
-        )) {
-            setup.configure_sentinel();
+    let is_sentinel = spec.image.name.contains("sentinel");
+    if is_sentinel {
+        setup.configure_sentinel();
+    } else {
+        setup.configure_server(spec.image.name.contains("cluster"));
+        if spec.entrypoint.is_empty() && setup.lacks_password() {
+            notes.problem_at(
+                &spec.place,
+                "Bitnami's image exits without a password, and a replica also needs that of its \
+                 primary. Set them, or ALLOW_EMPTY_PASSWORD=yes.",
+            );
         }
-        return setup.arguments;
     }
-    let folder = format!("/opt/bitnami/{product}");
-    if !setup.include(&format!("{folder}/mounted-etc/{product}.conf")) {
-        if !setup.include(&format!("{folder}/etc/{product}.conf")) {
-            setup.add("save", &[""]);
+    for (name, _) in variables
+        .exported()
+        .filter(|(name, _)| !setup.read.contains(name))
+    {
+        if name.strip_prefix(&prefix).is_some_and(|own| {
+            !(is_listed(own, HARMLESS) || is_sentinel && is_listed(own, ONLY_FOR_SERVERS))
+        }) {
+            notes.unread(UnreadKind::Variable, &spec.place, &name);
         }
-        setup.configure_server();
-        setup.include(&format!("{folder}/mounted-etc/overrides.conf"));
     }
-    if image.contains("cluster") {
-        setup.add("cluster-enabled", &["yes"]);
-        setup.add_if_set("masterauth", &[], "PASSWORD");
-    }
-    let flags = split_words(&setup.get("EXTRA_FLAGS", ""));
-    [setup.arguments, flags].concat()
+    setup
+        .arguments
+        .into_iter()
+        .map(|word| spec.place.with_text(word))
+        .collect()
+}
+
+/// `is_boolean_yes` (libvalidations.sh)
+fn is_yes(value: &str) -> bool {
+    is_listed(&value.to_ascii_lowercase(), "1 yes true")
 }
 
 struct BitnamiSetup<'a> {
     product: &'a str,
+    prefix: &'a str,
     variables: &'a ShellVariables,
     files: &'a ContainerFiles<'a>,
+    /// The variables that have been looked up.
+    read: BTreeSet<String>,
     arguments: Vec<String>,
 }
 
 impl BitnamiSetup<'_> {
     /// Returns the variable with the product's prefix, or the file that its `_FILE` form names.
-    fn get(&self, name: &str, default: &str) -> String {
-        let name = format!("{}_{name}", self.product.to_ascii_uppercase());
-        let value = [name.replace("MASTER", "PRIMARY"), name]
-            .iter()
-            .find_map(|name| {
-                let file = self.variables.get(&format!("{name}_FILE"));
-                file.map(|path| file_value(self.files, &path))
-                    .or(self.variables.get(name))
-            });
+    fn get(&mut self, name: &str, default: &str) -> String {
+        let mut value = None;
+        for name in [&name.replace("MASTER", "PRIMARY"), name] {
+            let names = ["_FILE", ""].map(|suffix| format!("{}{name}{suffix}", self.prefix));
+            let stored = self
+                .variables
+                .get(&names[0])
+                .map(|path| self.files.read_value(&path));
+            value = value.or(stored).or(self.variables.get(&names[1]));
+            self.read.extend(names);
+        }
         value
-            .filter(|it| !it.is_empty())
+            .filter(|value| !value.is_empty())
             .unwrap_or(default.to_owned())
     }
 
-    fn add(&mut self, option: &str, values: &[&str]) {
-        self.arguments.push(format!("--{option}"));
+    fn add(&mut self, words: &[&str]) {
         self.arguments
-            .extend(values.iter().map(|it| (*it).to_owned()));
+            .extend(words.iter().map(|&word| word.to_owned()));
     }
 
-    fn add_if_set(&mut self, option: &str, values: &[&str], variable: &str) {
-        let value = self.get(variable, "");
+    /// Adds `words` and the value of `variable`, unless that is empty.
+    fn add_variable(&mut self, words: &[&str], variable: &str, default: &str) {
+        let value = self.get(variable, default);
         if !value.is_empty() {
-            self.add(option, &[values, &[&value]].concat());
+            self.add(&[words, &[&value]].concat());
         }
     }
 
-    /// Includes the file if the container has it, and returns whether it does.
-    fn include(&mut self, path: &str) -> bool {
-        let exists = self.files.read(path).is_some()
-            || self
-                .files
-                .mounts
-                .iter()
-                .any(|it| it.target.trim_end_matches('/') == path);
-        if exists {
-            self.add("include", &[path]);
-        }
-        exists
+    fn has_file(&self, path: &str) -> bool {
+        self.files.exists(path) == Some(true)
     }
 
-    fn configure_server(&mut self) {
-        self.add("dir", &[&format!("/bitnami/{}/data", self.product)]);
-        self.add("bind", &["0.0.0.0"]);
-        self.add("protected-mode", &["no"]);
-        self.add("appendonly", &[&self.get("AOF_ENABLED", "yes")]);
-        self.add_if_set("port", &[], "PORT_NUMBER");
-        self.add_if_set("requirepass", &[], "PASSWORD");
-        self.add_if_set("aclfile", &[], "ACLFILE");
+    fn is_replica(&mut self) -> bool {
+        is_listed(&self.get("REPLICATION_MODE", ""), "slave replica")
+    }
+
+    /// `redis_validate` (libredis.sh)
+    fn lacks_password(&mut self) -> bool {
+        let is_allowed = self
+            .variables
+            .get("ALLOW_EMPTY_PASSWORD")
+            .is_some_and(|value| is_yes(&value));
+        !is_allowed
+            && self.variables.missing_source.is_none()
+            && (self.get("PASSWORD", "").is_empty()
+                || self.is_replica() && self.get("MASTER_PASSWORD", "").is_empty())
+    }
+
+    /// `redis_initialize` (libredis.sh)
+    fn configure_server(&mut self, is_cluster: bool) {
+        let product = self.product;
+        let folder = format!("/opt/bitnami/{product}");
+        let [own, mounted] =
+            ["etc", "mounted-etc"].map(|name| format!("{folder}/{name}/{product}.conf"));
+        self.add(&if self.has_file(&own) {
+            ["--include", &own]
+        } else {
+            ["--save", ""]
+        });
+        self.configure_defaults();
+        self.configure_replication();
+        let overrides = self.get(
+            "OVERRIDES_FILE",
+            &format!("{folder}/mounted-etc/overrides.conf"),
+        );
+        if self.has_file(&mounted) {
+            // This file takes the place of all the variables above.
+            self.arguments = vec![mounted];
+        } else if self.has_file(&overrides) {
+            self.add(&["--include", &overrides]);
+        }
+        if is_cluster {
+            self.add(&["--cluster-enabled", "yes"]);
+            self.add_variable(&["--requirepass"], "PASSWORD", "");
+            self.add_variable(&["--masterauth"], "PASSWORD", "");
+            self.add_variable(&["--cluster-announce-ip"], "CLUSTER_ANNOUNCE_IP", "");
+            self.add_variable(
+                &["--cluster-announce-hostname"],
+                "CLUSTER_ANNOUNCE_HOSTNAME",
+                "",
+            );
+            self.add_variable(
+                &["--cluster-preferred-endpoint-type"],
+                "CLUSTER_PREFERRED_ENDPOINT_TYPE",
+                "",
+            );
+        }
+        let flags = self.get("EXTRA_FLAGS", "");
+        self.arguments.extend(split_words(&flags));
+    }
+
+    /// `redis_configure_default` (libredis.sh)
+    fn configure_defaults(&mut self) {
+        self.add_variable(
+            &["--dir"],
+            "DATA_DIR",
+            &format!("/bitnami/{}/data", self.product),
+        );
+        self.add(&["--bind", "0.0.0.0", "--protected-mode", "no"]);
+        self.add_variable(&["--appendonly"], "AOF_ENABLED", "yes");
+        self.configure_ports("", "6379");
+        self.add_variable(&["--requirepass"], "PASSWORD", "");
+        self.add_variable(&["--aclfile"], "ACLFILE", "");
+        self.add_variable(&["--io-threads"], "IO_THREADS", "");
         for point in self.get("RDB_POLICY", "").split_whitespace() {
-            self.add("save", &[&point.replace('#', " ")]);
+            self.add(&["--save", &point.replace('#', " ")]);
         }
         for command in self.get("DISABLE_COMMANDS", "").split_terminator(',') {
-            self.add("rename-command", &[command.trim(), ""]);
-        }
-        match &*self.get("REPLICATION_MODE", "") {
-            "master" | "primary" => self.add_if_set("masterauth", &[], "PASSWORD"),
-            "slave" | "replica" => {
-                self.add(
-                    "replicaof",
-                    &[
-                        &self.get("MASTER_HOST", self.product),
-                        &self.get("MASTER_PORT_NUMBER", "6379"),
-                    ],
-                );
-                self.add_if_set("masterauth", &[], "MASTER_PASSWORD");
-            }
-            _ => {}
+            self.add(&["--rename-command", command.trim(), ""]);
         }
     }
 
+    fn configure_ports(&mut self, scope: &str, default: &str) {
+        let [port, tls_port] = ["PORT_NUMBER", "TLS_PORT_NUMBER"]
+            .map(|name| self.get(&format!("{scope}{name}"), default));
+        let has_tls = is_yes(&self.get(&format!("{scope}TLS_ENABLED"), ""));
+        self.add(&[
+            "--port",
+            if has_tls && port == tls_port {
+                "0"
+            } else {
+                &port
+            },
+        ]);
+        if has_tls {
+            self.add(&["--tls-port", &tls_port, "--tls-replication", "yes"]);
+        }
+    }
+
+    /// `redis_configure_replication` (libredis.sh)
+    fn configure_replication(&mut self) {
+        let host = self.get("MASTER_HOST", self.product);
+        let port = self.get("MASTER_PORT_NUMBER", "6379");
+        let password = self.get("MASTER_PASSWORD", "");
+        if self.get("REPLICATION_MODE", "").is_empty() {
+            return;
+        }
+        self.add_variable(&["--replica-announce-ip"], "REPLICA_IP", "");
+        self.add_variable(&["--replica-announce-port"], "REPLICA_PORT", &port);
+        if self.is_replica() {
+            self.add(&["--replicaof", &host, &port, "--masterauth", &password]);
+        } else {
+            self.add_variable(&["--masterauth"], "PASSWORD", "");
+        }
+    }
+
+    /// `redis_initialize` (libredissentinel.sh)
     fn configure_sentinel(&mut self) {
         let name = &self.get(
             "MASTER_SET",
@@ -149,42 +237,48 @@ impl BitnamiSetup<'_> {
                 "myprimary"
             },
         );
-        let (host, port) = (
-            self.get("MASTER_HOST", self.product),
-            self.get("MASTER_PORT_NUMBER", "6379"),
+        let host = self.get("MASTER_HOST", self.product);
+        let port = self.get("MASTER_PORT_NUMBER", "6379");
+        self.add_variable(
+            &["--sentinel", "monitor", name, &host, &port],
+            "SENTINEL_QUORUM",
+            "2",
         );
-        self.add(
-            "sentinel",
-            &[
-                "monitor",
-                name,
-                &host,
-                &port,
-                &self.get("SENTINEL_QUORUM", "2"),
-            ],
-        );
-        self.add(
-            "sentinel",
-            &[
+        for (setting, variable, default) in [
+            (
                 "down-after-milliseconds",
-                name,
-                &self.get("SENTINEL_DOWN_AFTER_MILLISECONDS", "60000"),
-            ],
+                "SENTINEL_DOWN_AFTER_MILLISECONDS",
+                "60000",
+            ),
+            ("failover-timeout", "SENTINEL_FAILOVER_TIMEOUT", ""),
+            ("auth-pass", "MASTER_PASSWORD", ""),
+            ("auth-user", "MASTER_USER", ""),
+        ] {
+            self.add_variable(&["--sentinel", setting, name], variable, default);
+        }
+        for (setting, variable, default) in [
+            ("resolve-hostnames", "SENTINEL_RESOLVE_HOSTNAMES", "yes"),
+            ("announce-hostnames", "SENTINEL_ANNOUNCE_HOSTNAMES", ""),
+            ("announce-ip", "SENTINEL_ANNOUNCE_IP", ""),
+            ("announce-port", "SENTINEL_ANNOUNCE_PORT", ""),
+        ] {
+            self.add_variable(&["--sentinel", setting], variable, default);
+        }
+        self.add_variable(&["--requirepass"], "SENTINEL_PASSWORD", "");
+        self.configure_ports("SENTINEL_", "26379");
+        let mounted = format!(
+            "/opt/bitnami/{}-sentinel/mounted-etc/sentinel.conf",
+            self.product
         );
-        self.add(
-            "sentinel",
-            &[
-                "resolve-hostnames",
-                &self.get("SENTINEL_RESOLVE_HOSTNAMES", "yes"),
-            ],
-        );
-        self.add_if_set(
-            "sentinel",
-            &["failover-timeout", name],
-            "SENTINEL_FAILOVER_TIMEOUT",
-        );
-        self.add_if_set("sentinel", &["auth-pass", name], "MASTER_PASSWORD");
-        self.add_if_set("sentinel", &["auth-user", name], "MASTER_USER");
-        self.add_if_set("requirepass", &[], "SENTINEL_PASSWORD");
+        let persisted = format!("/bitnami/{}-sentinel/conf/sentinel.conf", self.product);
+        let has_monitor = self
+            .files
+            .read(&persisted)
+            .is_some_and(|text| text.concat().contains("monitor"));
+        if has_monitor {
+            self.arguments = vec![persisted];
+        } else if self.has_file(&mounted) {
+            self.arguments = vec![mounted];
+        }
     }
 }

@@ -2,143 +2,311 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::rc::Rc;
 
+use itertools::Itertools;
+
+use super::external::ExternalFiles;
+use super::file_text::FileText;
+use super::image::ContainerImage;
 use crate::process::DataStorage;
-use crate::source::{InputLine, InputText, find_by_path, matches_glob};
+use crate::source::{is_listed, matches_glob};
+use crate::template::unknown_value;
+
+/// The working directory of the official images.
+pub const DEFAULT_DIRECTORY: &str = "/data";
+/// Starts the source of a file on the Docker host.
+pub const HOST_PREFIX: &str = "host:";
+/// Starts a path that stands for a file which is not among the inputs.
+const MISSING_PREFIX: &str = "missing:";
+const COMMON_DIRECTORIES: &str = "/ /bin /data /etc /home /mnt /opt /root /run /srv /tmp /usr \
+    /usr/bin /usr/local /usr/local/bin /usr/local/etc /var";
+/// The places where a plain image may have files.
+const SYSTEM_PATHS: &str = "/.* /bin/* /dev* /etc/* /lib* /proc* /run/* /sbin* /sys* /usr/* /var/*";
 
 /// A file or a directory that appears at another path in a container.
 #[derive(Clone)]
 pub struct ContainerMount {
     pub target: String,
-    /// A name such as `ConfigMap/NAME`, or a path on the host.
+    /// `volume/NAME`, `ConfigMap/NAME`, `Secret/NAME` or `host:PATH`, and then any subpath.
     pub source: String,
+    pub kind: MountKind,
     pub storage: DataStorage,
-    /// Whether its files exist, but not in the manifests.
-    pub is_external: bool,
+    pub is_read_only: bool,
 }
 
-/// The file system of a container. The containers of a pod share `contents`.
+/// The origin of a mount's files.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum MountKind {
+    /// The pod has its own, with only the files that the manifests show.
+    Private,
+    /// A volume that other pods can mount too.
+    Shared,
+    /// Its files exist, but not in the manifests.
+    External,
+}
+
+/// The known state of a path.
+#[derive(Clone)]
+pub enum ContainerEntry {
+    File(FileText),
+    Directory,
+    Removed,
+}
+
+/// Entries by the paths that [`ContainerFiles::resolve`] gives. Only those outside all mounts start
+/// with a slash.
+pub type ContainerEntries = BTreeMap<String, ContainerEntry>;
+
+/// The file system of a container.
 #[derive(Clone)]
 pub struct ContainerFiles<'t> {
+    pub image: ContainerImage,
+    pub host_name: String,
+    /// The result of `hostname -f`.
+    pub full_host_name: String,
     pub mounts: Vec<ContainerMount>,
+    pub has_read_only_root: bool,
     pub working_directory: String,
-    /// The known files, by the paths that `resolve` gives.
-    pub contents: BTreeMap<String, Rc<[InputLine]>>,
-    /// The directory of a Compose file.
-    pub project: Option<&'t Path>,
-    texts: &'t [InputText],
+    pub contents: ContainerEntries,
+    pub external: &'t ExternalFiles<'t>,
 }
 
 impl<'t> ContainerFiles<'t> {
-    /// Creates an empty file system, which looks for external files among `texts`.
-    pub fn new(texts: &'t [InputText]) -> ContainerFiles<'t> {
+    pub fn new(image: ContainerImage, external: &'t ExternalFiles<'t>) -> Self {
         ContainerFiles {
+            image,
+            host_name: String::new(),
+            full_host_name: String::new(),
             mounts: Vec::new(),
-            working_directory: String::new(),
+            has_read_only_root: false,
+            working_directory: DEFAULT_DIRECTORY.to_owned(),
             contents: BTreeMap::new(),
-            project: None,
-            texts,
+            external,
         }
+    }
+
+    pub fn absolute(&self, path: &str) -> String {
+        let base = if path.starts_with('/') {
+            ""
+        } else {
+            &self.working_directory
+        };
+        normalize(&format!("{base}/{path}"))
     }
 
     /// Returns the innermost mount that holds `path`, and the path at its source.
     pub fn resolve(&self, path: &str) -> (Option<&ContainerMount>, String) {
-        let absolute = if path.starts_with('/') {
-            path.to_owned()
-        } else {
-            format!("{}/{path}", self.working_directory)
-        };
-        let parts = absolute.split('/').filter(|part| !["", "."].contains(part));
-        let path: String = parts.flat_map(|part| ["/", part]).collect();
-        let mounts = self.mounts.iter().filter_map(|mount| {
-            let rest = path.strip_prefix(mount.target.trim_end_matches('/'))?;
-            (rest.is_empty() || rest.starts_with('/')).then_some((mount, rest))
-        });
+        if let Some(source) = path.strip_prefix(MISSING_PREFIX) {
+            return (None, source.to_owned());
+        }
+        let path = self.absolute(path);
+        let mounts = self
+            .mounts
+            .iter()
+            .filter_map(|mount| Some((mount, path_below(&path, &mount.target)?)));
         match mounts.min_by_key(|(_, rest)| rest.len()) {
-            Some((mount, rest)) => (
-                Some(mount),
-                format!("{}{rest}", mount.source.trim_end_matches('/')),
-            ),
+            Some((mount, rest)) => (Some(mount), format!("{}{rest}", mount.source)),
             None => (None, path),
         }
     }
 
-    /// Returns whether `path` is on a mount whose files the manifests do not show.
-    pub fn is_external(&self, path: &str) -> bool {
-        self.resolve(path).0.is_some_and(|mount| mount.is_external)
+    /// Returns the name by which the user knows the file.
+    pub fn origin(&self, path: &str) -> String {
+        self.resolve(path)
+            .1
+            .trim_start_matches(HOST_PREFIX)
+            .to_owned()
     }
 
-    /// Returns the names and contents of the known files that match `pattern`.
-    pub fn matching(&self, pattern: &str) -> Vec<(String, Rc<[InputLine]>)> {
-        let (_, source) = self.resolve(pattern);
-        let found = self
-            .contents
+    /// Returns a path that has the origin of `path` in every container, and that cannot be read.
+    pub fn missing_path(&self, path: &str) -> String {
+        format!("{MISSING_PREFIX}{}", self.origin(path))
+    }
+
+    pub fn is_external(&self, path: &str) -> bool {
+        self.resolve(path)
+            .0
+            .is_some_and(|mount| mount.kind == MountKind::External)
+    }
+
+    pub fn is_read_only(&self, path: &str) -> bool {
+        // The official images declare a volume for their data.
+        let is_data = path_below(&self.absolute(path), DEFAULT_DIRECTORY).is_some();
+        self.resolve(path)
+            .0
+            .map_or(self.has_read_only_root && !is_data, |mount| {
+                mount.is_read_only
+            })
+    }
+
+    pub fn is_mount_point(&self, path: &str) -> bool {
+        self.resolve(path)
+            .0
+            .is_some_and(|mount| mount.target == self.absolute(path))
+    }
+
+    /// Returns the known names in a directory.
+    pub fn list(&self, directory: &str) -> Vec<String> {
+        let (path, source) = (self.absolute(directory), self.resolve(directory).1);
+        let mounted = self
+            .mounts
             .iter()
-            .filter(|(path, _)| matches_glob(path, &source));
-        found
-            .map(|(path, lines)| (file_name(path).to_owned(), Rc::clone(lines)))
+            .filter_map(|mount| path_below(&mount.target, &path));
+        let written = self
+            .contents
+            .keys()
+            .filter_map(|key| path_below(key, &source));
+        let names = mounted
+            .chain(written)
+            .filter_map(|rest| rest.split('/').nth(1))
+            .map(str::to_owned);
+        names
+            .chain(self.list_on_host(&source).unwrap_or_default())
+            .filter(|name| !self.is_removed(&format!("{source}/{name}")))
+            .sorted()
+            .dedup()
             .collect()
     }
 
-    /// Returns whether `path` is a mount point, or a directory with a known file.
-    pub fn has_directory(&self, path: &str) -> bool {
-        self.mounts
-            .iter()
-            .any(|it| Path::new(&it.target).starts_with(path))
-            || !self.matching(&format!("{path}/*")).is_empty()
+    fn list_on_host(&self, source: &str) -> Option<Vec<String>> {
+        self.external.list(source.strip_prefix(HOST_PREFIX)?)
     }
 
-    /// Returns a file, or all that match a pattern.
-    pub fn read(&self, path: &str) -> Option<Vec<InputLine>> {
-        if path.contains('*') && !self.is_external(path) {
-            return Some(
-                self.matching(path)
-                    .iter()
-                    .flat_map(|(_, lines)| lines.to_vec())
-                    .collect(),
-            );
+    fn is_removed(&self, source: &str) -> bool {
+        matches!(self.contents.get(source), Some(ContainerEntry::Removed))
+    }
+
+    /// Returns the known paths that match a pattern with wildcards in its last part.
+    pub fn matching(&self, pattern: &str) -> Vec<String> {
+        let (directory, glob) = pattern.split_at(pattern.len() - file_name(pattern).len());
+        let names = self.list(directory).into_iter();
+        names
+            .filter(|name| !name.starts_with('.') && matches_glob(name, glob))
+            .map(|name| format!("{directory}{name}"))
+            .collect()
+    }
+
+    pub fn has_directory(&self, path: &str) -> bool {
+        let source = self.resolve(path).1;
+        if let Some(entry) = self.contents.get(&source) {
+            return matches!(entry, ContainerEntry::Directory);
         }
+        is_listed(&self.absolute(path), COMMON_DIRECTORIES)
+            || !self.list(path).is_empty()
+            || self.list_on_host(&source).is_some()
+            || self.is_mount_point(path)
+                && !file_name(path).contains('.')
+                && self.read(path).is_none()
+    }
+
+    /// Returns whether `path` exists, if the inputs show that.
+    pub fn exists(&self, path: &str) -> Option<bool> {
+        let (mount, source) = self.resolve(path);
+        if self.is_removed(&source) {
+            return Some(false);
+        }
+        if self.is_mount_point(path) || self.has_directory(path) || self.read(path).is_some() {
+            return Some(true);
+        }
+        let is_scratch = is_listed(&self.absolute(path), "/data/* /tmp/*");
+        let is_absent = match mount {
+            // A Secret is mounted for the keys that the script asks for.
+            Some(mount) if mount.kind == MountKind::External && source.starts_with("Secret/") => {
+                return Some(true);
+            }
+            Some(mount) => {
+                mount.kind != MountKind::External
+                    || is_scratch
+                    || self.list_on_host(&mount.source).is_some()
+            }
+            None => {
+                let is_of_server = is_listed(&source, "*etc/*redis* *etc/*valkey* *sentinel.*");
+                is_scratch
+                    || self.image.is_plain() && (is_of_server || !is_listed(&source, SYSTEM_PATHS))
+            }
+        };
+        is_absent.then_some(false)
+    }
+
+    pub fn read(&self, path: &str) -> Option<FileText> {
         let (_, source) = self.resolve(path);
-        let known = self.contents.get(&source).map(|lines| lines.to_vec());
-        known.or_else(|| {
-            self.is_external(path)
-                .then(|| self.read_external(&source))?
-        })
+        match self.contents.get(&source) {
+            _ if path.starts_with(MISSING_PREFIX) => None,
+            Some(ContainerEntry::File(text)) => Some(text.clone()),
+            None if self.is_external(path) => {
+                let mut mounted = self.external.mounted.borrow_mut();
+                let text = mounted
+                    .get(&source)
+                    .cloned()
+                    .or_else(|| self.external.read(&self.origin(path)))?;
+                mounted.insert(source, text.clone());
+                Some(text)
+            }
+            Some(ContainerEntry::Directory | ContainerEntry::Removed) | None => None,
+        }
     }
 
     /// Like `read`, but settles for any input with the file's name.
-    pub fn read_or_find(&self, path: &str) -> Option<Vec<InputLine>> {
-        self.read(path)
-            .or_else(|| use_texts(&find_by_path(self.texts, path)))
+    pub fn read_or_find(&self, path: &str) -> Option<FileText> {
+        self.read(path).or_else(|| self.external.find(path))
     }
 
-    /// Reads a file below the Compose file's directory, or else the input with its name.
-    pub fn read_external(&self, source: &str) -> Option<Vec<InputLine>> {
-        let given = self.texts.iter().filter(|it| !it.is_embedded);
-        let in_project = self.project.and_then(|project| {
-            let path = project.join(source.trim_start_matches("./"));
-            let real = path.canonicalize().ok()?;
-            // Somebody else's Compose file must not make `init` read arbitrary files.
-            let is_inside = real.starts_with(project.join(".").canonicalize().ok()?);
-            let same = given
-                .clone()
-                .find(|it| it.path.canonicalize().is_ok_and(|it| it == real));
-            use_texts(same.as_slice()).or_else(|| {
-                (is_inside && real.is_file()).then(|| Some(InputText::read(&path).ok()?.lines))?
-            })
-        });
-        in_project.or_else(|| use_texts(&find_by_path(given, source)))
+    /// Returns the text of a file that holds one value, such as a password.
+    pub fn read_value(&self, path: &str) -> String {
+        self.read(path).map_or_else(
+            || unknown_value(&self.origin(path)),
+            |text| text.concat().trim_end_matches('\n').to_owned(),
+        )
     }
 
-    pub fn write(&mut self, path: &str, lines: Vec<InputLine>) {
-        self.contents.insert(self.resolve(path).1, lines.into());
+    /// Returns the script that a command's first word names.
+    pub fn find_program(&self, word: &str) -> Option<FileText> {
+        let directories: &[&str] = if word.contains('/') {
+            &[""]
+        } else {
+            &["/usr/local/bin/", "/usr/bin/", "/bin/"]
+        };
+        let own = directories
+            .iter()
+            .find_map(|directory| self.read(&format!("{directory}{word}")));
+        own.or_else(|| word.ends_with(".sh").then(|| self.external.find(word))?)
+    }
+
+    pub fn write(&mut self, path: &str, text: FileText) {
+        self.contents
+            .insert(self.resolve(path).1, ContainerEntry::File(text));
+    }
+
+    pub fn create_directory(&mut self, path: &str) {
+        self.contents
+            .insert(self.resolve(path).1, ContainerEntry::Directory);
+    }
+
+    pub fn remove(&mut self, path: &str) {
+        let (_, source) = self.resolve(path);
+        self.contents
+            .retain(|key, _| !Path::new(key).starts_with(&source));
+        self.contents.insert(source, ContainerEntry::Removed);
     }
 }
 
-fn use_texts(texts: &[&InputText]) -> Option<Vec<InputLine>> {
-    texts.iter().for_each(|text| text.is_used.set(true));
-    (!texts.is_empty()).then(|| texts.iter().flat_map(|it| it.lines.clone()).collect())
+/// Returns an absolute path without `.`, `..` or empty parts.
+pub fn normalize(path: &str) -> String {
+    let mut parts = Vec::new();
+    for part in path.split('/') {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()),
+            name => parts.push(name),
+        }
+    }
+    format!("/{}", parts.join("/"))
+}
+
+/// Returns the rest of `path` after `directory`, which is empty or starts with a slash.
+pub fn path_below<'p>(path: &'p str, directory: &str) -> Option<&'p str> {
+    path.strip_prefix(directory.trim_end_matches('/'))
+        .filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// Returns the last part of a path.

@@ -1,306 +1,359 @@
 //! Derives the configuration of a server or a Sentinel from its container's image and command.
 
-use rebound_sim::scenario::{MAX_NODES, split_config_line};
+use rebound_sim::scenario::split_config_line;
 
 use super::bitnami;
-use super::files::{ContainerFiles, file_name};
-use super::shell::{self, ScriptOutcome, ShellVariables, split_words};
+use super::file_text::FileText;
+use super::files::{ContainerFiles, MountKind};
+use super::image::names_server;
+use super::shell::{self, ScriptOutcome};
+use super::spec::{ContainerSpec, PodSpec};
 use crate::directive::{ConfigDirective, is_name};
 use crate::files::include;
-use crate::notes::ImportNotes;
-use crate::process::{ContainerFacts, ProcessConfig};
-use crate::source::{InputLine, InputPlace};
+use crate::notes::{ImportNotes, UnreadKind};
+use crate::process::{ContainerFacts, ProcessConfig, RestartPolicy, SigtermReceiver};
+use crate::source::{InputLine, is_listed};
+use crate::template::{UNKNOWN_OUTPUT, is_unknown};
 
-/// The working directory of the official images.
-pub const DEFAULT_DIRECTORY: &str = "/data";
+/// Stands for the state that a Sentinel adds to its file.
+const REWRITE_MARK: &str = "\n# State of the first start\n";
 
-/// The images whose tag is the server's version, and which start a server by default.
-const SERVER_IMAGES: [&str; 5] = [
-    "valkey",
-    "redis",
-    "valkey-bundle",
-    "redis-stack",
-    "redis-stack-server",
-];
-
-/// A container, as Kubernetes and Compose both describe it.
-pub struct ContainerSpec {
-    pub place: InputPlace,
-    pub name: String,
-    /// Empty if the image is built locally.
-    pub image: String,
-    /// The words that replace the image's entry point.
-    pub entrypoint: Vec<InputLine>,
-    pub arguments: Vec<InputLine>,
-    pub variables: ShellVariables,
-    /// Its `storage` applies to files outside all mounts.
-    pub facts: ContainerFacts,
+/// A container whose command has been followed.
+pub struct ContainerLaunch<'a> {
+    pub pod: &'a PodSpec,
+    pub spec: &'a ContainerSpec,
+    pub outcome: &'a ScriptOutcome<'a>,
+    /// Whether the outcome, or that of an init container, is a guess.
+    pub is_uncertain: bool,
 }
 
-/// Parses the value of the manifest's field `key`.
-pub fn count_of(key: &str, value: &InputLine) -> Result<u64, String> {
-    let field = ConfigDirective {
-        place: value.place.clone(),
-        name: key.to_owned(),
-        arguments: Vec::new(),
-    };
-    field.check_rendered(&value.text)?;
-    let most = if key == "replicas" {
-        MAX_NODES as u64
-    } else {
-        u32::MAX.into()
-    };
-    let count = value.text.parse().ok().filter(|count| *count <= most);
-    count.ok_or_else(|| field.error(&format!("expected a number from 0 to {most}")))
-}
-
-impl ContainerSpec {
-    /// Returns the last part of the image's name, and its tag.
-    fn image_and_tag(&self) -> (&str, &str) {
-        let image = file_name(self.image.split('@').next().unwrap_or_default());
-        image.split_once(':').unwrap_or((image, "latest"))
-    }
-
-    fn is_bitnami(&self) -> bool {
-        let has_variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE"]
-            .iter()
-            .any(|it| self.variables.get(it).is_some());
-        // A private registry may mirror the image under another name.
-        let is_mirror = self.image.contains("-debian-")
-            || has_variables
-                && self.image.matches('/').count() > 1
-                && !self.image.contains("/library/")
-                && !self.image.contains("valkey/valkey");
-        (self.image.contains("bitnami") || is_mirror) && names_server(self.image_and_tag().0)
-    }
-
-    /// Follows the container's command, which may write to `files`.
-    pub fn trace(&self, files: &mut ContainerFiles<'_>) -> ScriptOutcome {
-        let mut command = [&self.entrypoint[..], &self.arguments].concat();
-        let (image, _) = self.image_and_tag();
-        if self.entrypoint.is_empty() && SERVER_IMAGES.contains(&image) && !self.is_bitnami() {
-            // These are the rules of the images' entry points.
-            if command
-                .first()
-                .is_none_or(|it| it.text.starts_with('-') || it.text.ends_with(".conf"))
-            {
-                command.insert(0, self.place.with_text("valkey-server"));
-            }
-            let flags = match image {
-                "redis" => None,
-                "valkey" | "valkey-bundle" => self.variables.get("VALKEY_EXTRA_FLAGS"),
-                _ => self.variables.get("REDIS_ARGS"),
-            };
-            command.extend(
-                split_words(&flags.unwrap_or_default())
-                    .into_iter()
-                    .map(|it| self.place.with_text(it)),
-            );
-        }
-        let mut variables = self.variables.clone();
-        variables.set("HOSTNAME", self.facts.host.clone());
-        shell::trace(&command, variables, files)
-    }
-
-    pub fn warn_of_script(&self, notes: &mut ImportNotes) {
-        notes.error_hint = Some(
-            "init follows start scripts only in part. If the servers start, pass the output of \
-             CONFIG GET * and SENTINEL MASTERS instead",
-        );
-        notes.unknown_in_script("start", format!("{}: the start script of {} makes decisions at run time. init takes the settings of every \
-             branch that it cannot decide, and the drill does not run the script again at a restart. \
-             For the exact settings, pass the output of CONFIG GET * and SENTINEL MASTERS instead.",self.place,
-            self.facts.workload
-        ));
-    }
-
-    /// Returns the server or Sentinel that the container runs, if any.
-    pub fn read_process(
+impl ContainerLaunch<'_> {
+    /// Returns the container's servers and Sentinels, and adds the files that they write.
+    pub fn read_processes(
         &self,
         files: &mut ContainerFiles<'_>,
         notes: &mut ImportNotes,
-    ) -> Option<ProcessConfig> {
-        let outcome = self.trace(files);
-        if outcome.has_several_servers {
-            notes.error(&self.place, "the container starts several servers: pass their configuration files, or the output \
-                 of CONFIG GET * with CLUSTER NODES or SENTINEL MASTERS");
+    ) -> Vec<ProcessConfig> {
+        let earlier_errors = notes.errors.len();
+        let mut processes = self.read_commands(notes);
+        if processes.is_empty() {
+            processes.extend(self.read_image(files, notes));
         }
-        let has_server_name = names_server(&self.name)
-            || names_server(&format!("{}-{}", self.facts.workload, self.name));
-        let (image, _) = self.image_and_tag();
-        let has_version = SERVER_IMAGES.contains(&image) || self.is_bitnami();
-        let has_no_command = self.entrypoint.is_empty()
-            && self
-                .arguments
-                .first()
-                .is_none_or(|it| it.text.starts_with('-'));
-        let mut facts = self.facts.clone();
-        facts.container.clone_from(&self.name);
-        let mut is_sentinel = image.contains("sentinel") || self.name.contains("sentinel");
-        let directives = if let Some(command) = &outcome.server_command {
-            is_sentinel = command[0].text.ends_with("sentinel")
-                || command.iter().any(|it| it.text == "--sentinel");
-            parse_arguments(&command[1..], notes)
-        } else if self.is_bitnami() && (has_no_command || outcome.image_script.is_some()) {
-            is_sentinel = image.contains("sentinel");
-            self.check_bitnami_variables(is_sentinel, notes);
-            let mut arguments = bitnami::arguments(image, &outcome.variables, files)
-                .into_iter()
-                .map(|it| self.place.with_text(it))
-                .collect::<Vec<_>>();
-            let own = outcome
-                .image_script
-                .as_ref()
-                .unwrap_or(&self.arguments)
-                .iter();
-            arguments.extend(own.skip_while(|it| !it.text.starts_with("--")).cloned());
-            parse_arguments(&arguments, notes)
-        } else if (has_no_command || outcome.image_script.is_some() || outcome.is_cut_short)
-            && (has_server_name || has_no_command && names_server(image))
+        if !processes.is_empty() && !self.spec.command().is_empty() {
+            self.check_image(notes);
+        }
+        let reads_variables = self.spec.image.is_bitnami
+            || self.spec.entrypoint.is_empty() && self.spec.image.name != "redis";
+        if let Some(InputLine { place, text }) = self
+            .spec
+            .variables
+            .missing_source
+            .as_ref()
+            .filter(|_| reads_variables && !processes.is_empty())
         {
-            facts.missing_file = Some(self.explain_hidden_settings(is_sentinel));
-            Vec::new()
-        } else {
-            if has_version && has_server_name {
-                notes.unknown(format!("{}: the command of {} is not seen to start a server, so the drill leaves it out. If it starts one, pass its configuration file instead.", self.place, self.name));
-            }
-            return None;
-        };
-        if outcome.is_conditional {
-            self.warn_of_script(notes);
-        }
-        let config_file = directives
-            .iter()
-            .find(|it| it.name == "include")
-            .map(ConfigDirective::value);
-        let directives = self.read_files(directives, files, &mut facts, notes);
-        facts.version = has_version.then(|| self.version(notes));
-        let directory = directives
-            .iter()
-            .rfind(|it| it.name == "dir")
-            .map(ConfigDirective::value);
-        // A Sentinel keeps its state in its configuration file.
-        let state = config_file
-            .filter(|_| is_sentinel)
-            .or(directory)
-            .unwrap_or_default();
-        let (mount, source) = files.resolve(&state);
-        facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
-        if is_sentinel && source.starts_with("ConfigMap/") {
-            notes.problem(format!(
-                "A Sentinel does not start with a read-only file such as {source}. Copy it to a \
-                 volume first."
+            notes.unknown(format!(
+                "{place}: the variables of {text} may configure the image. Pass it to init as \
+                 well."
             ));
         }
-        Some(ProcessConfig {
-            place: self.place.clone(),
-            is_sentinel,
-            is_reply: false,
-            directives,
-            container: Some(facts),
-        })
+        if self.is_uncertain {
+            // A malformed line may be the result of a wrong guess, which is reported anyway.
+            notes.errors.truncate(earlier_errors);
+        }
+        for process in &mut processes {
+            self.store_state(process, files, notes);
+        }
+        processes
     }
 
-    fn check_bitnami_variables(&self, is_sentinel: bool, notes: &mut ImportNotes) {
-        let names = bitnami::unknown_variables(&self.variables).join(", ");
-        if !names.is_empty() {
-            notes.unknown_in_script("start", format!("{}: the effect of {names} is unknown. Pass the output of CONFIG GET * and SENTINEL MASTERS instead.", self.place));
-        }
-        if !is_sentinel
-            && !self.variables.is_incomplete
-            && self.entrypoint.is_empty()
-            && !self.variables.names().any(|name| name.contains("PASSWORD"))
-        {
-            notes.problem_at(
-                &self.place,
-                "Bitnami's image exits without a password. Set one, or ALLOW_EMPTY_PASSWORD=yes.",
-            );
+    fn facts(&self, notes: &mut ImportNotes) -> ContainerFacts {
+        ContainerFacts {
+            place: self.spec.place.clone(),
+            container: self.spec.name.clone(),
+            version: self.spec.image.version(notes),
+            is_uncertain: self.is_uncertain,
+            has_script_doubt: self.is_uncertain,
+            ..self.pod.facts.clone()
         }
     }
 
-    fn explain_hidden_settings(&self, is_sentinel: bool) -> String {
-        format!(
-            "{}: the settings of {} come from its image or from a script that init cannot read: \
-                 pass {} as well, or pass only the configuration files",
-            self.place,
-            self.name,
-            if is_sentinel {
-                "its sentinel.conf"
-            } else {
-                "its valkey.conf or the output of CONFIG GET *"
+    fn read_commands(&self, notes: &mut ImportNotes) -> Vec<ProcessConfig> {
+        let mut processes = Vec::new();
+        for (index, server) in self.outcome.servers.iter().enumerate() {
+            let command = &server.command;
+            let is_sentinel = command[0].text.ends_with("sentinel")
+                || command.iter().any(|word| word.text == "--sentinel");
+            let mut facts = self.facts(notes);
+            facts.process_index = index;
+            facts.is_background = server.is_background;
+            if server.is_background {
+                // The container outlives the process, so its policy does not apply.
+                facts.restart = RestartPolicy::Unstated;
             }
-        )
+            if server.is_below_shell && !self.is_uncertain {
+                facts.sigterm = if self.outcome.has_trap {
+                    SigtermReceiver::Trap
+                } else {
+                    SigtermReceiver::Nobody
+                };
+            }
+            if !self.outcome.keeps_running && !self.is_uncertain {
+                notes.problem_at(
+                    &self.spec.place,
+                    "A container stops at once if its server runs in the background. Set \
+                     daemonize no, and start the server last.",
+                );
+            }
+            processes.push(self.configure(&command[1..], is_sentinel, facts, &server.files, notes));
+        }
+        processes
     }
 
-    /// Returns the product and the version in the image's tag.
-    fn version(&self, notes: &mut ImportNotes) -> String {
-        let (image, tag) = self.image_and_tag();
-        let product = if image.starts_with("redis") {
-            "redis"
-        } else {
-            "valkey"
-        };
-        let number = tag
-            .trim_start_matches('v')
-            .split('-')
-            .next()
-            .filter(|it| it.starts_with(|c: char| c.is_ascii_digit()));
-        if number.is_none() {
-            notes.assume("An image without a version number has the latest version (--from).");
-        }
-        let mut parts = number
-            .unwrap_or_default()
-            .split('.')
-            .map_while(|part| part.parse::<u32>().ok());
-        if parts
-            .next()
-            .is_some_and(|major| (major, parts.next().unwrap_or(u32::MAX)) < (6, 2))
+    /// Names what the image may add to a command that starts a server.
+    fn check_image(&self, notes: &mut ImportNotes) {
+        let ContainerSpec { place, image, .. } = self.spec;
+        if is_unknown(&image.name) {
+            notes.unknown(format!(
+                "{}: the image {} is not in the files. Add .env, or run `docker compose config | \
+                 rebound init -`.",
+                place.file, image.name
+            ));
+        } else if self.spec.entrypoint.is_empty()
+            && !image.has_known_entry_point()
+            && !image.reference.is_empty()
         {
-            notes.warn("An image is older than 6.2, the oldest version that Rebound simulates. It runs as 6.2 (--from).");
+            notes.unread(UnreadKind::Image, place, &image.reference);
         }
-        format!("{product}:{}", number.unwrap_or("latest"))
+        for (name, _) in self.spec.variables.exported() {
+            if is_listed(&name, "LD_PRELOAD BASH_ENV RES_OPTIONS") {
+                notes.unread(UnreadKind::Variable, place, &name);
+            } else if is_listed(&name, "*_REPLICATION_MODE")
+                && image.is_plain()
+                && self.spec.has_default_program()
+            {
+                notes.warn(format!(
+                    "{} ignores {name} and the other variables of Bitnami's images. Put the \
+                     settings in its command.",
+                    image.reference
+                ));
+            }
+        }
     }
 
-    /// Inserts the files that the directives name, and notes in `facts` whether one is missing.
-    fn read_files(
+    /// Returns the process of a container that leaves its start to the image.
+    fn read_image(
         &self,
-        directives: Vec<ConfigDirective>,
         files: &ContainerFiles<'_>,
-        facts: &mut ContainerFacts,
         notes: &mut ImportNotes,
-    ) -> Vec<ConfigDirective> {
-        let is_include = |it: &ConfigDirective| it.name == "include" && !it.value().contains('*');
-        facts.has_config_file = directives.iter().any(is_include);
-        let mut directives =
-            include::expand(directives, &mut |path| files.read_or_find(path), notes);
-        for missing in directives.extract_if(.., |it| is_include(it)) {
-            let (_, source) = files.resolve(&missing.value());
+    ) -> Option<ProcessConfig> {
+        let ContainerSpec {
+            place, name, image, ..
+        } = self.spec;
+        if let Some((command, variables)) = self
+            .outcome
+            .image_script
+            .as_ref()
+            .filter(|_| image.is_bitnami)
+        {
+            let mut arguments = bitnami::arguments(self.spec, variables, files, notes);
+            arguments.extend(
+                command
+                    .iter()
+                    .skip_while(|word| !word.text.starts_with("--"))
+                    .cloned(),
+            );
+            let facts = self.facts(notes);
+            let mut process = self.configure(
+                &arguments,
+                image.name.contains("sentinel"),
+                facts,
+                files,
+                notes,
+            );
+            if process.is_sentinel {
+                // The image copies the file to its volume, unless that has one.
+                let facts = process.container.as_mut()?;
+                facts.config_file = Some(format!("/bitnami/{}/conf/sentinel.conf", image.name));
+            }
+            return Some(process);
+        }
+        let is_default = self.spec.has_default_program();
+        let has_server_name =
+            names_server(name) || names_server(&format!("{}-{name}", self.pod.facts.workload));
+        let is_hidden =
+            is_default || self.outcome.doubt.is_some() && self.outcome.requests.is_empty();
+        if !is_hidden
+            || image.is_harmless()
+            || !(has_server_name || is_default && names_server(&image.name))
+            || notes.is_ignored(name)
+        {
+            return None;
+        }
+        let is_sentinel =
+            name.contains("sentinel") || image.name.contains("sentinel") && !has_server_name;
+        let (reference, build) = (
+            &image.reference,
+            if self.pod.facts.is_pod {
+                ""
+            } else {
+                ", or give the service the `build` of that image"
+            },
+        );
+        let file = if is_sentinel {
+            "its sentinel.conf"
+        } else {
+            "its valkey.conf or the output of CONFIG GET *"
+        };
+        let facts = ContainerFacts {
+            is_uncertain: true,
+            // A doubt about the script is reported already.
+            missing_file: self.outcome.doubt.is_none().then(|| {
+                format!(
+                    "{place}: the settings come from the image {reference}. Pass {file} as \
+                    well{build}."
+                )
+            }),
+            ..self.facts(notes)
+        };
+        Some(self.configure(&[], is_sentinel, facts, files, notes))
+    }
+
+    /// Turns a server's arguments into directives, and inserts the files that they name.
+    fn configure(
+        &self,
+        arguments: &[InputLine],
+        is_sentinel: bool,
+        mut facts: ContainerFacts,
+        files: &ContainerFiles<'_>,
+        notes: &mut ImportNotes,
+    ) -> ProcessConfig {
+        let directives = parse_arguments(arguments, notes);
+        let is_include = |directive: &ConfigDirective| {
+            directive.name == "include" && !directive.value().contains('*')
+        };
+        facts.config_file = directives
+            .iter()
+            .find(|directive| is_include(directive))
+            .map(|directive| files.absolute(&directive.value()));
+        facts.directory.clone_from(&files.working_directory);
+        let mut read = |path: &str| {
+            if !path.contains('*') || files.exists(path) != Some(false) {
+                return Some(files.read_or_find(path)?.lines());
+            }
+            Some(
+                files
+                    .matching(path)
+                    .iter()
+                    .filter_map(|path| files.read(path))
+                    .flat_map(|text| text.lines())
+                    .collect(),
+            )
+        };
+        let mut directives = include::expand(directives, &mut read, notes);
+        for missing in directives.extract_if(.., |directive| is_include(directive)) {
+            let source = files.origin(&missing.value());
+            facts.is_uncertain = true;
             // A stray first argument counts as a file, and may be a password.
             let source = if source.contains("conf") {
                 &source
             } else {
                 "a configuration file"
             };
-            facts.has_config_file = false;
             facts.missing_file = Some(format!(
-                "{}: {} reads {source}, which is not among the inputs: pass it to init as well",
-                missing.place, self.facts.workload
+                "{}: {} reads {source}, which is not among the inputs. Pass it to init as well.",
+                missing.place, facts.workload
             ));
         }
-        directives
+        ProcessConfig {
+            place: self.spec.place.clone(),
+            is_sentinel,
+            is_reply: false,
+            directives,
+            container: Some(facts),
+        }
     }
-}
 
-/// Returns whether a name is like `redis-replica-1`, and unlike `redis-exporter`.
-fn names_server(name: &str) -> bool {
-    const PRODUCTS: [&str; 3] = ["redis", "valkey", "sentinel"];
-    const ROLES: [&str; 14] = [
-        "", "leader", "follower", "replicas", "master", "primary", "slave", "replica", "node",
-        "server", "cluster", "ha", "cache", "db",
-    ];
-    let mut words = name.split(|c: char| !c.is_ascii_alphabetic());
-    words.clone().any(|it| PRODUCTS.contains(&it))
-        && words.all(|it| PRODUCTS.contains(&it) || ROLES.contains(&it))
+    /// Writes the file in which the process keeps its state, and notes how long that lasts.
+    fn store_state(
+        &self,
+        process: &mut ProcessConfig,
+        files: &mut ContainerFiles<'_>,
+        notes: &mut ImportNotes,
+    ) {
+        let setting = |name, default: &str| {
+            process
+                .directives
+                .iter()
+                .rfind(|directive| directive.is(name))
+                .map_or(default.to_owned(), ConfigDirective::value)
+        };
+        let Some(facts) = &mut process.container else {
+            return;
+        };
+        let place = &self.spec.place;
+        let outer = std::mem::replace(&mut files.working_directory, facts.directory.clone());
+        facts.directory = files.absolute(&setting("dir", "."));
+        files.working_directory.clone_from(&facts.directory);
+        let mut paths = vec![files.absolute(&setting("dbfilename", "dump.rdb"))];
+        if setting("cluster-enabled", "no") == "yes" {
+            paths.insert(
+                0,
+                files.absolute(&setting("cluster-config-file", "nodes.conf")),
+            );
+        }
+        files.working_directory = outer;
+        if process.is_sentinel {
+            paths = Vec::from_iter(facts.config_file.clone());
+        }
+        let Some(path) = paths.first() else {
+            if !facts.is_uncertain {
+                notes.problem_at(
+                    place,
+                    "A Sentinel does not start without a configuration file. Pass it one that it \
+                     can write.",
+                );
+            }
+            return;
+        };
+        let (mount, origin) = (files.resolve(path).0, files.origin(path));
+        facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
+        // A file is replaced by a rename, which fails on a mount point.
+        let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
+        if can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private) {
+            facts.shared_file = Some(origin.clone());
+        }
+        if !process.is_sentinel {
+            if files.is_read_only(path) && !facts.is_uncertain {
+                notes.unknown(format!(
+                    "{place}: {} cannot write {path}, but does so in the drill. Mount a writable \
+                     volume there.",
+                    facts.workload
+                ));
+            }
+            if setting("appendonly", "no") == "yes" {
+                files.create_directory(&format!("{}/appendonlydir", facts.directory));
+            }
+            for path in paths {
+                files.write(&path, FileText::new(place, UNKNOWN_OUTPUT));
+            }
+            return;
+        }
+        if files.is_read_only(path) {
+            notes.problem_at(
+                place,
+                format!(
+                    "A Sentinel does not start with a read-only file such as {origin}. Copy \
+                    it to a volume first."
+                ),
+            );
+        }
+        let mut text = files.read_or_find(path).unwrap_or_default();
+        facts.has_fresh_config = !text.concat().contains(REWRITE_MARK);
+        if can_replace && facts.missing_file.is_none() {
+            text.append(&FileText::new(place, REWRITE_MARK));
+            files.write(path, text);
+        }
+    }
 }
 
 /// Converts a server's arguments to directives, like `main` (8.0.1, server.c).

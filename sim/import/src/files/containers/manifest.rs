@@ -1,5 +1,8 @@
 //! A parsed YAML or JSON input, whose values know their lines.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
 use rebound_sim::scenario::ManifestNode;
 
 use crate::report::InitInputFormat;
@@ -9,25 +12,31 @@ use crate::source::{InputLine, InputPlace, join_lines};
 pub struct Manifest {
     pub documents: Vec<ManifestNode>,
     lines: Vec<InputLine>,
+    /// The identities of the nodes that a reader has consumed.
+    pub(super) read_nodes: RefCell<BTreeSet<*const ManifestNode>>,
 }
 
 impl Manifest {
     /// Parses `lines`, which are not empty.
     pub fn parse(lines: &[InputLine]) -> Result<Manifest, String> {
-        let documents = ManifestNode::parse(&(join_lines(lines) + "\n")).map_err(|(index, message)| {
-            let is_template = |it: &&InputLine| it.has_content() && (it.text.contains("{{") || it.text.contains("{%"));
-            match lines.iter().take(index + 2).rfind(is_template) {
-                Some(line) => format!(
-                    "{}: the line has a template's placeholder: pass the rendered file, as in `helm \
-                     template RELEASE CHART | rebound init -`",
-                    line.place
-                ),
-                None => format!("{}: {message}", lines[index.min(lines.len() - 1)].place),
-            }
-        })?;
+        let documents =
+            ManifestNode::parse(&(join_lines(lines) + "\n")).map_err(|(index, message)| {
+                let is_template = |it: &&InputLine| {
+                    it.has_content() && (it.text.contains("{{") || it.text.contains("{%"))
+                };
+                match lines.iter().take(index + 2).rfind(is_template) {
+                    Some(line) => format!(
+                        "{}: the line has a template's placeholder: pass the rendered file, as \
+                         in `helm template RELEASE CHART | rebound init -`",
+                        line.place
+                    ),
+                    None => format!("{}: {message}", lines[index.min(lines.len() - 1)].place),
+                }
+            })?;
         Ok(Manifest {
             documents,
             lines: lines.to_vec(),
+            read_nodes: RefCell::default(),
         })
     }
 
@@ -57,9 +66,19 @@ impl Manifest {
             |(_, it): &(String, ManifestNode)| it["image"].text().is_some() || it.has("build");
         let services = root["services"].fields();
         let is_override = |(_, it): &(String, ManifestNode)| {
-            ["command", "environment", "extends", "volumes"]
-                .iter()
-                .any(|key| it.has(key))
+            [
+                "command",
+                "deploy",
+                "entrypoint",
+                "environment",
+                "extends",
+                "networks",
+                "ports",
+                "restart",
+                "volumes",
+            ]
+            .iter()
+            .any(|key| it.has(key))
         };
         if services.iter().any(|it| has_image(it) || is_override(it)) {
             services
@@ -108,7 +127,7 @@ impl Manifest {
             "pass valkey.conf and sentinel.conf, or the output of CONFIG GET *"
         } else {
             "if an operator, Helm or Kustomize creates them, run `kubectl get \
-             statefulsets,deployments,configmaps -o yaml | rebound init -`"
+             statefulsets,deployments,services,configmaps -o yaml | rebound init -`"
         };
         format!("{file} has no container or configuration file of Valkey or Redis: {fix}")
     }

@@ -1,29 +1,71 @@
 //! Finds the servers and Sentinels of Kubernetes manifests and Compose files.
 //!
-//! `kubernetes` and `compose` give each container its command, variables and files. `shell` follows
-//! the command to the server's arguments, and `launch` turns those into directives.
+//! `kubernetes` and `compose` describe each pod as a [`PodSpec`], and report the fields that they
+//! have not read. `startup` follows the pod's commands with `shell`, and `launch` turns each
+//! server's arguments into directives.
 
 mod bitnami;
 mod compose;
+mod external;
+mod field;
+mod file_text;
 mod files;
+mod image;
 mod kubernetes;
 mod launch;
 mod manifest;
+mod requests;
 mod shell;
+mod spec;
+mod startup;
+
+use itertools::Itertools;
 
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::source::InputText;
+pub use files::{ContainerEntry, ContainerMount, path_below};
 pub use kubernetes::{DEFAULT_GRACE, embedded_files};
 pub use manifest::Manifest;
+pub use requests::ClusterCreation;
+pub use spec::{ContainerSpec, PodSpec};
 
-/// Returns the processes that `manifests` start. They may read `texts`.
-pub fn processes(
-    manifests: &[Manifest],
-    texts: &[InputText],
-    notes: &mut ImportNotes,
-) -> Vec<ProcessConfig> {
-    let mut processes = kubernetes::processes(manifests, texts, notes);
-    processes.extend(compose::processes(manifests, texts, notes));
-    processes
+/// The pods that run a server or a Sentinel.
+#[derive(Default)]
+pub struct ServerPods {
+    pub pods: Vec<PodSpec>,
+    pub processes: Vec<ProcessConfig>,
+    pub cluster_creation: Option<ClusterCreation>,
+}
+
+impl ServerPods {
+    /// Starts the containers of `manifests`, which may read `texts`.
+    pub fn read(
+        manifests: &[Manifest],
+        texts: &[InputText],
+        notes: &mut ImportNotes,
+    ) -> ServerPods {
+        let mut found = ServerPods::default();
+        kubernetes::read(manifests, texts, &mut found, notes);
+        compose::read(manifests, texts, &mut found, notes);
+        for pod in found.pods.iter().duplicates_by(|pod| &pod.facts.host) {
+            notes.unknown(format!(
+                "{}: {} is defined twice. Pass the objects of one namespace.",
+                pod.containers[0].place, pod.facts.workload
+            ));
+        }
+        let shared = found.processes.iter().filter_map(|process| {
+            Some((
+                &process.place,
+                process.container.as_ref()?.shared_file.as_ref()?,
+            ))
+        });
+        for (place, file) in shared.duplicates_by(|(_, file)| *file) {
+            notes.unknown(format!(
+                "{place}: several processes write {file}, but the drill gives each its own. \
+                 Mount a directory for each."
+            ));
+        }
+        found
+    }
 }

@@ -1,339 +1,271 @@
-//! Follows a container's start script to the server's command and configuration files.
+//! Follows a container's start script to the servers' commands and configuration files.
 //!
-//! Nothing is executed, and nothing is written to disk. A condition is true, false or undecided,
-//! and every undecided branch is followed. A loop's body is followed once.
+//! Nothing is executed, and nothing is written to disk. The interpreter has a subset of Bash, and
+//! one rule: its result is exact, or [`ScriptOutcome::doubt`] says why it may not be.
+//!
+//! The output of a command outside the subset is a *guess*, and so is everything that depends on
+//! one. All branches of a guessed condition are followed. A guess is harmless until it reaches a
+//! file or a server, so a loop that only waits for a peer raises no doubt.
 
-mod commands;
+mod arithmetic;
+mod builtins;
+mod conditions;
+mod file_commands;
+mod filters;
 mod flow;
+mod patterns;
+mod programs;
 mod sed;
 mod syntax;
+#[cfg(test)]
+mod tests;
 mod variables;
 mod words;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use super::file_text::FileText;
 use super::files::ContainerFiles;
-use crate::source::{InputLine, join_lines, matches_glob};
-use flow::{CommandSuccess, ShellControlFlow, both, either};
+use crate::source::{InputLine, InputPlace};
+use crate::template::UNKNOWN_OUTPUT;
+use flow::ShellJump;
 use syntax::ShellCommand;
 pub use syntax::split_words;
-use variables::is_unknown;
-pub use variables::{ShellVariables, unknown_value};
+use variables::ShellVariable;
+pub use variables::ShellVariables;
 
 /// The file that holds the server's standard input.
 pub const STANDARD_INPUT: &str = "/dev/stdin";
-/// The output of a program that is not followed.
-const UNKNOWN_OUTPUT: &str = "${command-output}";
-/// The deepest nesting of scripts, functions and substitutions.
-const MAX_DEPTH: usize = 24;
+/// The deepest nesting of commands, functions and substitutions.
+const MAX_DEPTH: usize = 48;
 /// The bytes that one container's scripts may handle.
 const MAX_WORK: usize = 16 << 20;
-/// The bytes that a command or a line counts for, besides its text.
+/// The bytes that a command, a line or a variable counts for, besides its text.
 const OVERHEAD: usize = 64;
 
-/// The end of a container's command.
+/// Whether a command succeeds, if that is known.
+type CommandSuccess = Option<bool>;
+
+/// The start of a server or a Sentinel.
+pub struct ServerInvocation<'t> {
+    pub command: Vec<InputLine>,
+    /// The files and the working directory at that moment.
+    pub files: ContainerFiles<'t>,
+    pub is_background: bool,
+    /// Whether a shell stays the container's first process, and so gets its SIGTERM.
+    pub is_below_shell: bool,
+}
+
+/// The effects of a container's command.
 #[derive(Default)]
-pub struct ScriptOutcome {
-    /// The server's program and arguments.
-    pub server_command: Option<Vec<InputLine>>,
-    /// The last call of a script that is not among the inputs.
-    pub image_script: Option<Vec<InputLine>>,
-    pub variables: ShellVariables,
-    /// Whether the command or a file depends on something that is not known.
-    pub is_conditional: bool,
-    /// Whether the script exceeded the limit on work.
-    pub is_cut_short: bool,
-    /// Whether it may start a further server while one runs in the background.
-    pub has_several_servers: bool,
+pub struct ScriptOutcome<'t> {
+    pub servers: Vec<ServerInvocation<'t>>,
+    /// The last call of a start script of Bitnami's images, with its variables.
+    pub image_script: Option<(Vec<InputLine>, ShellVariables)>,
+    /// The arguments of each call of `valkey-cli`.
+    pub requests: Vec<Vec<InputLine>>,
+    /// The first reason why the outcome may be wrong, as a clause about the script.
+    pub doubt: Option<InputLine>,
+    pub has_trap: bool,
+    /// Whether the command reaches something that never returns.
+    pub keeps_running: bool,
+    pub has_failed: bool,
 }
 
 /// Follows `command`, and applies its writes to `files`.
-pub fn trace(
+pub fn trace<'t>(
     command: &[InputLine],
-    variables: ShellVariables,
-    files: &mut ContainerFiles<'_>,
-) -> ScriptOutcome {
+    mut variables: ShellVariables,
+    files: &mut ContainerFiles<'t>,
+) -> ScriptOutcome<'t> {
+    if variables.get("HOSTNAME").is_none() {
+        variables.export("HOSTNAME", files.host_name.clone());
+    }
     let mut tracer = ScriptTracer {
         files,
-        outcome: ScriptOutcome {
+        outcome: ScriptOutcome::default(),
+        shell: ShellState {
             variables,
-            ..ScriptOutcome::default()
+            ..ShellState::default()
         },
-        functions: BTreeMap::new(),
-        output: Vec::new(),
-        is_undecided: false,
-        has_ended: false,
-        is_in_background: false,
-        has_background_server: false,
+        place: command
+            .first()
+            .map(|word| word.place.clone())
+            .unwrap_or_default(),
+        input: ShellStream::default(),
+        output: ShellStream::default(),
+        uses_guess: false,
         depth: 0,
         work: 0,
     };
-    tracer.call(command, Vec::new());
-    tracer.outcome.is_conditional |= tracer.outcome.is_cut_short;
+    tracer.outcome.has_failed = tracer.call(command) == Some(false);
     tracer.outcome
 }
 
-/// Returns the text of a file that holds one value, such as a password.
-pub fn file_value(files: &ContainerFiles<'_>, path: &str) -> String {
-    files.read(path).map_or_else(
-        || unknown_value(&files.resolve(path).1),
-        |it| join_lines(&it),
-    )
+/// Standard input or output.
+#[derive(Default)]
+struct ShellStream {
+    text: FileText,
+    is_guess: bool,
+}
+
+/// The state of which a subshell has its own copy.
+#[derive(Clone, Default)]
+struct ShellState {
+    variables: ShellVariables,
+    /// Each body, and whether its definition is a guess.
+    functions: BTreeMap<String, (Rc<ShellCommand>, bool)>,
+    /// The variables that `local` has shadowed in the current function.
+    shadowed: Vec<(String, Option<ShellVariable>)>,
+    /// The letters of `set`.
+    options: String,
+    is_dash: bool,
+    /// The shells between the container's first process and the current command.
+    parent_shells: usize,
+    last_success: CommandSuccess,
+    /// Whether `set -e` is suspended.
+    is_in_condition: bool,
+    is_in_background: bool,
+    is_in_guessed_branch: bool,
+    jump: Option<ShellJump>,
+    /// The furthest jump that a guessed branch has made.
+    possible_jump: Option<ShellJump>,
 }
 
 struct ScriptTracer<'f, 't> {
     files: &'f mut ContainerFiles<'t>,
-    outcome: ScriptOutcome,
-    functions: BTreeMap<String, Rc<[ShellCommand]>>,
-    /// The standard output so far.
-    output: Vec<InputLine>,
-    /// Whether the current command is in an undecided branch.
-    is_undecided: bool,
-    /// Whether the server has started.
-    has_ended: bool,
-    /// Whether the current command ends with `&`.
-    is_in_background: bool,
-    has_background_server: bool,
+    outcome: ScriptOutcome<'t>,
+    shell: ShellState,
+    /// The place of the current command.
+    place: InputPlace,
+    input: ShellStream,
+    output: ShellStream,
+    /// Whether the current command has a guess among its words or its input.
+    uses_guess: bool,
     depth: usize,
     work: usize,
 }
 
 impl ScriptTracer<'_, '_> {
+    fn doubt(&mut self, reason: &str) {
+        self.outcome
+            .doubt
+            .get_or_insert_with(|| self.place.with_text(reason));
+    }
+
+    /// Returns whether the real shell may not reach the current command.
+    fn may_be_skipped(&self) -> bool {
+        self.shell.is_in_guessed_branch || self.shell.possible_jump.is_some()
+    }
+
+    fn is_guessing(&self) -> bool {
+        self.uses_guess || self.may_be_skipped()
+    }
+
+    /// Precedes each effect that lasts and that cannot be marked as a guess.
+    fn require_certainty(&mut self) {
+        if self.is_guessing() {
+            self.doubt("makes decisions at run time");
+        }
+    }
+
+    fn require_bash(&mut self) {
+        if self.shell.is_dash {
+            self.doubt("uses Bash syntax, but the image's sh is Dash");
+        }
+    }
+
     /// Counts `bytes` of work, and returns whether the limit allows them.
     fn spend(&mut self, bytes: usize) -> bool {
         self.work = self.work.saturating_add(bytes);
-        self.outcome.is_cut_short |= self.work > MAX_WORK;
-        !self.outcome.is_cut_short
-    }
-
-    fn spend_on(&mut self, lines: &[InputLine]) -> bool {
-        self.spend(lines.iter().map(|it| it.text.len() + OVERHEAD).sum())
-    }
-
-    fn print(&mut self, mut lines: Vec<InputLine>) {
-        if self.spend_on(&lines) {
-            self.output.append(&mut lines);
+        if self.work > MAX_WORK {
+            self.doubt("is too long to follow");
         }
+        self.work <= MAX_WORK
     }
 
-    fn nested(&mut self, run: impl FnOnce(&mut Self) -> CommandSuccess) -> CommandSuccess {
+    fn spend_on(&mut self, text: &FileText) -> bool {
+        self.spend(text.iter().map(|line| line.text.len() + OVERHEAD).sum())
+    }
+
+    fn nested<T: Default>(&mut self, run: impl FnOnce(&mut Self) -> T) -> T {
+        if self.depth >= MAX_DEPTH || !self.spend(OVERHEAD) {
+            self.doubt("is too long to follow");
+            return T::default();
+        }
         self.depth += 1;
-        let success = if self.depth <= MAX_DEPTH {
-            run(self)
-        } else {
-            None
-        };
+        let result = run(self);
         self.depth -= 1;
-        success
+        result
     }
 
-    fn with_arguments(
+    fn print(&mut self, text: &str) {
+        self.print_file(&FileText::new(&self.place, text));
+    }
+
+    fn print_file(&mut self, text: &FileText) {
+        self.output.is_guess |= self.is_guessing();
+        if self.spend_on(text) {
+            self.output.text.append(text);
+        }
+    }
+
+    /// Returns the placeholder for a value outside the subset.
+    fn guess(&mut self) -> String {
+        self.uses_guess = true;
+        UNKNOWN_OUTPUT.to_owned()
+    }
+
+    /// Stands for a command that changes nothing, and whose result is not known.
+    fn print_guess(&mut self) -> CommandSuccess {
+        let line = self.guess() + "\n";
+        self.print(&line);
+        None
+    }
+
+    fn take_input(&mut self) -> FileText {
+        self.uses_guess |= self.input.is_guess;
+        std::mem::take(&mut self.input.text)
+    }
+
+    /// Returns the result and the output of `run`.
+    fn capture(
         &mut self,
-        arguments: &[&str],
         run: impl FnOnce(&mut Self) -> CommandSuccess,
-    ) -> CommandSuccess {
-        let outer = self.outcome.variables.array("@").to_vec();
-        self.outcome
+    ) -> (CommandSuccess, ShellStream) {
+        let outer = std::mem::take(&mut self.output);
+        (run(self), std::mem::replace(&mut self.output, outer))
+    }
+
+    fn set_variable(&mut self, name: &str, items: Vec<String>) {
+        let (is_guess, may_be_skipped) = (self.is_guessing(), self.may_be_skipped());
+        if !self.spend(items.iter().map(|item| item.len() + OVERHEAD).sum()) {
+            return;
+        }
+        let variable = self
+            .shell
             .variables
-            .set_array("@", arguments.iter().map(|it| (*it).to_owned()).collect());
-        let success = run(self);
-        self.outcome.variables.set_array("@", outer);
-        success
+            .values
+            .entry(name.to_owned())
+            .or_default();
+        variable.is_guess = is_guess;
+        variable.is_exported |= self.shell.options.contains('a');
+        // A branch that clears a variable usually handles a failed lookup, so it is the worse guess.
+        if !(may_be_skipped && items == [""]) {
+            variable.items = items.into();
+        }
     }
+}
 
-    fn run_script(&mut self, lines: &[InputLine]) -> CommandSuccess {
-        self.spend_on(lines)
-            .then(|| self.run_commands(&syntax::parse(lines)))?
-    }
-
-    fn run_commands(&mut self, mut commands: &[ShellCommand]) -> CommandSuccess {
-        let was_undecided = self.is_undecided;
-        let mut flow = ShellControlFlow::default();
-        let mut may_have_returned = false;
-        while let Some((command, rest)) = commands
-            .split_first()
-            .filter(|_| !self.has_ended && self.spend(OVERHEAD))
-        {
-            if command.separator == "()" || command.words.first().is_some_and(|it| it == "function")
-            {
-                commands = self.define_function(commands);
-                continue;
-            }
-            commands = rest;
-            let keywords = command
-                .words
-                .iter()
-                .take_while(|it| flow.apply_keyword(it, self.output.len()));
-            let words = &command.words[keywords.count()..];
-            if words.first().is_some_and(|it| it == "return") && flow.is_reached() != Some(false) {
-                may_have_returned = true;
-                if flow.is_reached().is_some() && (flow.separator != "&&" || flow.success.is_some())
-                {
-                    break;
-                }
-            }
-            self.is_undecided = was_undecided || flow.is_reached().is_none();
-            flow.success = self.nested(|tracer| tracer.step(command, words, &mut flow));
-            flow.expects_pattern |= command.separator == ";;";
-            // All commands of a pipeline depend on the same condition.
-            if command.separator != "|" {
-                flow.separator = command.separator;
-            }
-        }
-        self.is_undecided = was_undecided;
-        flow.success.filter(|_| !may_have_returned)
-    }
-
-    /// Stores the function with which `commands` start, and returns the commands after it.
-    fn define_function<'c>(&mut self, commands: &'c [ShellCommand]) -> &'c [ShellCommand] {
-        let mut depth = 0;
-        let end = commands.iter().position(|command| {
-            let count = |brace| command.words.iter().filter(|it| *it == brace).count();
-            depth = (depth + count("{")).saturating_sub(count("}"));
-            depth == 0 && count("}") > 0
-        });
-        let (definition, rest) = commands.split_at(end.map_or(commands.len(), |it| it + 1));
-        if let Some(name) = definition[0].words.iter().find(|it| *it != "function") {
-            self.functions.insert(name.clone(), definition[1..].into());
-        }
-        rest
-    }
-
-    /// Follows the `words` that remain of `command` after its keywords.
-    fn step(
-        &mut self,
-        command: &ShellCommand,
-        words: &[String],
-        flow: &mut ShellControlFlow,
-    ) -> CommandSuccess {
-        let mut output_start = self.output.len();
-        let mut success = flow.success;
-        match words.first().map_or("", String::as_str) {
-            "fi" | "done" | "esac" | "}" => {
-                flow.expects_pattern = false;
-                let block = flow
-                    .blocks
-                    .pop()
-                    .filter(|it| it.is_reached != Some(false))?;
-                output_start = block.output_start.min(output_start);
-            }
-            "for" => self
-                .outcome
-                .variables
-                .set(words.get(1)?, UNKNOWN_OUTPUT.to_owned()),
-            "case" => {
-                flow.blocks.last_mut()?.subject = self.expand_unsplit(words.get(1)?);
-                (flow.expects_pattern, flow.success) = (true, Some(false));
-                return words
-                    .get(3)
-                    .map_or(Some(false), |it| self.match_pattern(command, it, flow));
-            }
-            pattern if flow.expects_pattern => return self.match_pattern(command, pattern, flow),
-            _ if flow.is_reached() == Some(false) => return success,
-            _ => {
-                let own = self.run_simple(command, words, std::mem::take(&mut flow.piped));
-                success = match flow.separator {
-                    _ if command.separator == "|" => success,
-                    "&&" => both(success, own),
-                    "||" => either(success, own),
-                    _ => own,
-                };
-            }
-        }
-        if let Some(path) = command.redirection(&[">", ">>", "&>"]) {
-            let (path, lines) = (
-                self.expand_unsplit(path),
-                self.output.split_off(output_start),
-            );
-            self.write(
-                &command.place,
-                &path,
-                lines,
-                command.redirection(&[">>"]).is_some(),
-            );
-        } else if command.separator == "|" {
-            flow.piped = self.output.split_off(output_start);
-        } else if command.redirection(&[">&"]).is_some() {
-            self.output.truncate(output_start);
-        }
-        success
-    }
-
-    /// Tests one alternative of a pattern of `case`, and enters the branch after the last one.
-    fn match_pattern(
-        &mut self,
-        command: &ShellCommand,
-        pattern: &str,
-        flow: &mut ShellControlFlow,
-    ) -> CommandSuccess {
-        let block = flow.blocks.last_mut()?;
-        let matches = (!is_unknown(&block.subject))
-            .then(|| matches_glob(&block.subject, &self.expand_unsplit(pattern)));
-        let is_first = std::mem::take(&mut flow.separator) == ";;";
-        let matches = if is_first {
-            matches
-        } else {
-            either(flow.success, matches)
-        };
-        if command.separator == ")" {
-            block.enter_branch(matches);
-            flow.expects_pattern = false;
-        }
-        matches
-    }
-
-    fn run_simple(
-        &mut self,
-        command: &ShellCommand,
-        words: &[String],
-        mut input: Vec<InputLine>,
-    ) -> CommandSuccess {
-        let place = &command.place;
-        if let Some(end) = command.redirection(&["<<", "<<-"]) {
-            let is_literal = end.contains(['"', '\'', '\\']);
-            for line in &command.here_document {
-                let text = if is_literal {
-                    line.text.clone()
-                } else {
-                    self.expand_text(&line.text, true)
-                };
-                input.extend(line.place.with_lines(&text));
-            }
-        } else if let Some(path) = command.redirection(&["<"]) {
-            let path = self.expand_unsplit(path);
-            input = self.read(place, &path);
-        }
-        // Variables have no scopes here, so those of a subshell or a function would leak.
-        self.outcome.is_conditional |=
-            command.separator == ")" || words.first().is_some_and(|word| word == "local");
-        let is_negated = words.first().is_some_and(|it| it == "!");
-        let words = &words[usize::from(is_negated)..];
-        if words
-            .first()
-            .is_some_and(|it| ["export", "local", "readonly", "declare"].contains(&&**it))
-        {
-            for word in words {
-                self.assign(word);
-            }
-            return Some(true);
-        }
-        let words = &words[words.iter().take_while(|it| self.assign(it)).count()..];
-        let Some(program) = words.first() else {
-            // `$(< FILE)` gives the file.
-            self.print(input);
-            return Some(true);
-        };
-        let is_test = program.starts_with('[');
-        let words = words.iter().flat_map(|it| {
-            if is_test {
-                vec![self.expand_unsplit(it)]
-            } else {
-                self.expand(it)
-            }
-        });
-        let words: Vec<InputLine> = words.map(|it| place.with_text(it)).collect();
-        self.is_in_background = command.separator == "&";
-        self.call(&words, input).map(|it| it != is_negated)
-    }
+/// Returns the letters of the options and the operands, if all options are among `allowed`.
+fn split_options<'w>(words: &[&'w str], allowed: &str) -> Option<(String, Vec<&'w str>)> {
+    let (options, operands): (Vec<&str>, _) = words
+        .iter()
+        .partition(|word| word.len() > 1 && word.starts_with('-'));
+    let letters: String = options.iter().map(|option| &option[1..]).collect();
+    letters
+        .chars()
+        .all(|letter| allowed.contains(letter))
+        .then_some((letters, operands))
 }

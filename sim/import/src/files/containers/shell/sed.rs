@@ -1,128 +1,217 @@
-//! The part of `sed` with which start scripts edit a configuration file.
+//! The part of `sed` with which start scripts edit a file: `s`, `d`, `i`, `a` and `c`.
 
-use std::ops::Range;
+use regex_lite::Regex;
 
-use crate::source::{InputLine, MAX_BYTES};
+use super::ScriptTracer;
+use super::patterns::compile_posix;
+use crate::files::containers::file_text::FileText;
+use crate::template::{address_of, is_unknown};
 
-/// Applies `s`, `d`, `i` and `a` commands whose patterns are text with `^`, `$` and `.*`. Returns
-/// `None` at any other command.
-pub fn apply(mut script: &str, lines: &mut Vec<InputLine>) -> Option<()> {
-    while !script.is_empty() {
-        let command = script.trim_start_matches(|c: char| c.is_ascii_digit() || c == '$');
-        let address = &script[..script.len() - command.len()];
-        let only =
-            (!address.is_empty()).then(|| address.parse().unwrap_or(lines.len()).saturating_sub(1));
-        let mut chars = command.chars();
-        script = match chars.next()? {
-            's' => {
-                let delimiter = chars.next()?;
-                let (pattern, rest) = split_at_delimiter(chars.as_str(), delimiter)?;
-                let (replacement, rest) = split_at_delimiter(rest, delimiter)?;
-                if replacement.replace("\\&", "").contains('&') {
-                    return None;
+enum SedAddress {
+    All,
+    Line(usize),
+    Last,
+    Matching(Regex),
+}
+
+enum SedAction {
+    /// The replacement has the syntax of [`Regex::replace`]. A `limit` of 0 replaces all matches.
+    Substitute {
+        pattern: Regex,
+        replacement: String,
+        limit: usize,
+    },
+    Insert(String),
+    Append(String),
+    /// Replaces the line with a text, which is empty for `d`.
+    Change(String),
+}
+
+impl ScriptTracer<'_, '_> {
+    /// Returns `None` if the call is outside the subset.
+    pub(super) fn run_sed(&mut self, mut words: &[&str]) -> Option<()> {
+        let (mut scripts, mut paths) = (Vec::new(), Vec::new());
+        let (mut is_in_place, mut is_extended) = (false, false);
+        while let Some(&word) = words.split_off_first() {
+            match word {
+                "-e" => scripts.push(*words.split_off_first()?),
+                "-i" | "-i.bak" => is_in_place = true,
+                "-E" | "-r" => is_extended = true,
+                "-Ei" | "-ri" => (is_in_place, is_extended) = (true, true),
+                _ if word.starts_with('-') => return None,
+                _ => paths.push(word),
+            }
+        }
+        if scripts.is_empty() && !paths.is_empty() {
+            scripts.push(paths.remove(0));
+        }
+        // This idiom gives a cluster node its pod's new address, and pods keep theirs in a drill.
+        if is_in_place
+            && let ([script], [path]) = (&scripts[..], &paths[..])
+            && script.starts_with("/myself/")
+            && script.contains(&address_of(&self.files.host_name))
+            && path.contains("nodes")
+        {
+            return Some(());
+        }
+        let commands = parse(&scripts.join("\n"), is_extended);
+        if !is_in_place {
+            let input = self.read_all(&paths);
+            // Escaping a secret for a later replacement leaves it the same secret.
+            self.uses_guess |= paths.is_empty()
+                && input.iter().count() == 1
+                && is_unknown(&input.concat())
+                && !scripts.concat().contains("\\&");
+            // The unchanged text is the best guess for a script outside the subset.
+            let output = self.edit(commands.as_deref().unwrap_or_default(), &input)?;
+            self.print_file(&output);
+            return commands.map(drop);
+        }
+        for path in paths {
+            if self.files.is_mount_point(path) {
+                self.doubt("runs `sed -i` on a mounted file, which cannot be replaced");
+            }
+            let input = self.read(path);
+            let output = self.edit(commands.as_ref()?, &input)?;
+            self.write(path, &output, false);
+        }
+        Some(())
+    }
+
+    fn edit(&mut self, commands: &[(SedAddress, SedAction)], input: &FileText) -> Option<FileText> {
+        let (mut output, total) = (FileText::default(), input.iter().len());
+        for (number, line) in (1..).zip(input.iter()) {
+            let (text, mut end) = line.text.split_at(line.text.trim_end_matches('\n').len());
+            let (mut before, mut text, mut after) = (String::new(), text.to_owned(), String::new());
+            for (address, action) in commands {
+                self.spend(text.len() + 1).then_some(())?;
+                let applies = match address {
+                    SedAddress::All => true,
+                    SedAddress::Line(wanted) => number == *wanted,
+                    SedAddress::Last => number == total,
+                    SedAddress::Matching(pattern) => pattern.is_match(&text),
+                };
+                match action {
+                    _ if !applies => {}
+                    SedAction::Substitute {
+                        pattern,
+                        replacement,
+                        limit,
+                    } => {
+                        if pattern.is_match(&text) {
+                            self.spend((text.len() + 1).saturating_mul(replacement.len()))
+                                .then_some(())?;
+                            text = pattern.replacen(&text, *limit, replacement).into_owned();
+                        }
+                    }
+                    SedAction::Insert(added) => before += added,
+                    SedAction::Append(added) => {
+                        after += added;
+                        end = "\n";
+                    }
+                    SedAction::Change(new) => {
+                        (text, end) = (new.clone(), "");
+                        break;
+                    }
                 }
-                let (flags, rest) = rest.split_once([';', '\n']).unwrap_or((rest, ""));
-                let (pattern, replacement) = (SedPattern::parse(pattern)?, unescape(replacement));
-                let (mut edited, mut bytes) = (Vec::new(), 0);
-                for (index, line) in lines.iter().enumerate() {
-                    let is_addressed = only.is_none_or(|only| only == index);
-                    let text = if is_addressed {
-                        pattern.replace(&line.text, &replacement, flags.contains('g'))
-                    } else {
-                        line.text.clone()
-                    };
-                    bytes = Some(bytes + text.len() + 1).filter(|it| *it < MAX_BYTES)?;
-                    edited.extend(line.place.with_lines(&(text + "\n")));
+            }
+            let edited = before + &text + end + &after;
+            self.spend(edited.len()).then_some(())?;
+            output.append(&FileText::new(&line.place, &edited));
+        }
+        Some(output)
+    }
+}
+
+fn parse(mut script: &str, is_extended: bool) -> Option<Vec<(SedAddress, SedAction)>> {
+    // An empty pattern repeats the previous one, and POSIX prefers the longest alternative.
+    let compile = |pattern: String| {
+        compile_posix(&pattern, is_extended)
+            .filter(|_| !pattern.is_empty() && !pattern.contains('|'))
+    };
+    let mut commands = Vec::new();
+    loop {
+        script = script.trim_start_matches([';', ' ', '\n']);
+        if script.is_empty() {
+            return Some(commands);
+        }
+        let (position, rest) =
+            script.split_at(script.find(|char: char| !char.is_ascii_digit() && char != '$')?);
+        script = rest;
+        let address = match position {
+            "" if script.starts_with('/') => {
+                script = &script[1..];
+                SedAddress::Matching(compile(take_delimited(&mut script, '/')?)?)
+            }
+            "" => SedAddress::All,
+            "$" => SedAddress::Last,
+            number => SedAddress::Line(number.parse().ok()?),
+        };
+        let (letter, rest) = script.trim_start().split_at_checked(1)?;
+        script = rest;
+        let action = match letter {
+            "d" => SedAction::Change(String::new()),
+            "i" => SedAction::Insert(take_text(&mut script)?),
+            "a" => SedAction::Append(take_text(&mut script)?),
+            "c" => SedAction::Change(take_text(&mut script)?),
+            "s" => {
+                let delimiter = script.chars().next()?;
+                script = script.get(1..)?;
+                let pattern = compile(take_delimited(&mut script, delimiter)?)?;
+                let replacement = translate_replacement(&take_delimited(&mut script, delimiter)?)?;
+                let flags;
+                (flags, script) = script.split_once([';', '\n']).unwrap_or((script, ""));
+                let limit = ["g", ""].iter().position(|known| *known == flags.trim())?;
+                SedAction::Substitute {
+                    pattern,
+                    replacement,
+                    limit,
                 }
-                *lines = edited;
-                rest
             }
-            '/' => {
-                let (pattern, rest) = split_at_delimiter(chars.as_str(), '/')?;
-                let (pattern, rest) = (SedPattern::parse(pattern)?, rest.strip_prefix('d')?);
-                lines.retain(|line| pattern.find(&line.text).is_none());
-                rest
-            }
-            letter @ ('i' | 'a') => {
-                let line = lines
-                    .get(only?)?
-                    .place
-                    .with_text(chars.as_str().trim_start_matches([' ', '\\', '\n']));
-                lines.insert(only? + usize::from(letter == 'a'), line);
-                ""
-            }
-            ';' | ' ' | '\n' => chars.as_str(),
             _ => return None,
         };
+        commands.push((address, action));
     }
-    Some(())
 }
 
-/// Splits at the first `delimiter` that is neither escaped nor part of an unknown value.
-fn split_at_delimiter(text: &str, delimiter: char) -> Option<(&str, &str)> {
-    let is_literal =
-        |before: &str| before.ends_with('\\') || before.rfind("${") > before.rfind('}');
-    let (at, _) = text
-        .match_indices(delimiter)
-        .take(100)
-        .find(|(at, _)| !is_literal(&text[..*at]))?;
-    Some((&text[..at], &text[at + delimiter.len_utf8()..]))
-}
-
-fn unescape(text: &str) -> String {
-    text.replace("\\n", "\n").replace('\\', "")
-}
-
-struct SedPattern {
-    /// The texts between each `.*`.
-    parts: Vec<String>,
-    is_at_start: bool,
-    is_at_end: bool,
-}
-
-impl SedPattern {
-    fn parse(pattern: &str) -> Option<SedPattern> {
-        let parts = pattern
-            .trim_start_matches('^')
-            .trim_end_matches('$')
-            .split(".*");
-        let is_text = |part: &str| {
-            !part.contains(['.', '[', '*', '(', '+', '?', '|']) && !part.contains("\\s")
-        };
-        Some(SedPattern {
-            parts: parts
-                .map(|it| is_text(it).then(|| unescape(it)))
-                .collect::<Option<_>>()?,
-            is_at_start: pattern.starts_with('^'),
-            is_at_end: pattern.ends_with('$'),
-        })
-    }
-
-    fn find(&self, text: &str) -> Option<Range<usize>> {
-        let start = text
-            .find(&self.parts[0])
-            .filter(|at| *at == 0 || !self.is_at_start)?;
-        let mut end = start + self.parts[0].len();
-        for part in &self.parts[1..] {
-            end += text[end..].rfind(part)? + part.len();
+/// Takes the text up to an unescaped `delimiter`.
+fn take_delimited(script: &mut &str, delimiter: char) -> Option<String> {
+    let (mut text, mut chars) = (String::new(), script.chars());
+    loop {
+        match chars.next().filter(|char| *char != '\n')? {
+            '\\' => text.extend(['\\', chars.next()?]),
+            char if char == delimiter => break,
+            char => text.push(char),
         }
-        (end == text.len() || !self.is_at_end).then_some(start..end)
     }
+    *script = chars.as_str();
+    Some(text)
+}
 
-    fn replace(&self, mut text: &str, replacement: &str, is_global: bool) -> String {
-        let mut result = String::new();
-        while let Some(found) = self.find(text) {
-            result.extend([&text[..found.start], replacement]);
-            text = &text[found.end..];
-            if !is_global
-                || self.is_at_start
-                || found.is_empty()
-                || text.is_empty()
-                || result.len() > MAX_BYTES
-            {
-                break;
-            }
+/// Takes the line that `i`, `a` or `c` adds.
+fn take_text(script: &mut &str) -> Option<String> {
+    let start = script.trim_start_matches(' ');
+    let start = start
+        .strip_prefix("\\\n")
+        .or(start.strip_prefix('\\'))
+        .unwrap_or(start);
+    let text;
+    (text, *script) = start.split_once('\n').unwrap_or((start, ""));
+    (!text.is_empty() && !text.contains('\\')).then(|| format!("{text}\n"))
+}
+
+fn translate_replacement(text: &str) -> Option<String> {
+    let (mut replacement, mut chars) = (String::new(), text.chars());
+    while let Some(char) = chars.next() {
+        let is_escaped = char == '\\';
+        match (is_escaped, if is_escaped { chars.next()? } else { char }) {
+            (_, '$') => replacement += "$$",
+            (false, '&') => replacement += "${0}",
+            (true, 'n') => replacement.push('\n'),
+            (true, group @ '0'..='9') => replacement += &format!("${{{group}}}"),
+            (true, char) if char.is_alphabetic() => return None,
+            (_, char) => replacement.push(char),
         }
-        result + text
     }
+    Some(replacement)
 }

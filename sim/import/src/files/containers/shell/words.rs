@@ -1,144 +1,390 @@
-//! Expansion of a command's words: quotes, variables and command substitution.
+//! Expansion of a command's words: quotes, parameters, substitutions and file names.
 
-use super::ScriptTracer;
-use super::syntax::{split_word, unit_length};
-use super::variables::{split_parameter, unknown_value};
-use crate::catalog::is_known;
-use crate::source::{InputPlace, join_lines};
-use crate::template::leading_identifier;
+use super::patterns::compile_glob;
+use super::syntax::unit_length;
+use super::{OVERHEAD, ScriptTracer};
+use crate::template::{address_of, is_unknown, leading_identifier, unknown_value};
+
+/// Variables that the shell or the image sets.
+const IMPLICIT_VARIABLES: &str = "$ ! - 0 _ BASHPID BASH_SOURCE BASH_VERSION EPOCHSECONDS EUID \
+    HOME IFS LINENO OLDPWD OSTYPE PATH PPID RANDOM REDIS_VERSION SECONDS SHELL SHLVL UID \
+    VALKEY_VERSION";
+/// The longest value from which a pattern is removed, which takes quadratic time.
+const MAX_MATCHED_BYTES: usize = 512;
+
+/// A piece of an expanded word.
+enum WordPart {
+    Quoted(String),
+    /// Text that may be a pattern.
+    Bare(String),
+    /// The result of an unquoted expansion, which is also split.
+    Expanded(String),
+    /// The gap between two items of `"$@"`.
+    Boundary,
+}
+
+impl WordPart {
+    fn text(&self) -> &str {
+        match self {
+            WordPart::Quoted(text) | WordPart::Bare(text) | WordPart::Expanded(text) => text,
+            WordPart::Boundary => " ",
+        }
+    }
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum WordQuoting {
+    None,
+    Double,
+    HereDocument,
+}
 
 impl ScriptTracer<'_, '_> {
     /// Returns the arguments that `word` stands for.
     pub(super) fn expand(&mut self, word: &str) -> Vec<String> {
-        let array = word
-            .strip_prefix("\"${")
-            .and_then(|it| it.strip_suffix("[@]}\""));
-        if let Some(name) = array.or((word == "\"$@\"").then_some("@")) {
-            let items = self.outcome.variables.array(name).to_vec();
-            return if self.spend(items.iter().map(|it| it.len() + 1).sum()) {
-                items
-            } else {
-                Vec::new()
-            };
+        let (mut fields, mut open) = (Vec::new(), None::<String>);
+        let mut unquoted = String::new();
+        for part in self.expand_parts(word, WordQuoting::None) {
+            match &part {
+                WordPart::Quoted(text) | WordPart::Bare(text) => {
+                    open.get_or_insert_default().push_str(text)
+                }
+                WordPart::Expanded(text) => {
+                    self.uses_guess |= self.shell.variables.get("IFS").is_some();
+                    for char in text.chars() {
+                        if " \t\n".contains(char) {
+                            fields.extend(open.take());
+                        } else {
+                            open.get_or_insert_default().push(char);
+                        }
+                    }
+                }
+                WordPart::Boundary => fields.extend(open.take()),
+            }
+            if !matches!(part, WordPart::Quoted(_)) {
+                unquoted += part.text();
+            }
         }
-        let text = self.expand_unsplit(word);
-        if word.ends_with(['"', '\''])
-            || word.starts_with(['"', '\''])
-            || !word.contains(['$', '`'])
-        {
-            vec![text]
+        fields.extend(open);
+        let has_braces =
+            unquoted.contains('{') && (unquoted.contains(',') || unquoted.contains(".."));
+        self.uses_guess |= has_braces
+            || word == "~"
+            || word.starts_with("~/")
+            || unquoted.contains('?')
+            || unquoted.contains('[') && unquoted.contains(']');
+        if !self.spend(fields.len() * OVERHEAD) {
+            return Vec::new();
+        }
+        if !unquoted.contains('*') {
+            return fields;
+        }
+        fields
+            .into_iter()
+            .flat_map(|field| self.expand_file_names(field))
+            .collect()
+    }
+
+    fn expand_file_names(&mut self, pattern: String) -> Vec<String> {
+        let paths = self.files.matching(&pattern);
+        self.uses_guess |= self.files.exists(&pattern).is_none();
+        if paths.is_empty() || !self.spend(paths.len() * OVERHEAD) {
+            vec![pattern]
         } else {
-            text.split_whitespace().map(str::to_owned).collect()
+            paths
         }
     }
 
     /// Expands `word` without splitting the result, as in an assignment.
     pub(super) fn expand_unsplit(&mut self, word: &str) -> String {
-        self.expand_text(word, false)
+        self.expand_parts(word, WordQuoting::None)
+            .iter()
+            .map(WordPart::text)
+            .collect()
     }
 
-    /// Expands `rest`. If it `is_quoted`, the quotes inside it are ordinary characters.
-    pub(super) fn expand_text(&mut self, mut rest: &str, is_quoted: bool) -> String {
-        let mut text = String::new();
-        while let Some(first) = rest.chars().next() {
-            let is_unit = "\\`".contains(first)
-                || rest.starts_with("$(")
-                || !is_quoted && "\"'".contains(first);
-            let (unit, mut tail) = rest.split_at(if is_unit {
-                unit_length(rest)
+    pub(super) fn expand_document(&mut self, text: &str) -> String {
+        self.expand_parts(text, WordQuoting::HereDocument)
+            .iter()
+            .map(WordPart::text)
+            .collect()
+    }
+
+    /// Expands a glob or a regular expression, and escapes its quoted parts.
+    pub(super) fn expand_pattern(&mut self, word: &str) -> String {
+        let escape = |part: &WordPart| {
+            if let WordPart::Quoted(text) = part {
+                regex_lite::escape(text)
             } else {
-                first.len_utf8()
-            });
-            let inner = |start| unit.get(start..unit.len() - 1).unwrap_or_default();
-            let part = match (first, split_parameter(rest)) {
-                (_, Some((expression, after))) => {
-                    tail = after;
-                    let variables = &self.outcome.variables;
-                    let name = leading_identifier(expression);
-                    // Kubernetes adds variables for each Service.
-                    let may_exist = variables.is_incomplete || name.contains("_SERVICE_");
-                    variables
-                        .evaluate(expression)
-                        .or(may_exist.then(|| unknown_value(name)))
-                        .unwrap_or_default()
-                }
-                ('$', _) if !is_quoted && !is_unit && tail.starts_with('\'') => {
-                    let quotation;
-                    (quotation, tail) = tail.split_at(unit_length(tail));
-                    quotation.trim_matches('\'').replace("\\n", "\n")
-                }
-                _ if !is_unit => unit.to_owned(),
-                ('\\', _) if unit == "\\\n" => String::new(),
-                ('\\', _) if is_quoted && !unit.ends_with(['$', '`', '"', '\\']) => unit.to_owned(),
-                ('\\', _) => unit[1..].to_owned(),
-                ('\'', _) => inner(1).to_owned(),
-                ('"', _) => self.expand_text(inner(1), true),
-                ('`', _) => self.substitute(inner(1)),
-                _ => self.substitute(inner(2)),
+                part.text().to_owned()
+            }
+        };
+        let parts = self.expand_parts(word, WordQuoting::None);
+        self.uses_guess |= parts.iter().any(|part| is_unknown(part.text()));
+        parts.iter().map(escape).collect()
+    }
+
+    fn expand_parts(&mut self, mut rest: &str, quoting: WordQuoting) -> Vec<WordPart> {
+        let is_bare = quoting == WordQuoting::None;
+        let literal = if is_bare {
+            WordPart::Bare
+        } else {
+            WordPart::Quoted
+        };
+        let expanded = if is_bare {
+            WordPart::Expanded
+        } else {
+            WordPart::Quoted
+        };
+        let mut parts = Vec::new();
+        while !rest.is_empty() {
+            let unit;
+            (unit, rest) = rest.split_at(next_unit_length(rest, is_bare));
+            let inside = |open, close| {
+                unit.strip_prefix(open)
+                    .and_then(|inner: &str| inner.strip_suffix(close))
             };
-            if !self.spend(part.len() + unit.len()) {
+            let start = parts.len();
+            if let Some(escaped) = unit.strip_prefix('\\') {
+                let is_escape = is_bare
+                    || "$`\\".contains(escaped)
+                    || escaped == "\"" && quoting == WordQuoting::Double;
+                parts.extend(
+                    (escaped != "\n").then(|| {
+                        WordPart::Quoted(if is_escape { escaped } else { unit }.to_owned())
+                    }),
+                );
+            } else if let Some(text) = inside("'", "'") {
+                parts.push(WordPart::Quoted(text.to_owned()));
+            } else if let Some(text) = inside("\"", "\"") {
+                parts.extend(text.is_empty().then(|| WordPart::Quoted(String::new())));
+                parts.extend(self.nested(|tracer| tracer.expand_parts(text, WordQuoting::Double)));
+            } else if let Some(text) = inside("$'", "'") {
+                self.require_bash();
+                parts.push(WordPart::Quoted(self.unescape(text)));
+            } else if let Some(expression) = inside("$((", "))") {
+                let value = self.nested(|tracer| tracer.calculate(expression));
+                parts.push(expanded(
+                    value.map_or_else(|| self.guess(), |value| value.to_string()),
+                ));
+            } else if let Some(script) = inside("$(", ")").or(inside("`", "`")) {
+                self.uses_guess |= unit.starts_with('`') && script.contains('\\');
+                parts.push(expanded(self.substitute(script)));
+            } else if let Some(expression) =
+                inside("${", "}").or(unit.strip_prefix('$').filter(|name| !name.is_empty()))
+            {
+                let value = self.nested(|tracer| tracer.expand_parameter(expression, quoting));
+                parts.extend(
+                    value
+                        .unwrap_or_else(|| vec![WordPart::Bare(self.guess())])
+                        .into_iter()
+                        .map(|part| {
+                            if let WordPart::Bare(text) = part {
+                                expanded(text)
+                            } else {
+                                part
+                            }
+                        }),
+                );
+            } else {
+                self.uses_guess |= unit.starts_with('`');
+                parts.push(literal(unit.to_owned()));
+            }
+            if !self.spend(
+                unit.len()
+                    + parts[start..]
+                        .iter()
+                        .map(|part| part.text().len() + OVERHEAD)
+                        .sum::<usize>(),
+            ) {
                 break;
             }
-            text += &part;
-            rest = tail;
         }
-        text
+        parts
+    }
+
+    /// Replaces the escapes that `echo`, `printf` and `$'…'` have in common.
+    pub(super) fn unescape(&mut self, text: &str) -> String {
+        let pieces: Vec<_> = text
+            .split("\\\\")
+            .map(|piece| {
+                piece
+                    .replace("\\n", "\n")
+                    .replace("\\t", "\t")
+                    .replace("\\r", "\r")
+            })
+            .collect();
+        self.uses_guess |= pieces.iter().any(|piece| piece.contains('\\'));
+        pieces.join("\\")
     }
 
     /// Returns the output of `script`, which runs in a subshell.
     fn substitute(&mut self, script: &str) -> String {
-        let saved = (
-            self.outcome.variables.clone(),
-            std::mem::take(&mut self.output),
-        );
-        self.run_script(&InputPlace::default().with_lines(script));
-        self.outcome.variables = saved.0;
-        let output = join_lines(&std::mem::replace(&mut self.output, saved.1));
-        // A line of a configuration file keeps its known words.
-        let is_setting = output
-            .split_once(' ')
-            .is_some_and(|(name, _)| name == "sentinel" || is_known(name));
-        if output.contains(super::UNKNOWN_OUTPUT) && !is_setting && !output.starts_with('#') {
-            super::UNKNOWN_OUTPUT.to_owned()
+        let program = if script.trim_start().starts_with('<') {
+            "cat "
         } else {
-            output
-        }
+            ""
+        };
+        let lines = self.place.with_lines(&format!("{program}{script}"));
+        let (success, output) = self.capture(|tracer| {
+            tracer.in_subshell(|tracer| {
+                tracer.shell.is_in_condition |= !tracer.shell.is_dash;
+                tracer.run_script(&lines)
+            })
+        });
+        self.shell.last_success = success;
+        self.uses_guess |= output.is_guess;
+        output.text.concat().trim_end_matches('\n').to_owned()
     }
 
-    /// Performs `word` if it is an assignment, and returns whether it is.
-    pub(super) fn assign(&mut self, word: &str) -> bool {
-        let name = leading_identifier(word);
-        let Some((operator @ ("" | "+"), value)) = word[name.len()..]
-            .split_once('=')
-            .filter(|_| !name.is_empty())
-        else {
-            return false;
-        };
-        let mut items = if operator == "+" {
-            self.outcome.variables.array(name).to_vec()
-        } else {
-            Vec::new()
-        };
-        if let Some(mut list) = value.strip_prefix('(').and_then(|it| it.strip_suffix(')')) {
-            while !list.is_empty() {
-                let (item, rest) = split_word(list.trim_start(), "");
-                items.extend(
-                    (!item.is_empty())
-                        .then(|| self.expand(item))
-                        .into_iter()
-                        .flatten(),
-                );
-                list = rest;
+    /// Returns the items of a variable, which are none if it is not set.
+    pub(super) fn look_up(&mut self, name: &str) -> Vec<String> {
+        if let Some(variable) = self.shell.variables.values.get(name) {
+            self.uses_guess |= variable.is_guess;
+            return variable.items.to_vec();
+        }
+        if let Ok(position @ 1..) = name.parse::<usize>() {
+            return Vec::from_iter(self.look_up("@").into_iter().nth(position - 1));
+        }
+        // Kubernetes adds variables for each Service.
+        if let Some(service) = name.strip_suffix("_SERVICE_HOST") {
+            return vec![address_of(&service.to_ascii_lowercase().replace('_', "-"))];
+        }
+        vec![match name {
+            "@" => return Vec::new(),
+            "*" => self.look_up("@").join(" "),
+            "#" => self.look_up("@").len().to_string(),
+            "?" if self.shell.last_success == Some(true) => "0".to_owned(),
+            "PWD" => self.files.working_directory.clone(),
+            _ if name == "?"
+                || IMPLICIT_VARIABLES
+                    .split(' ')
+                    .any(|implicit| implicit == name) =>
+            {
+                self.guess()
             }
+            _ if self.shell.variables.missing_source.is_some()
+                || name.contains("_SERVICE_PORT") =>
+            {
+                unknown_value(name)
+            }
+            _ => return Vec::new(),
+        }]
+    }
+
+    /// Expands `${expression}`, unless it is outside the subset.
+    fn expand_parameter(
+        &mut self,
+        expression: &str,
+        quoting: WordQuoting,
+    ) -> Option<Vec<WordPart>> {
+        let (name, mut rest) =
+            expression.split_at_checked(leading_identifier(expression).len().max(1))?;
+        let mut items = self.look_up(name);
+        if rest == "[@]" || expression == "@" {
+            return Some(
+                items
+                    .into_iter()
+                    .flat_map(|item| [WordPart::Boundary, WordPart::Bare(item)])
+                    .skip(1)
+                    .collect(),
+            );
+        }
+        if let Some((index, tail)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+            items = if index == "*" {
+                vec![items.join(" ")]
+            } else {
+                Vec::from_iter(
+                    items
+                        .get(usize::try_from(self.calculate(index)?).ok()?)
+                        .cloned(),
+                )
+            };
+            rest = tail;
+        }
+        let value = items
+            .into_iter()
+            .next()
+            .filter(|value| name != "@" && !(rest.starts_with(':') && value.is_empty()));
+        let text = match (
+            rest.strip_prefix(':').unwrap_or(rest).split_at_checked(1),
+            value,
+        ) {
+            _ if name == "@" => return None,
+            (None, value) if rest.is_empty() => {
+                if value.is_none() && self.shell.options.contains('u') {
+                    self.doubt("stops at a variable that is not set");
+                }
+                value.unwrap_or_default()
+            }
+            (Some(("-" | "=" | "?", _)), Some(value)) => value,
+            (Some(("+", _)), None) => String::new(),
+            (Some(("-" | "+", word)), _) => {
+                let word = if quoting == WordQuoting::None {
+                    word.to_owned()
+                } else {
+                    word.replace('"', "")
+                };
+                let mut parts = self.expand_parts(&word, quoting);
+                parts.push(WordPart::Bare(String::new()));
+                return Some(parts);
+            }
+            (Some(("=", word)), None) => {
+                let value = self.expand_unsplit(word);
+                self.set_variable(name, vec![value.clone()]);
+                value
+            }
+            (Some(("?", _)), None) => {
+                self.doubt("stops at a variable that is not set");
+                return None;
+            }
+            (Some(("#" | "%", _)), value) if !rest.starts_with(':') => {
+                self.strip_pattern(&value.unwrap_or_default(), rest)?
+            }
+            _ => return None,
+        };
+        Some(vec![WordPart::Bare(text)])
+    }
+
+    /// Removes the shortest or longest prefix (`#`, `##`) or suffix (`%`, `%%`) that matches.
+    fn strip_pattern(&mut self, value: &str, operation: &str) -> Option<String> {
+        let (operator, rest) = operation.split_at(1);
+        let longest = rest.strip_prefix(operator);
+        let pattern = compile_glob(&self.expand_pattern(longest.unwrap_or(rest)))?;
+        if is_unknown(value) || value.len() > MAX_MATCHED_BYTES || !self.spend(value.len().pow(2)) {
+            return None;
+        }
+        let splits = (0..=value.len()).filter_map(|at| value.split_at_checked(at));
+        let kept = splits
+            .map(|(start, end)| {
+                if operator == "#" {
+                    (start, end)
+                } else {
+                    (end, start)
+                }
+            })
+            .filter(|(removed, _)| pattern.is_match(removed))
+            .map(|(_, kept)| kept);
+        let kept = if longest.is_some() {
+            kept.min_by_key(|kept| kept.len())
         } else {
-            items = vec![items.concat() + &self.expand_unsplit(value)];
-        }
-        let earlier = self.outcome.variables.array(name);
-        self.outcome.is_conditional |= self.is_undecided && earlier != items;
-        // A branch that clears a variable handles a failed lookup, which is not the usual course.
-        if !(self.is_undecided && items == [""] && !earlier.is_empty()) {
-            self.outcome.variables.set_array(name, items);
-        }
-        true
+            kept.max_by_key(|kept| kept.len())
+        };
+        Some(kept.unwrap_or(value).to_owned())
+    }
+}
+
+/// Returns the length of the quotation, expansion or plain text with which `text` starts.
+fn next_unit_length(text: &str, is_bare: bool) -> usize {
+    match text.as_bytes() {
+        [b'\\' | b'`', ..] | [b'$', b'(' | b'{', ..] => unit_length(text),
+        [b'"' | b'\'', ..] if is_bare => unit_length(text),
+        [b'$', b'\'', ..] if is_bare => 1 + unit_length(&text[1..]),
+        [b'$', next, ..] if next.is_ascii_digit() || b"@*#?$!-".contains(next) => 2,
+        [b'$', ..] => 1 + leading_identifier(&text[1..]).len(),
+        _ => text
+            .find(['\\', '`', '$', '"', '\''])
+            .unwrap_or(text.len())
+            .max(1),
     }
 }

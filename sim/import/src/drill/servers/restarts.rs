@@ -1,0 +1,158 @@
+//! The effects of stopping and restarting a container, and those that a drill cannot reproduce.
+
+use super::DrillServers;
+use crate::deployment::settings::ImportedSettings;
+use crate::notes::{ImportNotes, RUN_SCRIPTS};
+use crate::options::{FailoverDrill, ImportOptions};
+use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver};
+
+impl DrillServers {
+    /// Returns whether `drill` can restart each process. The nodes come first.
+    pub(super) fn restarted(&self, drill: FailoverDrill) -> Vec<bool> {
+        let machines = self.shared_machines();
+        let is_restarted = |index: usize| match drill {
+            FailoverDrill::PlannedFailover | FailoverDrill::Partition => false,
+            FailoverDrill::AllPodsRestart | FailoverDrill::ZoneLoss => true,
+            FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart => index == 0,
+            FailoverDrill::HostLoss => {
+                index == 0 || machines[0].is_some() && machines[index] == machines[0]
+            }
+            FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
+                index < self.nodes.len() || machines[index].is_some()
+            }
+        };
+        (0..machines.len()).map(is_restarted).collect()
+    }
+
+    /// Notes what the containers' hooks and start scripts would do in `drill`.
+    pub fn check_restarts(
+        &self,
+        drill: FailoverDrill,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) {
+        let restarted = self.restarted(drill);
+        for (index, settings) in self.settings().enumerate() {
+            let Some(facts) = settings.container.as_ref().filter(|_| restarted[index]) else {
+                continue;
+            };
+            if drill.is_rolling() || drill == FailoverDrill::AllPodsRestart {
+                check_stop(facts, index < self.nodes.len(), notes);
+            }
+            let (place, name) = (&facts.place, &facts.workload);
+            if facts.second_start == SecondStart::Exits && !options.has_scripts {
+                notes.problem_at(
+                    place,
+                    format!(
+                        "The start script of {name} exits if it finds the files of an earlier \
+                         start, so a restarted container never returns. Let it start the server \
+                         then too."
+                    ),
+                );
+            } else if facts.second_start != SecondStart::Same {
+                notes.unknown_in_script(
+                    "start",
+                    format!(
+                        "{place}: the start script of {name} acts differently at a restart, but \
+                         the drill keeps the first settings. {RUN_SCRIPTS}."
+                    ),
+                );
+            }
+        }
+    }
+}
+
+fn check_stop(facts: &ContainerFacts, is_node: bool, notes: &mut ImportNotes) {
+    let (place, name) = (&facts.place, &facts.workload);
+    if let Some(hook) = &facts.pre_stop_hook {
+        notes.unknown_in_script(
+            "pre-stop",
+            format!("{hook}: the drill skips the pre-stop hook of {name}. {RUN_SCRIPTS}."),
+        );
+    }
+    match facts.sigterm {
+        SigtermReceiver::Nobody if is_node && facts.pre_stop_hook.is_none() => notes.warn(format!(
+            "A shell keeps SIGTERM from the server of {name}, which is therefore killed without \
+             a shutdown. Start it with exec."
+        )),
+        SigtermReceiver::Nobody | SigtermReceiver::Trap if is_node => notes.unknown(format!(
+            "{place}: a shell gets the SIGTERM for {name}, but the drill sends it to the server. \
+             Start the server with exec."
+        )),
+        SigtermReceiver::Server | SigtermReceiver::Nobody | SigtermReceiver::Trap => {}
+    }
+}
+
+/// Returns whether a restart in `drill` loses the files of a server, and tells the user.
+pub(super) fn loses_data(
+    settings: &ImportedSettings,
+    drill: FailoverDrill,
+    notes: &mut ImportNotes,
+) -> bool {
+    let Some(facts) = settings
+        .container
+        .as_ref()
+        .filter(|facts| facts.storage != DataStorage::Persistent)
+    else {
+        return false;
+    };
+    // Without its configuration file, its data directory is not known.
+    if facts.is_uncertain && facts.missing_file.is_some() {
+        return false;
+    }
+    if !facts.is_uncertain {
+        notes.warn(format!(
+            "{} has no persistent volume for its data, so a replacement starts afresh, with a \
+             new ID. Mount one at {}.",
+            facts.workload, facts.directory
+        ));
+    }
+    let survives = facts.storage == DataStorage::Pod
+        && matches!(
+            drill,
+            FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart
+        );
+    if survives {
+        notes.assume("A crash restarts only the container, which keeps its emptyDir.");
+    }
+    !survives
+}
+
+/// Returns whether a Sentinel restarts with a new ID, and tells the user.
+pub(super) fn loses_identity(
+    settings: &ImportedSettings,
+    drill: FailoverDrill,
+    notes: &mut ImportNotes,
+) -> bool {
+    let Some(facts) = settings
+        .container
+        .as_ref()
+        .filter(|facts| facts.storage != DataStorage::Persistent || facts.resets_config)
+    else {
+        return false;
+    };
+    let (place, name) = (&facts.place, &facts.workload);
+    if drill != FailoverDrill::AllPodsRestart {
+        notes.assume(format!(
+            "A restarted Sentinel of {name} has lost its state, and gets it back from its peers. \
+             Only all-pods-restart simulates the loss."
+        ));
+        return false;
+    }
+    let has_fixed_id = settings.network.get("sentinel myid").is_some();
+    if has_fixed_id {
+        notes.unknown_in_script(
+            "start",
+            format!(
+                "{place}: a restarted Sentinel of {name} keeps its ID but loses its state, \
+                while the drill keeps both. {RUN_SCRIPTS}."
+            ),
+        );
+    } else if !facts.is_uncertain {
+        notes.warn(format!(
+            "{name} does not keep its sentinel.conf, so a Sentinel restarts afresh, with a new \
+             ID. Put the file in a persistent directory, and write it only if it is missing."
+        ));
+    }
+    !has_fixed_id
+}

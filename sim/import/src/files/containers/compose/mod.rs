@@ -1,0 +1,169 @@
+//! Reader of Compose files. A later file overrides an earlier one.
+
+mod dockerfile;
+mod interpolation;
+mod mounts;
+mod service;
+
+use std::path::Path;
+
+use itertools::Itertools;
+
+use super::ServerPods;
+use super::external::ExternalFiles;
+use super::field::ManifestField;
+use super::manifest::Manifest;
+use crate::notes::ImportNotes;
+use crate::source::{InputText, is_listed};
+use interpolation::ComposeEnvironment;
+use service::ComposeService;
+
+const RESOLVE: &str = "`docker compose config | rebound init -`";
+/// The longest chain of `extends`.
+const MAX_EXTENDS: usize = 10;
+
+/// The files of one project.
+struct ComposeProject<'m> {
+    roots: Vec<ManifestField<'m>>,
+    /// Each service's definition in each file.
+    definitions: Vec<(&'m str, ManifestField<'m>)>,
+    environment: ComposeEnvironment,
+    external: ExternalFiles<'m>,
+}
+
+/// Adds the services that run a server or a Sentinel to `found`.
+pub fn read(
+    manifests: &[Manifest],
+    texts: &[InputText],
+    found: &mut ServerPods,
+    notes: &mut ImportNotes,
+) {
+    let Some(project) = ComposeProject::new(manifests, texts) else {
+        return;
+    };
+    let mut networks = Vec::new();
+    for name in project.definitions.iter().map(|(name, _)| *name).unique() {
+        let service = project.service(name, notes);
+        let has_servers = service.add_instances(found, notes);
+        let unset = project.environment.take_unset().iter().join(", ");
+        if !has_servers {
+            continue;
+        }
+        if !unset.is_empty() {
+            notes.assume(format!(
+                "Your shell does not set {unset}. If it does, run {RESOLVE}."
+            ));
+        }
+        networks.extend(service.networks().map(|own| (name, own, service.place())));
+        service.report_unread(notes);
+    }
+    let mut pairs = networks.iter().tuple_combinations();
+    if let Some(((one, ..), (other, _, place))) = pairs.find(|((_, first, _), (_, second, _))| {
+        !first.iter().any(|network| second.contains(network))
+    }) {
+        notes.unknown(format!(
+            "{place}: {one} and {other} share no network, but the drill connects them. Give them \
+             a common one."
+        ));
+    }
+    project.report_unread(notes);
+}
+
+impl<'m> ComposeProject<'m> {
+    fn new(manifests: &'m [Manifest], texts: &'m [InputText]) -> Option<Self> {
+        let (mut roots, mut definitions) = (Vec::new(), Vec::new());
+        for manifest in manifests
+            .iter()
+            .filter(|manifest| !manifest.services().is_empty())
+        {
+            roots.push(ManifestField::new(manifest, &manifest.documents[0]));
+            definitions.extend(
+                manifest
+                    .services()
+                    .iter()
+                    .map(|(name, node)| (name.as_str(), ManifestField::new(manifest, node))),
+            );
+        }
+        let external = ExternalFiles::new(texts, Path::new(&*roots.first()?.place().file).parent());
+        let mut environment = ComposeEnvironment::default();
+        environment.values.insert("PWD".to_owned(), ".".to_owned());
+        let entries = environment.parse_file(&external.read(".env").unwrap_or_default());
+        environment.values.extend(entries);
+        Some(ComposeProject {
+            roots,
+            definitions,
+            environment,
+            external,
+        })
+    }
+
+    /// Returns the service `name`, which must be defined.
+    fn service(&'m self, name: &'m str, notes: &mut ImportNotes) -> ComposeService<'m> {
+        let layers_of = |name: &'m str| {
+            self.definitions
+                .iter()
+                .filter(move |(own, _)| *own == name)
+                .map(|(_, layer)| *layer)
+        };
+        let mut layers = layers_of(name).collect_vec();
+        for _ in 0..MAX_EXTENDS {
+            let extends = layers[0].at("extends");
+            if extends.has("file") {
+                notes.error(
+                    extends.place(),
+                    format!("extends another file: run {RESOLVE}"),
+                );
+            }
+            let Some(base) = extends.text().or(extends.at("service").text()) else {
+                break;
+            };
+            layers.splice(..0, layers_of(base));
+        }
+        ComposeService {
+            name,
+            layers,
+            project: self,
+        }
+    }
+
+    /// Returns the definition of a volume, network, config or secret, which may be missing.
+    fn resource(&self, section: &str, name: &str) -> ManifestField<'m> {
+        let root = self.roots.iter().rfind(|root| root.at(section).has(name));
+        root.unwrap_or(&self.roots[0]).at(section).child(name)
+    }
+
+    fn report_unread(&self, notes: &mut ImportNotes) {
+        for root in self.roots.iter().filter(|root| root.has("services")) {
+            if root.has("include") {
+                notes.unknown(format!(
+                    "{}: init does not read included services. Run {RESOLVE}.",
+                    root.at("include").place()
+                ));
+            }
+            // The servers have reported the resources that they use.
+            root.ignore("include name version services configs networks secrets volumes");
+            root.report_unread(notes);
+        }
+        let [root] = self.roots[..] else {
+            return;
+        };
+        let stem = Path::new(&*root.place().file)
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy();
+        for extension in ["yaml", "yml"] {
+            let name = format!("{stem}.override.{extension}");
+            if let Some(path) = self
+                .external
+                .locate(&name)
+                .filter(|_| is_listed(&stem, "compose docker-compose") && !notes.is_ignored(&name))
+            {
+                notes.unknown(format!(
+                    "{}: `docker compose up` also applies this file. Pass it after the first \
+                     one, or pass --ignore {name}.",
+                    path.display()
+                ));
+            }
+        }
+    }
+}

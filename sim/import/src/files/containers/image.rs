@@ -1,0 +1,128 @@
+//! The facts that follow from the name of a container's image.
+
+use crate::notes::ImportNotes;
+use crate::source::is_listed;
+
+/// The images whose tag is the server's version, and which start a server by default.
+const SERVER_IMAGES: &str = "valkey redis valkey-bundle redis-stack redis-stack-server";
+/// The accounts that publish them. A name with a dot or a colon is a registry that mirrors them.
+const OFFICIAL_OWNERS: &str = "library valkey valkey-io redis amd64 arm* *.* *:*";
+/// Images without an entry point or a configuration file of their own.
+const BASE_IMAGES: &str = "alpine bash bitnami-shell busybox debian minideb os-shell ubuntu";
+/// Monitoring tools, browsers and other databases, which take no part in a failover.
+const HARMLESS_IMAGES: &str = "*exporter* *insight* *commander* *redis-ui redis-stat *redisadmin \
+    adminer alertmanager elasticsearch grafana *kafka* kibana mailhog mariadb memcached minio \
+    mongo* mysql* pgadmin* phpmyadmin postgres* prometheus rabbitmq *zookeeper";
+
+/// An image. Its reference is empty if it is built from a Dockerfile that is not known.
+#[derive(Clone, Default)]
+pub struct ContainerImage {
+    pub reference: String,
+    /// The last part of its repository.
+    pub name: String,
+    owner: String,
+    tag: String,
+    /// Whether it is one of Bitnami's servers or Sentinels, or is configured like one.
+    pub is_bitnami: bool,
+    is_from_bitnami: bool,
+}
+
+impl ContainerImage {
+    pub fn new(reference: &str, has_bitnami_variables: bool) -> ContainerImage {
+        let mut parts = reference.split('@').next().unwrap_or_default().rsplit('/');
+        let last = parts.next().unwrap_or_default();
+        let (name, tag) = last.split_once(':').unwrap_or((last, "latest"));
+        let owner = parts.next().unwrap_or("library");
+        // A private registry may mirror the image under another name.
+        let is_original =
+            (reference.contains("bitnami") || tag.contains("-debian-")) && names_server(name);
+        let is_derived = has_bitnami_variables
+            && is_listed(name, "*redis* *valkey*")
+            && !is_listed(owner, OFFICIAL_OWNERS);
+        ContainerImage {
+            reference: reference.to_owned(),
+            name: name.to_owned(),
+            owner: owner.to_owned(),
+            tag: tag.to_owned(),
+            is_bitnami: is_original || is_derived,
+            is_from_bitnami: is_original,
+        }
+    }
+
+    /// Returns whether it has the name of an official image, whoever publishes it.
+    pub fn resembles_official(&self) -> bool {
+        is_listed(&self.name, SERVER_IMAGES) && !self.is_bitnami
+    }
+
+    /// Returns whether it adds no configuration to that of the container.
+    pub fn is_plain(&self) -> bool {
+        is_listed(&self.name, BASE_IMAGES)
+            || self.resembles_official() && is_listed(&self.owner, OFFICIAL_OWNERS)
+    }
+
+    pub fn has_known_entry_point(&self) -> bool {
+        self.is_plain() || self.is_from_bitnami
+    }
+
+    pub fn is_harmless(&self) -> bool {
+        is_listed(&self.name, HARMLESS_IMAGES)
+    }
+
+    pub fn has_busybox(&self) -> bool {
+        is_listed(&self.reference, "*alpine* *busybox*")
+    }
+
+    pub fn has_dash(&self) -> bool {
+        self.is_plain() && !self.has_busybox()
+    }
+
+    pub fn product(&self) -> &'static str {
+        if self.name.contains("redis") {
+            "redis"
+        } else {
+            "valkey"
+        }
+    }
+
+    /// Returns the product and the version, if the tag is that of the server.
+    pub fn version(&self, notes: &mut ImportNotes) -> Option<String> {
+        if !self.resembles_official() && !self.is_bitnami {
+            return None;
+        }
+        let number = self
+            .tag
+            .trim_start_matches('v')
+            .split('-')
+            .next()
+            .filter(|number| number.starts_with(|char: char| char.is_ascii_digit()));
+        if number.is_none() {
+            notes.assume("An image without a version number has the latest version (--from).");
+        }
+        let mut parts = number
+            .unwrap_or_default()
+            .split('.')
+            .map_while(|part| part.parse::<u32>().ok());
+        if parts
+            .next()
+            .is_some_and(|major| (major, parts.next().unwrap_or(u32::MAX)) < (6, 2))
+        {
+            notes.warn(
+                "An image is older than 6.2, the oldest version that Rebound simulates. \
+                It runs as 6.2 (--from).",
+            );
+        }
+        Some(format!("{}:{}", self.product(), number.unwrap_or("latest")))
+    }
+}
+
+/// Returns whether a name is like `redis-replica-1`, and unlike `redis-exporter`.
+pub fn names_server(name: &str) -> bool {
+    const PRODUCTS: &str = "redis valkey sentinel";
+    const ROLES: &str = "leader follower replicas master primary slave replica node server \
+        cluster ha cache db";
+    let mut words = name
+        .split(|char: char| !char.is_ascii_alphabetic())
+        .filter(|word| !word.is_empty());
+    words.clone().any(|word| is_listed(word, PRODUCTS))
+        && words.all(|word| is_listed(word, PRODUCTS) || is_listed(word, ROLES))
+}

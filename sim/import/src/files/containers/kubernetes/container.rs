@@ -1,0 +1,310 @@
+//! The command, hooks, variables and mounts of a container in a Kubernetes pod.
+
+use std::collections::BTreeMap;
+
+use super::entries_of;
+use super::workload::KubernetesWorkload;
+use crate::files::containers::field::ManifestField;
+use crate::files::containers::file_text::FileText;
+use crate::files::containers::files::{
+    ContainerEntry, ContainerMount, HOST_PREFIX, MountKind, normalize,
+};
+use crate::files::containers::shell::ShellVariables;
+use crate::files::containers::spec::{ContainerProbe, ContainerSpec, PodSpec};
+use crate::process::DataStorage;
+use crate::source::{InputLine, is_listed};
+use crate::template::{address_of, unknown_value};
+
+/// The fields of a container that cannot change a drill.
+const HARMLESS_FIELDS: &str = "imagePullPolicy ports readinessProbe resizePolicy resources \
+    securityContext stdin terminationMessagePath terminationMessagePolicy tty";
+const HARMLESS_PROBE_FIELDS: &str =
+    "failureThreshold periodSeconds successThreshold tcpSocket.port timeoutSeconds";
+/// The bytes that references to variables may add to one value.
+const MAX_EXPANSION: usize = 64 << 10;
+
+/// Adds containers to one pod of a workload.
+pub struct ContainerReader<'a, 'm> {
+    pub workload: &'a KubernetesWorkload<'m>,
+    pub pod: &'a mut PodSpec,
+}
+
+impl<'m> ContainerReader<'_, 'm> {
+    pub fn add(&mut self, container: ManifestField<'m>, is_init: bool) {
+        container.ignore(HARMLESS_FIELDS);
+        let variables = self.variables(container);
+        let [entrypoint, arguments] = ["command", "args"].map(|key| {
+            words(container.at(key))
+                .iter()
+                .map(|word| {
+                    word.place
+                        .with_text(expand_references(&word.text, &variables))
+                })
+                .collect()
+        });
+        let mut spec = ContainerSpec {
+            place: container.place().clone(),
+            name: container.text_at("name").to_owned(),
+            is_init,
+            entrypoint,
+            arguments,
+            mounts: container
+                .at("volumeMounts")
+                .items()
+                .map(|mount| self.mount(mount, &variables))
+                .collect(),
+            variables,
+            has_read_only_root: container.text_at("securityContext.readOnlyRootFilesystem")
+                == "true",
+            working_directory: container.at("workingDir").text().map(str::to_owned),
+            user: [container, self.workload.template.at("spec")]
+                .into_iter()
+                .find_map(|owner| owner.text_at("securityContext.runAsUser").parse().ok()),
+            post_start: hook(container.at("lifecycle.postStart")),
+            pre_stop: hook(container.at("lifecycle.preStop")),
+            ..ContainerSpec::default()
+        };
+        spec.set_image(container.text_at("image"));
+        for field in ["livenessProbe", "readinessProbe", "startupProbe"] {
+            let probe = container.at(field);
+            probe.ignore(HARMLESS_PROBE_FIELDS);
+            let delay = probe.text_at("initialDelaySeconds").parse().unwrap_or(0);
+            if field != "livenessProbe" {
+                self.pod.ready_after_seconds = self.pod.ready_after_seconds.max(delay);
+            }
+            spec.probes.push(ContainerProbe {
+                field,
+                command: words(probe.at("exec.command")),
+                is_fatal: field == "livenessProbe",
+            });
+        }
+        if spec.image.is_harmless() {
+            return container.mark_read();
+        }
+        if let Some(word) = spec.pre_stop.first() {
+            self.pod
+                .facts
+                .pre_stop_hook
+                .get_or_insert(word.place.clone());
+        }
+        self.pod.containers.push(spec);
+    }
+
+    /// Returns the path and the entries of the ConfigMap or Secret that a field of `parent` names.
+    /// There are no entries if it is not among the inputs.
+    fn stored(&mut self, parent: ManifestField<'m>, suffix: &str) -> Option<StoredObject<'m>> {
+        let fields = [
+            ("Secret", format!("secret{suffix}")),
+            ("ConfigMap", format!("configMap{suffix}")),
+        ];
+        let (kind, field) = fields.into_iter().find(|(_, field)| parent.has(field))?;
+        let reference = parent.at(&field);
+        reference.ignore("optional");
+        let name = reference
+            .at("name")
+            .text()
+            .unwrap_or(reference.text_at("secretName"));
+        let object = self
+            .workload
+            .neighbours(kind)
+            .filter(|object| object.text_at("metadata.name") == name)
+            .last();
+        let entries = object.map(|object| BTreeMap::from_iter(entries_of(object)));
+        for (key, text) in entries.iter().flatten() {
+            if kind == "Secret"
+                && !is_listed(
+                    &key.to_ascii_lowercase(),
+                    "*.conf *.acl *.sh *user *name *host *port",
+                )
+            {
+                self.pod.secrets.push(text.concat());
+            }
+        }
+        Some(StoredObject {
+            reference,
+            path: format!("{kind}/{name}"),
+            entries,
+        })
+    }
+
+    fn variables(&mut self, container: ManifestField<'m>) -> ShellVariables {
+        let mut variables = ShellVariables::default();
+        for source in container.at("envFrom").items() {
+            let (prefix, Some(object)) = (source.text_at("prefix"), self.stored(source, "Ref"))
+            else {
+                continue;
+            };
+            if object.entries.is_none() {
+                variables.missing_source = Some(source.place().with_text(object.path));
+            }
+            for (key, text) in object.entries.unwrap_or_default() {
+                variables.export(&format!("{prefix}{key}"), text.concat());
+            }
+        }
+        for entry in container.at("env").items() {
+            let (name, from) = (entry.text_at("name"), entry.at("valueFrom"));
+            // A source that is not known gives a placeholder, which is reported where it is used.
+            from.mark_read();
+            let value = if let Some(object) = self.stored(from, "KeyRef") {
+                object.value(object.reference.text_at("key")).concat()
+            } else if entry.has("valueFrom") {
+                self.pod_field(from.text_at("fieldRef.fieldPath"))
+                    .unwrap_or_else(|| unknown_value(name))
+            } else {
+                expand_references(entry.text_at("value"), &variables)
+            };
+            variables.export(name, value);
+        }
+        variables
+    }
+
+    fn pod_field(&self, path: &str) -> Option<String> {
+        let name = &self.pod.facts.host;
+        Some(match path {
+            "metadata.name" | "spec.nodeName" => name.clone(),
+            "metadata.namespace" => self.workload.namespace().unwrap_or("default").to_owned(),
+            "status.podIP" | "status.podIPs" | "status.hostIP" => address_of(name),
+            _ => self
+                .workload
+                .label(path.split('\'').nth(1)?, name)?
+                .to_owned(),
+        })
+    }
+
+    fn mount(&mut self, entry: ManifestField<'m>, variables: &ShellVariables) -> ContainerMount {
+        let name = entry.text_at("name");
+        let mut mount = ContainerMount {
+            target: normalize(entry.text_at("mountPath")),
+            source: format!("volume/{name}"),
+            kind: MountKind::Private,
+            storage: DataStorage::Persistent,
+            is_read_only: entry.text_at("readOnly") == "true",
+        };
+        let is_claim = self
+            .workload
+            .object
+            .at("spec.volumeClaimTemplates")
+            .items()
+            .any(|claim| claim.text_at("metadata.name") == name);
+        let mut volumes = self.workload.template.at("spec.volumes").items();
+        if let Some(volume) = volumes.find(|volume| !is_claim && volume.text_at("name") == name) {
+            match volume
+                .fields()
+                .map(|(kind, _)| kind)
+                .find(|kind| *kind != "name")
+            {
+                None | Some("emptyDir" | "ephemeral") => mount.storage = DataStorage::Pod,
+                Some("configMap" | "secret" | "projected") => self.project(volume, &mut mount),
+                Some("persistentVolumeClaim") => {
+                    (mount.source, mount.kind) = (
+                        format!(
+                            "volume/{}",
+                            volume.text_at("persistentVolumeClaim.claimName")
+                        ),
+                        MountKind::Shared,
+                    )
+                }
+                Some("hostPath") => {
+                    (mount.source, mount.kind) = (
+                        format!("{HOST_PREFIX}{}", volume.text_at("hostPath.path")),
+                        MountKind::External,
+                    )
+                }
+                Some(_) => mount.kind = MountKind::External,
+            }
+        }
+        let sub_path =
+            expand_references(entry.text_at("subPathExpr"), variables) + entry.text_at("subPath");
+        mount.source += normalize(&sub_path).trim_end_matches('/');
+        mount
+    }
+
+    /// Fills a volume from its ConfigMaps and Secrets.
+    fn project(&mut self, volume: ManifestField<'m>, mount: &mut ContainerMount) {
+        (mount.storage, mount.is_read_only) = (DataStorage::Pod, true);
+        for source in volume.at("projected.sources").items().chain([volume]) {
+            let Some(object) = self.stored(source, "") else {
+                continue;
+            };
+            let mut items: Vec<_> = object
+                .reference
+                .at("items")
+                .items()
+                .map(|item| (item.text_at("key"), item.text_at("path")))
+                .collect();
+            if items.is_empty() {
+                items.extend(object.entries.iter().flatten().map(|(key, _)| (*key, *key)));
+                if !volume.has("projected") {
+                    mount.source.clone_from(&object.path);
+                }
+            }
+            if object.entries.is_none() {
+                mount.kind = MountKind::External;
+                // A password can be a placeholder, but a whole file must come from another input.
+                items.retain(|(_, path)| !is_listed(path, "*conf* *.acl *.sh"));
+            }
+            for (key, path) in items {
+                self.pod.volumes.insert(
+                    mount.source.clone() + &normalize(path),
+                    ContainerEntry::File(object.value(key)),
+                );
+            }
+        }
+    }
+}
+
+/// A ConfigMap or a Secret to which a pod refers.
+struct StoredObject<'m> {
+    reference: ManifestField<'m>,
+    /// `KIND/NAME`
+    path: String,
+    entries: Option<BTreeMap<&'m str, FileText>>,
+}
+
+impl StoredObject<'_> {
+    fn value(&self, key: &str) -> FileText {
+        let known = self.entries.as_ref().and_then(|entries| entries.get(key));
+        known.cloned().unwrap_or_else(|| {
+            FileText::new(
+                self.reference.place(),
+                &unknown_value(&format!("{}/{key}", self.path)),
+            )
+        })
+    }
+}
+
+fn words(list: ManifestField<'_>) -> Vec<InputLine> {
+    list.items()
+        .map(|item| item.place().with_text(item.text().unwrap_or_default()))
+        .collect()
+}
+
+/// Returns the command of a hook. Any other kind becomes a program that a run reports as missing.
+fn hook(handler: ManifestField<'_>) -> Vec<InputLine> {
+    handler.mark_read();
+    match handler.fields().next() {
+        None => Vec::new(),
+        Some(("exec", action)) => words(action.at("command")),
+        Some(("sleep", action)) => ["sleep", action.text_at("seconds")]
+            .map(|word| action.place().with_text(word))
+            .into(),
+        Some((kind, action)) => vec![action.place().with_text(format!("/{kind}-hook"))],
+    }
+}
+
+/// Replaces each `$(NAME)` of a defined variable and each `$$`, as the kubelet does.
+fn expand_references(mut text: &str, variables: &ShellVariables) -> String {
+    let (mut expanded, limit) = (String::new(), text.len() + MAX_EXPANSION);
+    while let Some((before, after)) = text.split_once('$') {
+        let reference = after
+            .strip_prefix('(')
+            .and_then(|inner| inner.split_once(')'));
+        let value = reference.and_then(|(name, rest)| Some((variables.get(name)?, rest)));
+        let (value, rest) = value
+            .filter(|(value, _)| expanded.len() + value.len() < limit)
+            .unwrap_or(("$".to_owned(), after.strip_prefix('$').unwrap_or(after)));
+        expanded.extend([before, &value]);
+        text = rest;
+    }
+    expanded + text
+}

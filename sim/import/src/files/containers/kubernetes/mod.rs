@@ -1,0 +1,153 @@
+//! Reader of Kubernetes objects.
+
+mod container;
+mod network_policy;
+mod workload;
+
+use std::cell::Cell;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+
+use super::ServerPods;
+use super::external::ExternalFiles;
+use super::field::ManifestField;
+use super::file_text::FileText;
+use super::manifest::Manifest;
+use crate::notes::{ImportNotes, UnreadKind};
+use crate::source::{InputText, is_listed};
+use workload::KubernetesWorkload;
+
+/// The default of `terminationGracePeriodSeconds`.
+pub const DEFAULT_GRACE: u64 = 30;
+/// The kinds that a workload reads if it refers to them, or that refer to a workload.
+const REFERENCED_KINDS: &str = "ConfigMap Secret Service NetworkPolicy HorizontalPodAutoscaler";
+/// The kinds that cannot change a drill.
+const HARMLESS_KINDS: &str = "*List *Monitor *Role *RoleBinding Certificate ControllerRevision \
+    ExternalSecret Ingress Issuer LimitRange Namespace PersistentVolume* PodDisruptionBudget \
+    PodSecurityPolicy PriorityClass PrometheusRule ResourceQuota Route SealedSecret \
+    ServiceAccount StorageClass";
+
+fn objects(manifests: &[Manifest]) -> Vec<ManifestField<'_>> {
+    manifests
+        .iter()
+        .flat_map(|manifest| {
+            manifest
+                .objects()
+                .map(move |node| ManifestField::new(manifest, node))
+        })
+        .collect()
+}
+
+/// Returns the entries of a ConfigMap or a Secret.
+fn entries_of(object: ManifestField<'_>) -> Vec<(&str, FileText)> {
+    let (plain, encoded) = match object.text_at("kind") {
+        "ConfigMap" => ("data", "binaryData"),
+        "Secret" => ("stringData", "data"),
+        _ => return Vec::new(),
+    };
+    let decoded = object.at(encoded).fields().map(|(key, value)| {
+        let text = value.text().unwrap_or_default();
+        // A template has a placeholder here, which stays as it is.
+        let bytes = BASE64_STANDARD
+            .decode(text.replace('\n', ""))
+            .unwrap_or_else(|_| text.into());
+        (
+            key,
+            FileText::new(value.place(), &String::from_utf8_lossy(&bytes)),
+        )
+    });
+    decoded
+        .chain(
+            object
+                .at(plain)
+                .fields()
+                .map(|(key, value)| (key, value.file_text())),
+        )
+        .collect()
+}
+
+/// Returns the entries of all ConfigMaps and Secrets, with the paths `KIND/NAME/KEY`.
+pub fn embedded_files(manifests: &[Manifest]) -> Vec<InputText> {
+    let mut files = Vec::new();
+    for object in objects(manifests) {
+        let (kind, name) = (object.text_at("kind"), object.text_at("metadata.name"));
+        files.extend(entries_of(object).into_iter().map(|(key, text)| InputText {
+            path: format!("{kind}/{name}/{key}").into(),
+            lines: text.lines(),
+            is_embedded: true,
+            is_used: Cell::new(false),
+        }));
+    }
+    files
+}
+
+/// Adds the pods that run a server or a Sentinel to `found`.
+pub fn read(
+    manifests: &[Manifest],
+    texts: &[InputText],
+    found: &mut ServerPods,
+    notes: &mut ImportNotes,
+) {
+    let (objects, external) = (objects(manifests), ExternalFiles::new(texts, None));
+    let has_controller = objects
+        .iter()
+        .any(|object| is_listed(object.text_at("kind"), "StatefulSet Deployment"));
+    let mut servers = Vec::new();
+    for &object in &objects {
+        let template = match object.text_at("kind") {
+            // Only `helm test` creates these.
+            _ if object
+                .at("metadata.annotations")
+                .child("helm.sh/hook")
+                .text()
+                .is_some_and(|hook| hook.starts_with("test")) =>
+            {
+                continue;
+            }
+            // `kubectl get all` also lists the objects that a controller created.
+            "Pod" | "ReplicaSet"
+                if has_controller && object.at("metadata").has("ownerReferences") =>
+            {
+                continue;
+            }
+            "Pod" => object,
+            "StatefulSet"
+            | "Deployment"
+            | "ReplicaSet"
+            | "ReplicationController"
+            | "DeploymentConfig"
+            | "Job" => object.at("spec.template"),
+            kind => {
+                if !is_listed(kind, REFERENCED_KINDS) && !is_listed(kind, HARMLESS_KINDS) {
+                    report_object(object, notes);
+                }
+                continue;
+            }
+        };
+        let workload = KubernetesWorkload {
+            object,
+            template,
+            objects: &objects,
+        };
+        if workload.add_pods(&external, found, notes) {
+            workload.report_unread(notes);
+            servers.push(workload);
+        }
+    }
+    for policy in network_policy::find_restrictive(&servers) {
+        report_object(policy, notes);
+    }
+}
+
+fn report_object(object: ManifestField<'_>, notes: &mut ImportNotes) {
+    notes.unread(
+        UnreadKind::Object,
+        object.place(),
+        &format!(
+            "{}/{}",
+            object.text_at("kind"),
+            object.text_at("metadata.name")
+        ),
+    );
+}

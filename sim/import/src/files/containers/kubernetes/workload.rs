@@ -1,0 +1,238 @@
+//! The pods of a StatefulSet, or of another object that creates pods.
+
+use super::container::ContainerReader;
+use super::{DEFAULT_GRACE, report_object};
+use crate::files::containers::ServerPods;
+use crate::files::containers::external::ExternalFiles;
+use crate::files::containers::field::{ManifestField, parse_count};
+use crate::files::containers::image::ContainerImage;
+use crate::files::containers::spec::PodSpec;
+use crate::notes::{ImportNotes, UnreadKind};
+use crate::process::{ContainerFacts, DataStorage, RestartPolicy};
+use crate::source::is_listed;
+
+/// The fields that cannot change a drill, which sets the pace of an update itself.
+const HARMLESS_WORKLOAD_FIELDS: &str = "minReadySeconds persistentVolumeClaimRetentionPolicy \
+    progressDeadlineSeconds revisionHistoryLimit selector strategy template.metadata \
+    updateStrategy.type updateStrategy.rollingUpdate.partition=0 \
+    updateStrategy.rollingUpdate.maxUnavailable=1 volumeClaimTemplates";
+/// The same for a pod. A drill gives each pod its own machine.
+const HARMLESS_POD_FIELDS: &str = "affinity.nodeAffinity affinity.podAntiAffinity \
+    automountServiceAccountToken dnsPolicy=ClusterFirst enableServiceLinks hostIPC \
+    hostNetwork=false hostPID hostUsers imagePullSecrets preemptionPolicy priority \
+    priorityClassName schedulerName serviceAccount serviceAccountName shareProcessNamespace \
+    tolerations topologySpreadConstraints";
+const HARMLESS_SERVICE_FIELDS: &str = "clusterIP* external*Policy externalIPs \
+    internalTrafficPolicy ipFamil* *oadBalancer* ports selector sessionAffinity* type";
+
+pub struct KubernetesWorkload<'m> {
+    pub object: ManifestField<'m>,
+    /// The `metadata` and `spec` of its pods.
+    pub template: ManifestField<'m>,
+    /// All objects of the inputs.
+    pub objects: &'m [ManifestField<'m>],
+}
+
+impl<'m> KubernetesWorkload<'m> {
+    fn name(&self) -> &'m str {
+        self.object.at("metadata.name").text().unwrap_or("valkey")
+    }
+
+    pub fn namespace(&self) -> Option<&'m str> {
+        self.object.at("metadata.namespace").text()
+    }
+
+    /// Returns the objects of one kind that may be in its namespace.
+    pub fn neighbours(&self, kind: &str) -> impl Iterator<Item = ManifestField<'m>> {
+        self.objects.iter().copied().filter(move |object| {
+            object.text_at("kind") == kind
+                && object
+                    .at("metadata.namespace")
+                    .text()
+                    .zip(self.namespace())
+                    .is_none_or(|(theirs, own)| theirs == own)
+        })
+    }
+
+    pub fn label<'a>(&'a self, key: &str, pod: &'a str) -> Option<&'a str> {
+        match key {
+            "statefulset.kubernetes.io/pod-name" => Some(pod),
+            "apps.kubernetes.io/pod-index" => pod.rsplit('-').next(),
+            _ => self.template.at("metadata.labels").child(key).text(),
+        }
+    }
+
+    pub fn has_labels(&self, selector: ManifestField<'_>, pod: &str) -> bool {
+        selector
+            .fields()
+            .all(|(key, value)| self.label(key, pod) == value.text())
+    }
+
+    fn services(&self, pod: &str) -> impl Iterator<Item = ManifestField<'m>> {
+        self.neighbours("Service").filter(move |service| {
+            let selector = service.at("spec.selector");
+            selector.fields().next().is_some() && self.has_labels(selector, pod)
+        })
+    }
+
+    /// Returns the declared ports, except those of exporters.
+    pub fn ports(&self) -> impl Iterator<Item = ManifestField<'m>> {
+        let containers = self.template.at("spec.containers").items();
+        containers
+            .filter(|container| {
+                !ContainerImage::new(container.text_at("image"), false).is_harmless()
+            })
+            .flat_map(|container| container.at("ports").items())
+    }
+
+    /// Adds its pods to `found`, and returns whether they run a server or a Sentinel.
+    pub fn add_pods(
+        &self,
+        external: &ExternalFiles<'_>,
+        found: &mut ServerPods,
+        notes: &mut ImportNotes,
+    ) -> bool {
+        let mut errors = Vec::new();
+        let mut number = |parent: ManifestField<'_>, key| {
+            let field = parent.at("spec").at(key);
+            parse_count(field.place(), key, field.text()?)
+                .map_err(|error| errors.push(error))
+                .ok()
+        };
+        let first = number(self.object, "ordinals.start").unwrap_or(0);
+        let count = number(self.object, "replicas").unwrap_or(1);
+        let grace = number(self.template, "terminationGracePeriodSeconds").unwrap_or(DEFAULT_GRACE);
+        let mut has_servers = false;
+        for ordinal in first..first + count {
+            has_servers |= found.add(self.pod(ordinal, grace), external, notes);
+        }
+        if has_servers {
+            notes.errors.extend(errors);
+        }
+        has_servers
+    }
+
+    fn pod(&self, ordinal: u64, grace: u64) -> PodSpec {
+        let (spec, kind) = (self.template.at("spec"), self.object.text_at("kind"));
+        let name = if kind == "Pod" {
+            self.name().to_owned()
+        } else {
+            format!("{}-{ordinal}", self.name())
+        };
+        let domain = |service: &str| {
+            format!(
+                "{service}.{}.svc.cluster.local",
+                self.namespace().unwrap_or("default")
+            )
+        };
+        let aliases: Vec<String> = self
+            .services(&name)
+            .map(|service| service.text_at("metadata.name").to_owned())
+            .collect();
+        let governing = self
+            .object
+            .at("spec.serviceName")
+            .text()
+            .filter(|service| !service.is_empty());
+        let mut pod = PodSpec {
+            host_name: name.clone(),
+            dns_name: governing.map(|service| format!("{name}.{}", domain(service))),
+            service_names: self
+                .services(&name)
+                .map(|service| {
+                    (
+                        domain(service.text_at("metadata.name")),
+                        service.text_at("spec.publishNotReadyAddresses") != "true",
+                    )
+                })
+                .collect(),
+            starts_in_order: kind == "StatefulSet"
+                && self.object.text_at("spec.podManagementPolicy") != "Parallel",
+            facts: ContainerFacts {
+                host: name,
+                is_pod: true,
+                subdomain: governing
+                    .map(str::to_owned)
+                    .filter(|service| aliases.contains(service)),
+                namespace: self.namespace().map(str::to_owned),
+                restart: if spec.text_at("restartPolicy") == "Never" {
+                    RestartPolicy::Never
+                } else {
+                    RestartPolicy::AT_ONCE
+                },
+                aliases,
+                workload: self.name().to_owned(),
+                storage: DataStorage::Container,
+                grace,
+                ..ContainerFacts::default()
+            },
+            ..PodSpec::default()
+        };
+        let (sidecars, initializers): (Vec<_>, Vec<_>) = spec
+            .at("initContainers")
+            .items()
+            .partition(|container| container.text_at("restartPolicy") == "Always");
+        let mut reader = ContainerReader {
+            workload: self,
+            pod: &mut pod,
+        };
+        for container in initializers {
+            reader.add(container, true);
+        }
+        for container in spec.at("containers").items().chain(sidecars) {
+            reader.add(container, false);
+        }
+        pod
+    }
+
+    /// Reports what [`Self::add_pods`] has not read, and the objects that act on the pods.
+    pub fn report_unread(&self, notes: &mut ImportNotes) {
+        let spec = self.template.at("spec");
+        self.object.at("spec").ignore(HARMLESS_WORKLOAD_FIELDS);
+        spec.ignore(HARMLESS_POD_FIELDS);
+        for (key, field) in spec
+            .at("securityContext")
+            .fields()
+            .chain(spec.at("nodeSelector").fields())
+        {
+            if !is_listed(key, "sysctls */hostname */zone") {
+                field.mark_read();
+            }
+        }
+        // A volume matters only through a mount, which treats the files of an unknown type as missing.
+        spec.ignore("volumes");
+        self.object.at("spec").report_unread(notes);
+        for (key, field) in ["labels", "annotations"]
+            .into_iter()
+            .flat_map(|section| self.template.at("metadata").at(section).fields())
+        {
+            if key.ends_with("inject") && !matches!(field.text(), Some("false" | "disabled")) {
+                notes.unread(UnreadKind::Field, field.place(), key);
+            }
+        }
+        for service in self.services("").map(|service| service.at("spec")) {
+            service
+                .fields()
+                .filter(|(key, _)| is_listed(key, HARMLESS_SERVICE_FIELDS))
+                .for_each(|(_, field)| field.mark_read());
+            service.report_unread(notes);
+        }
+        for scaler in self
+            .neighbours("HorizontalPodAutoscaler")
+            .filter(|scaler| scaler.text_at("spec.scaleTargetRef.name") == self.name())
+        {
+            report_object(scaler, notes);
+        }
+        if self.object.at("metadata").has("ownerReferences") {
+            notes.unread(
+                UnreadKind::Field,
+                self.object.at("metadata.ownerReferences").place(),
+                "ownerReferences",
+            );
+        }
+        notes.assume(
+            "Each pod has its own machine, keeps its address, and passes its probes \
+            while its server runs.",
+        );
+    }
+}

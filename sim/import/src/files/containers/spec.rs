@@ -1,0 +1,158 @@
+//! Pods and containers, as Kubernetes and Compose both describe them.
+
+use super::external::ExternalFiles;
+use super::files::{ContainerEntries, ContainerFiles, ContainerMount, DEFAULT_DIRECTORY};
+use super::image::ContainerImage;
+use super::shell::{ShellVariables, split_words};
+use crate::process::ContainerFacts;
+use crate::source::{InputLine, InputPlace, is_listed};
+
+/// Containers with one address. An instance of a Compose service is a pod too.
+#[derive(Clone, Default)]
+pub struct PodSpec {
+    /// The facts that its processes share. `storage` applies to files outside all mounts.
+    pub facts: ContainerFacts,
+    /// The result of `hostname`.
+    pub host_name: String,
+    /// The result of `hostname -f`, if that differs.
+    pub dns_name: Option<String>,
+    /// The other names that lead to it, each with whether the pod must be ready.
+    pub service_names: Vec<(String, bool)>,
+    pub starts_in_order: bool,
+    /// The longest initial delay of a probe that readiness depends on.
+    pub ready_after_seconds: u16,
+    /// The init containers come first.
+    pub containers: Vec<ContainerSpec>,
+    /// The contents of its mounts before the first start.
+    pub volumes: ContainerEntries,
+    /// The values that it gets from Secrets, other than whole configuration files.
+    pub secrets: Vec<String>,
+}
+
+/// A command with its environment.
+#[derive(Clone, Default)]
+pub struct ContainerSpec {
+    pub place: InputPlace,
+    pub name: String,
+    pub is_init: bool,
+    pub image: ContainerImage,
+    /// The files that a Dockerfile adds to the image.
+    pub image_files: ContainerEntries,
+    /// The first part of the Dockerfile that is not understood, as a clause.
+    pub build_doubt: Option<InputLine>,
+    /// The words that replace the image's entry point.
+    pub entrypoint: Vec<InputLine>,
+    pub arguments: Vec<InputLine>,
+    pub variables: ShellVariables,
+    pub mounts: Vec<ContainerMount>,
+    pub has_read_only_root: bool,
+    pub working_directory: Option<String>,
+    pub user: Option<u32>,
+    pub post_start: Vec<InputLine>,
+    pub pre_stop: Vec<InputLine>,
+    pub probes: Vec<ContainerProbe>,
+}
+
+/// A command that the platform runs periodically.
+#[derive(Clone)]
+pub struct ContainerProbe {
+    pub field: &'static str,
+    pub command: Vec<InputLine>,
+    /// Whether its failure restarts the container.
+    pub is_fatal: bool,
+}
+
+impl ContainerSpec {
+    /// Sets the image. The variables must be set already, because they identify a mirror.
+    pub fn set_image(&mut self, reference: &str) {
+        let has_mode = self
+            .variables
+            .exported()
+            .any(|(name, _)| name.ends_with("_REPLICATION_MODE"));
+        self.image = ContainerImage::new(reference, has_mode);
+    }
+
+    /// Returns whether the image chooses the program.
+    pub fn has_default_program(&self) -> bool {
+        self.entrypoint.is_empty()
+            && self
+                .arguments
+                .first()
+                .is_none_or(|word| is_listed(&word.text, "-* *.conf"))
+    }
+
+    /// Returns whether only variables tell an unknown entry point what to start.
+    fn configures_image(&self) -> bool {
+        !self.image.is_plain()
+            && self.arguments.is_empty()
+            && self.variables.exported().next().is_some()
+    }
+
+    /// Returns the command, as the entry point of an official image or of Bitnami's completes it.
+    pub fn command(&self) -> Vec<InputLine> {
+        let mut command = [&self.entrypoint[..], &self.arguments].concat();
+        let image = &self.image;
+        if self.has_default_program() && image.is_bitnami {
+            command.insert(
+                0,
+                self.place
+                    .with_text(format!("/opt/bitnami/scripts/{}/run.sh", image.name)),
+            );
+        } else if self.entrypoint.is_empty()
+            && image.resembles_official()
+            && !self.configures_image()
+        {
+            if self.has_default_program() {
+                command.insert(
+                    0,
+                    self.place.with_text(format!("{}-server", image.product())),
+                );
+            }
+            let flags = match &*image.name {
+                "redis" => None,
+                "valkey" | "valkey-bundle" => self.variables.get("VALKEY_EXTRA_FLAGS"),
+                _ => self
+                    .variables
+                    .get("REDIS_ARGS")
+                    .filter(|_| self.arguments.is_empty()),
+            };
+            command.extend(
+                split_words(&flags.unwrap_or_default())
+                    .into_iter()
+                    .map(|word| self.place.with_text(word)),
+            );
+        }
+        command
+    }
+
+    pub fn directory(&self) -> &str {
+        self.working_directory
+            .as_deref()
+            .unwrap_or(DEFAULT_DIRECTORY)
+    }
+
+    /// Returns its file system in `pod`, with `contents` over those of the image.
+    pub(super) fn files<'t>(
+        &self,
+        pod: &PodSpec,
+        contents: ContainerEntries,
+        external: &'t ExternalFiles<'t>,
+    ) -> ContainerFiles<'t> {
+        let mut files = ContainerFiles {
+            host_name: pod.host_name.clone(),
+            full_host_name: pod.dns_name.as_ref().unwrap_or(&pod.host_name).clone(),
+            mounts: self.mounts.clone(),
+            has_read_only_root: self.has_read_only_root,
+            working_directory: self.directory().to_owned(),
+            contents: self
+                .image_files
+                .clone()
+                .into_iter()
+                .chain(contents)
+                .collect(),
+            ..ContainerFiles::new(self.image.clone(), external)
+        };
+        files.create_directory(".");
+        files
+    }
+}

@@ -1,0 +1,289 @@
+//! Follows the containers of a pod through its first start and a restart, and names what they do
+//! besides starting servers.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+
+use super::ServerPods;
+use super::external::ExternalFiles;
+use super::files::{ContainerEntries, ContainerEntry, ContainerFiles, path_below};
+use super::launch::ContainerLaunch;
+use super::requests::CliRequest;
+use super::shell::{self, ScriptOutcome};
+use super::spec::{ContainerSpec, PodSpec};
+use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
+use crate::process::{DataStorage, ProcessConfig, SecondStart};
+use crate::source::InputLine;
+
+/// The result of one container's command.
+struct ContainerStart<'t> {
+    outcome: ScriptOutcome<'t>,
+    processes: Vec<ProcessConfig>,
+    /// The files afterwards.
+    files: ContainerFiles<'t>,
+}
+
+/// The files that outlast the containers' commands.
+struct PodDisk {
+    volumes: ContainerEntries,
+    /// The files of each container outside its mounts.
+    roots: Vec<ContainerEntries>,
+}
+
+impl PodDisk {
+    fn new(pod: &PodSpec) -> PodDisk {
+        PodDisk {
+            volumes: pod.volumes.clone(),
+            roots: vec![ContainerEntries::new(); pod.containers.len()],
+        }
+    }
+
+    /// Returns the files that the pod finds when it starts again.
+    fn after_restart(mut self, pod: &PodSpec) -> PodDisk {
+        let mounts = pod
+            .containers
+            .iter()
+            .flat_map(|container| &container.mounts);
+        let persistent = mounts.filter(|mount| mount.storage == DataStorage::Persistent);
+        self.volumes.retain(|path, _| {
+            persistent
+                .clone()
+                .any(|mount| path_below(path, &mount.source).is_some())
+        });
+        let mut next = PodDisk::new(pod);
+        next.volumes.extend(self.volumes);
+        if pod.facts.storage == DataStorage::Persistent {
+            next.roots = self.roots;
+        }
+        next
+    }
+}
+
+impl ServerPods {
+    /// Adds `pod` if it runs a server or a Sentinel, and returns whether it does.
+    pub(super) fn add(
+        &mut self,
+        mut pod: PodSpec,
+        external: &ExternalFiles<'_>,
+        notes: &mut ImportNotes,
+    ) -> bool {
+        let mut disk = PodDisk::new(&pod);
+        let first = start_pod(&pod, &mut disk, external, notes);
+        let has_servers = first.iter().any(|start| !start.processes.is_empty());
+        for (spec, start) in pod.containers.iter().zip(&first) {
+            let change = self.note_requests(&start.outcome, &pod);
+            if has_servers {
+                report_scripts(&pod, spec, start, change, notes);
+            } else if change.is_some() || !is_understood(spec, &start.outcome) {
+                notes.unread(UnreadKind::Service, &spec.place, &pod.facts.workload);
+            }
+        }
+        if !has_servers {
+            return false;
+        }
+        let second = start_pod(
+            &pod,
+            &mut disk.after_restart(&pod),
+            external,
+            &mut ImportNotes::default(),
+        );
+        let is_certain = |starts: &[ContainerStart<'_>], index: usize| {
+            let mut relevant = starts
+                .iter()
+                .enumerate()
+                .filter(|(own, _)| *own == index || pod.containers[*own].is_init);
+            relevant.all(|(_, start)| start.outcome.doubt.is_none())
+        };
+        for (index, start) in first.iter().enumerate() {
+            for (number, mut process) in start.processes.iter().cloned().enumerate() {
+                if is_certain(&first, index) {
+                    let changes =
+                        second[index].outcome.requests.len() > start.outcome.requests.len();
+                    compare_starts(
+                        &mut process,
+                        second[index].processes.get(number),
+                        is_certain(&second, index) && !changes,
+                    );
+                }
+                self.processes.push(process);
+            }
+        }
+        pod.volumes.extend(
+            external
+                .mounted
+                .take()
+                .into_iter()
+                .map(|(source, text)| (source, ContainerEntry::File(text))),
+        );
+        self.pods.push(pod);
+        true
+    }
+
+    /// Keeps the creation of a cluster, and returns the first request that changes anything else.
+    fn note_requests(&mut self, outcome: &ScriptOutcome<'_>, pod: &PodSpec) -> Option<InputLine> {
+        let mut change = None;
+        for command in &outcome.requests {
+            match CliRequest::classify(command, &pod.host_name) {
+                CliRequest::CreateCluster(creation) => self.cluster_creation = Some(creation),
+                CliRequest::Change => {
+                    change.get_or_insert(command[0].place.with_text("sends commands to a server"));
+                }
+                CliRequest::LocalPing | CliRequest::Query => {}
+            }
+        }
+        change
+    }
+}
+
+fn start_pod<'t>(
+    pod: &PodSpec,
+    disk: &mut PodDisk,
+    external: &'t ExternalFiles<'t>,
+    notes: &mut ImportNotes,
+) -> Vec<ContainerStart<'t>> {
+    let (mut starts, mut has_init_doubt) = (Vec::new(), false);
+    for (spec, root) in pod.containers.iter().zip(&mut disk.roots) {
+        root.append(&mut disk.volumes);
+        let mut files = spec.files(pod, take(root), external);
+        let mut outcome = shell::trace(&spec.command(), spec.variables.clone(), &mut files);
+        outcome.doubt = spec.build_doubt.clone().or(outcome.doubt);
+        let mut processes = Vec::new();
+        if !spec.is_init {
+            let launch = ContainerLaunch {
+                pod,
+                spec,
+                outcome: &outcome,
+                is_uncertain: has_init_doubt || outcome.doubt.is_some(),
+            };
+            processes = launch.read_processes(&mut files, notes);
+        } else if !is_understood(spec, &outcome) {
+            let reason = if outcome.has_failed {
+                "fails"
+            } else {
+                "is part of its image"
+            };
+            outcome.doubt.get_or_insert(spec.place.with_text(reason));
+            has_init_doubt = true;
+        }
+        (*root, disk.volumes) = files
+            .contents
+            .clone()
+            .into_iter()
+            .partition(|(path, _)| path.starts_with('/'));
+        starts.push(ContainerStart {
+            outcome,
+            processes,
+            files,
+        });
+    }
+    starts
+}
+
+/// Returns whether a container without a server is known to do nothing beyond `outcome`.
+fn is_understood(spec: &ContainerSpec, outcome: &ScriptOutcome<'_>) -> bool {
+    let has_known_program = !spec.entrypoint.is_empty() || spec.image.has_known_entry_point();
+    spec.image.is_harmless() || has_known_program && outcome.doubt.is_none() && !outcome.has_failed
+}
+
+/// Names the commands of a container in a server's pod that the drill does not reproduce.
+fn report_scripts(
+    pod: &PodSpec,
+    spec: &ContainerSpec,
+    start: &ContainerStart<'_>,
+    change: Option<InputLine>,
+    notes: &mut ImportNotes,
+) {
+    let name = if spec.name == pod.facts.workload {
+        spec.name.clone()
+    } else {
+        format!("{} in {}", spec.name, pod.facts.workload)
+    };
+    if !spec.is_init && start.processes.is_empty() {
+        if (change.is_some() || !is_understood(spec, &start.outcome))
+            && !notes.is_ignored(&spec.name)
+        {
+            notes.unknown_in_script(
+                "start",
+                format!(
+                    "{}: the drill leaves out the container {name}. {RUN_SCRIPTS}, or pass \
+                     --ignore {} if it cannot affect a failover.",
+                    spec.place, spec.name
+                ),
+            );
+        }
+        if !spec.pre_stop.is_empty() {
+            notes.unread(UnreadKind::Field, &spec.pre_stop[0].place, "preStop");
+        }
+        return;
+    }
+    if let Some(InputLine { place, text }) = &spec.build_doubt {
+        notes.unknown(format!(
+            "{place}: {name} {text}, so the settings are a guess. Pass its configuration files, \
+             or the output of CONFIG GET * and SENTINEL MASTERS, instead."
+        ));
+    } else if let Some(InputLine { place, text }) = start.outcome.doubt.clone().or(change) {
+        notes.unknown_in_script(
+            "start",
+            format!(
+                "{place}: the start script of {name} {text}, so the settings are a guess. \
+                {RUN_SCRIPTS}, or pass the output of CONFIG GET * and SENTINEL MASTERS instead."
+            ),
+        );
+    }
+    if let Some(word) = spec.post_start.first() {
+        notes.unknown_in_script(
+            "start",
+            format!(
+                "{}: the drill skips the post-start hook of {name}. {RUN_SCRIPTS}.",
+                word.place
+            ),
+        );
+    }
+    let trace = |command| shell::trace(command, spec.variables.clone(), &mut start.files.clone());
+    // The export needs the files that the hooks read.
+    trace(&spec.post_start);
+    trace(&spec.pre_stop);
+    for probe in spec.probes.iter().filter(|probe| !probe.command.is_empty()) {
+        let outcome = trace(&probe.command);
+        let is_harmless =
+            |command: &Vec<InputLine>| match CliRequest::classify(command, &pod.host_name) {
+                CliRequest::LocalPing => true,
+                CliRequest::Query => !probe.is_fatal,
+                CliRequest::CreateCluster(_) | CliRequest::Change => false,
+            };
+        let is_opaque =
+            outcome.requests.is_empty() && (outcome.doubt.is_some() || outcome.has_failed);
+        if probe.is_fatal && is_opaque || !outcome.requests.iter().all(is_harmless) {
+            notes.unread(UnreadKind::Field, &probe.command[0].place, probe.field);
+        }
+    }
+}
+
+/// Notes in `first` how the `second` start of the process differs.
+fn compare_starts(first: &mut ProcessConfig, second: Option<&ProcessConfig>, is_certain: bool) {
+    // A script may append its lines again, which only `sentinel monitor` does not tolerate.
+    let summarize = |process: &ProcessConfig| {
+        let lines = process
+            .directives
+            .iter()
+            .map(|directive| format!("{} {}", directive.name, directive.value()));
+        (
+            lines
+                .clone()
+                .filter(|line| line.starts_with("sentinel monitor"))
+                .count(),
+            lines.collect::<BTreeSet<_>>(),
+        )
+    };
+    let result = match second {
+        None if is_certain => SecondStart::Exits,
+        Some(second) if is_certain && summarize(first) == summarize(second) => SecondStart::Same,
+        Some(_) | None => SecondStart::Differs,
+    };
+    if let Some(facts) = &mut first.container {
+        facts.second_start = result;
+        facts.resets_config = second
+            .and_then(|second| second.container.as_ref())
+            .is_some_and(|later| later.has_fresh_config);
+    }
+}
