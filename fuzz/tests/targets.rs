@@ -113,4 +113,4 @@ macro_rules! tests {
     };
 }
 
-tests!(scenario run schedule recording report state history words resp session);
+tests!(scenario run schedule recording report state history words resp session deployment);

@@ -1,5 +1,6 @@
 //! The list of fuzz targets, and their shared assertions.
 
+mod deployment;
 mod history;
 mod recording;
 mod report;
@@ -12,7 +13,7 @@ mod state;
 mod words;
 
 /// Every fuzz target.
-pub static TARGETS: [Target; 10] = [
+pub static TARGETS: [Target; 11] = [
     scenario::TARGET,
     run::TARGET,
     schedule::TARGET,
@@ -23,6 +24,7 @@ pub static TARGETS: [Target; 10] = [
     words::TARGET,
     resp::TARGET,
     session::TARGET,
+    deployment::TARGET,
 ];
 
 const MB: u64 = 1_000_000;
