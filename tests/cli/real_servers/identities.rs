@@ -121,3 +121,29 @@ fn a_moved_cluster_node_announces_its_old_address_unless_it_is_told_the_new_one(
         assert_eq!(story.contains("a moved:6379@"), announce_ip, "{story}");
     }
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_node_with_a_new_id_has_a_shard_and_causes_no_warning() {
+    let workspace = Workspace::new();
+    let send =
+        |node: &str, run: &[&str]| json!({"at": "1s", "do": {"send": {"node": node, "run": run}}});
+    let scenario = json!({
+        "name": "s",
+        "cluster": {},
+        "config": {"persistence": "no-volume"},
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "timeline": [
+            {"at": "100ms", "do": {"crash": {"node": "a", "restart_after": "10ms"}}},
+            send("a", &["CLUSTER ADDSLOTS 1", "CLUSTER SHARDS", "CLUSTER NODES"]),
+            send("b", &["CLUSTER RESET HARD"]),
+        ],
+        "phases": {"faults_until": "1500ms", "load_until": "2s"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    let output = workspace.run("run s.json --format json", &server("9.1.0"));
+    let report = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(!findings(&report).contains(&"server-crash"), "{report}");
+    let warnings = String::from_utf8_lossy(&output.stderr);
+    assert!(!warnings.contains("without a log line"), "{warnings}");
+}

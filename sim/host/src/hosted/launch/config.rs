@@ -93,7 +93,7 @@ pub(crate) fn initial_files(
                         format!("{address}@{}", bus_port(address.port()))
                     })
                 } else {
-                    blank_nodes_conf(node, incarnation)
+                    blank_nodes_conf(node, incarnation, binary.is_at_least(7, 2))
                 };
                 ("nodes.conf", text)
             }));
@@ -111,9 +111,17 @@ pub(crate) fn initial_files(
 
 /// Returns the `nodes.conf` that a server without one would create, but with an ID from which Rebound
 /// can tell the node.
-fn blank_nodes_conf(node: NodeId, incarnation: u32) -> String {
+fn blank_nodes_conf(node: NodeId, incarnation: u32, with_shard_id: bool) -> String {
     let id = addresses::process_id(node.0, incarnation);
-    format!("{id} :0@0 myself,master - 0 0 0 connected\nvars currentEpoch 0 lastVoteEpoch 0\n")
+    // Without this field the node belongs to no shard, and `CLUSTER SHARDS` can make it crash.
+    let shard = if with_shard_id {
+        format!(",,shard-id=f{}", &id[1..])
+    } else {
+        String::new()
+    };
+    format!(
+        "{id} :0@0{shard} myself,master - 0 0 0 connected\nvars currentEpoch 0 lastVoteEpoch 0\n"
+    )
 }
 
 /// Raises the value of `CONFIG SET maxclients` as in the configuration file. Other commands are

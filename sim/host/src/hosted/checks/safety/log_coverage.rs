@@ -78,9 +78,11 @@ impl RoleChangeLogCoverage {
         );
         let (old_role, failed_over) = self.node.replace((role, fails_over))?;
         // `CLUSTER RESET` makes a replica an empty primary, and older versions do not log that.
-        let is_empty = status
-            .claimed_slots(me)
-            .is_some_and(|claim| claim.slots == 0);
+        // After a hard reset it has a random ID, under which the status does not list it.
+        let is_empty = status.cluster.is_some()
+            && status
+                .claimed_slots(me)
+                .is_none_or(|claim| claim.slots == 0);
         if fails_over && !failed_over && !consume(&mut self.failovers) {
             return Some("began a FAILOVER");
         }
