@@ -26,6 +26,18 @@ impl WatchedSourceFile {
         }
     }
 
+    /// Returns the kind of deployment that alone runs this file, if the patch changes it.
+    pub(super) fn changed_deployment(&self) -> Option<&'static str> {
+        let name = self
+            .path
+            .rsplit('/')
+            .next()
+            .filter(|_| self.changed && !self.lines.is_empty())?;
+        ["cluster", "sentinel"]
+            .into_iter()
+            .find(|kind| name.starts_with(kind))
+    }
+
     pub(super) fn ids(&self) -> impl Iterator<Item = u32> {
         self.lines.values().copied()
     }

@@ -1,6 +1,6 @@
 //! The choice of the scenario that each seed of an audit searches.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
@@ -12,7 +12,7 @@ use rebound_sim::valkey::{Behaviour, ServerBuild};
 use serde_json::Value;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-use super::AuditOptions;
+use super::{AuditOptions, WatchedSourceFile};
 use crate::error::Error;
 
 /// The runs of a seed that searches one of the user's scenarios.
@@ -77,6 +77,8 @@ pub(super) struct AuditSetups {
     /// The older of the builds' releases.
     release: ValkeyRelease,
     pub(super) inputs: BuildInputs,
+    /// The kind of deployment whose own source files the patch changes, if there is only one.
+    focus: Option<&'static str>,
 }
 
 impl AuditSetups {
@@ -108,7 +110,13 @@ impl AuditSetups {
             ));
             BuildInputs::default()
         });
+        let changed: BTreeSet<_> = options
+            .watched
+            .iter()
+            .filter_map(WatchedSourceFile::changed_deployment)
+            .collect();
         Ok(AuditSetups {
+            focus: changed.first().copied().filter(|_| changed.len() == 1),
             user: options.scenarios.clone(),
             library,
             release,
@@ -139,35 +147,62 @@ impl AuditSetups {
     /// # Errors
     /// If the generator has made an invalid scenario.
     pub(super) fn of_seed(&self, seed: u64) -> Result<AuditSetup, Error> {
-        // Of each two seeds, one takes a library scenario. With this order, the first three seeds have
-        // all kinds of deployment.
-        let takes_library = matches!(seed % 4, 1 | 2);
-        let mut builds_may_differ = false;
-        let (plan, origin, runs) = if let Some((plan, pass)) = round_robin(&self.user, seed) {
+        if let Some((plan, pass)) = round_robin(&self.user, seed) {
             // The workload of all commands can hide what the scenario was written to show.
             let loaded = (pass % 2 == 1).then(|| load(&setup::with_workload(plan), &plan.path));
             let plan = loaded.and_then(Result::ok).unwrap_or(Arc::clone(plan));
-            (plan, SetupOrigin::User, SEARCH_RUNS)
-        } else if takes_library && let Some((plan, pass)) = round_robin(&self.library, seed / 2) {
-            // The first pass is quick, because most scenarios show their hazard unaided.
-            let runs = if pass == 0 { 1 } else { 2 };
-            (Arc::clone(plan), SetupOrigin::Library, runs)
+            return Ok(AuditSetup {
+                plan,
+                origin: SetupOrigin::User,
+                runs: SEARCH_RUNS,
+                builds_may_differ: false,
+            });
+        }
+        match self.focus {
+            None => self.choose(seed, |_| true),
+            // One seed in four is left for the patch's effects on the other kinds.
+            Some(focus) if seed % 4 == 3 => self.choose(seed / 4, |kind| kind != focus),
+            Some(focus) => self.choose(seed - seed / 4, |kind| kind == focus),
+        }
+    }
+
+    /// Returns the setup at `position` among those whose kind of deployment `is_wanted`.
+    fn choose(&self, position: u64, is_wanted: impl Fn(&str) -> bool) -> Result<AuditSetup, Error> {
+        let library = Vec::from_iter(
+            self.library
+                .iter()
+                .filter(|plan| is_wanted(deployment_kind(plan))),
+        );
+        // Of each two setups, one is a library scenario. With this order, the first three have all kinds
+        // of deployment.
+        if matches!(position % 4, 1 | 2)
+            && let Some((plan, pass)) = round_robin(&library, position / 2)
+        {
+            return Ok(AuditSetup {
+                plan: Arc::clone(plan),
+                origin: SetupOrigin::Library,
+                // The first pass is quick, because most scenarios show their hazard unaided.
+                runs: if pass == 0 { 1 } else { 2 },
+                builds_may_differ: false,
+            });
+        }
+        let turn = if library.is_empty() {
+            position
         } else {
-            let number = if self.library.is_empty() {
-                seed
-            } else {
-                seed / 2
-            };
-            let generated = setup::generate(number, self.release, &self.inputs);
-            builds_may_differ = generated.builds_may_differ;
-            let plan = load(&generated.scenario, "generated.json")?;
-            (plan, SetupOrigin::Generated, GENERATED_RUNS)
+            position / 2
         };
+        let kinds = (0..).zip(setup::DEPLOYMENT_KINDS);
+        let kinds = Vec::from_iter(kinds.filter(|(_, kind)| is_wanted(kind)));
+        let number = round_robin(&kinds, turn).map_or(turn, |((offset, _), pass)| {
+            pass.wrapping_mul(setup::DEPLOYMENT_KINDS.len() as u64)
+                .wrapping_add(*offset)
+        });
+        let generated = setup::generate(number, self.release, &self.inputs);
         Ok(AuditSetup {
-            plan,
-            origin,
-            runs,
-            builds_may_differ,
+            plan: load(&generated.scenario, "generated.json")?,
+            origin: SetupOrigin::Generated,
+            runs: GENERATED_RUNS,
+            builds_may_differ: generated.builds_may_differ,
         })
     }
 }
@@ -189,11 +224,11 @@ fn query_inputs(options: &AuditOptions) -> Result<BuildInputs, ServerError> {
     ))
 }
 
-/// Returns the plan whose turn is `number`, and how many turns it has had before.
-fn round_robin(plans: &[Arc<Plan>], number: u64) -> Option<(&Arc<Plan>, u64)> {
-    let count = plans.len() as u64;
+/// Returns the item whose turn is `number`, and how many turns it has had before.
+fn round_robin<T>(items: &[T], number: u64) -> Option<(&T, u64)> {
+    let count = items.len() as u64;
     let pass = number.checked_div(count)?;
-    Some((&plans[(number % count) as usize], pass))
+    Some((&items[(number % count) as usize], pass))
 }
 
 pub(super) fn load(scenario: &Value, path: &str) -> Result<Arc<Plan>, Error> {
@@ -248,10 +283,16 @@ mod tests {
             library: plans(&["x", "y", "z"]),
             release: (9, 1),
             inputs: BuildInputs::default(),
+            focus: None,
         };
         let (mixed, digest) = (names(&setups), setups.digest());
         let expected = "standalone-failover x y cluster-manual-failover sentinel-crash z x";
         assert_eq!(mixed.join(" "), expected);
+        setups.focus = Some("cluster");
+        let expected =
+            "cluster-manual-failover cluster-crash cluster-partition standalone-failover";
+        assert_eq!(names(&setups)[..4].join(" "), expected);
+        assert!(setups.of_seed(u64::MAX - 1).is_ok());
         setups.user = plans(&["p", "q"]);
         assert_eq!(names(&setups).join(" "), "p q p q p q p");
         assert_ne!(setups.digest(), digest);

@@ -16,6 +16,7 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
     ("new-identity", add_new_identity),
     ("stale-replica", add_stale_replica),
     ("key-migration", add_key_migration),
+    ("scale-in", add_scale_in),
     ("forced-failover", add_forced_failover),
     ("failing-migration", add_failing_migration),
     ("replica-migration", add_replica_migration),
@@ -94,6 +95,35 @@ fn add_slot_migration(script: &mut SetupScript<'_>) {
     script.wait(0, 3_000);
     let replica = script.draw.one_of(&["b2", "b2", "a2"]);
     script.run(replica, "CLUSTER FAILOVER");
+}
+
+/// Shard `b` gives away its last slot, and its nodes either join the new owner or stay empty.
+fn add_scale_in(script: &mut SetupScript<'_>) {
+    /// The slot of the hash tag `{c}`.
+    const LAST: u16 = 7_365;
+    for (index, (first, last)) in [(0, LAST - 1), (LAST, LAST), (LAST + 1, 16_383)]
+        .into_iter()
+        .enumerate()
+    {
+        script.scenario["nodes"][index]["slots"] = json!([format!("{first}-{last}")]);
+    }
+    let joins = script.draw.once_in(2);
+    script.set("cluster-allow-replica-migration", json!(joins));
+    if script.release >= (9, 0) && !script.draw.once_in(3) {
+        return script.run(
+            "b",
+            &format!("CLUSTER MIGRATESLOTS SLOTSRANGE {LAST} {LAST} NODE c"),
+        );
+    }
+    for (node, what) in [
+        ("c", "IMPORTING b"),
+        ("b", "MIGRATING c"),
+        ("c", "NODE c"),
+        ("b", "NODE c"),
+    ] {
+        script.run(node, &format!("CLUSTER SETSLOT {LAST} {what}"));
+        script.wait(0, 400);
+    }
 }
 
 /// Two shards need the same voters, and one of those restarts meanwhile.

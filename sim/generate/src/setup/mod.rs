@@ -8,6 +8,7 @@
 
 mod accounts;
 mod cluster;
+mod complications;
 mod eviction;
 mod inputs;
 mod recovery;
@@ -27,6 +28,10 @@ use script::SetupScript;
 
 /// The major and minor number of a Valkey release. A setup uses only what that release has.
 pub type ValkeyRelease = (u32, u32);
+
+/// The kinds of deployment, in the order in which consecutive setups have them.
+#[doc(hidden)]
+pub const DEPLOYMENT_KINDS: [&str; 3] = ["standalone", "cluster", "sentinel"];
 
 /// The events after which a run is stopped. Only a storm of retries reaches this.
 const MAX_EVENTS: u64 = 60_000;
@@ -64,10 +69,11 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     // Each part has its own stream, so that a further draw in one leaves the others unchanged.
     let draw = |part| Draw::of(number, part);
     let topology = &mut draw("topology");
-    let (kind, deployment) = match number % 3 {
-        0 => ("standalone", standalone::random_deployment(topology)),
-        1 => ("cluster", cluster::random_deployment(topology)),
-        _ => ("sentinel", sentinel::random_deployment(topology, release)),
+    let kind = DEPLOYMENT_KINDS[(number % 3) as usize];
+    let deployment = match kind {
+        "standalone" => standalone::random_deployment(topology),
+        "cluster" => cluster::random_deployment(topology),
+        _ => sentinel::random_deployment(topology, release),
     };
     let mut scenario = deployment.fields;
     let (name, write) = deployment.scripts[(number / 3 % deployment.scripts.len() as u64) as usize];
@@ -89,6 +95,8 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     let script_draw = &mut draw("script");
     let mut script = SetupScript::new(&mut scenario, release, deployment.faults_until, script_draw);
     write(&mut script);
+    *script.draw = draw("complications");
+    complications::maybe_add(&mut script);
     *script.draw = draw("accounts");
     accounts::maybe_add(&mut script);
     *script.draw = draw("eviction");
@@ -197,7 +205,7 @@ mod tests {
             for release in [(6, 2), (9, 1)] {
                 let text = generated(number, release).to_string();
                 let plan = parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
-                assert!(!names.insert(plan.name) || number < 54, "{number}");
+                assert!(!names.insert(plan.name) || number < 57, "{number}");
             }
         }
         let scripts = [standalone::SCRIPTS, cluster::SCRIPTS, sentinel::SCRIPTS];

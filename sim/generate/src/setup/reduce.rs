@@ -1,13 +1,13 @@
-//! The removal of a setup's steps and settings in large groups.
+//! The removal of a setup's steps, settings and commands in large groups.
 
 use rebound_sim::scenario::parse;
 use serde_json::Value;
 
-/// The most candidates that are run for the steps, and again for the settings.
+/// The most candidates that are run for the steps, for the settings, and for the commands.
 const MAX_TRIES: u32 = 24;
 
-/// Removes halves of the steps and of the settings, then quarters and so on, while `reproduces`
-/// returns `true`. A setup has too many of them to try each one alone.
+/// Removes halves of the steps, of the settings and of each step's commands, then quarters and so on,
+/// while `reproduces` returns `true`. A setup has too many of them to try each one alone.
 ///
 /// # Errors
 /// The first error of `reproduces`.
@@ -15,27 +15,45 @@ pub fn without_unneeded_groups<E>(
     mut scenario: Value,
     mut reproduces: impl FnMut(&Value) -> Result<bool, E>,
 ) -> Result<Value, E> {
-    for field in ["timeline", "server_config"] {
-        let (mut size, mut tries) = (length(&scenario[field]), 0);
-        while size > 2 {
-            size = size.div_ceil(2);
-            // The drawn steps are at the end, and are the least likely to matter.
-            let mut end = length(&scenario[field]);
-            while end > 0 && tries < MAX_TRIES {
-                let start = end.saturating_sub(size);
-                let mut smaller = scenario.clone();
-                remove_range(&mut smaller[field], start, end);
-                if parse(&smaller.to_string(), "smaller.json").is_ok() {
-                    tries += 1;
-                    if reproduces(&smaller)? {
-                        scenario = smaller;
-                    }
-                }
-                end = start;
-            }
-        }
+    for pointer in ["/timeline", "/server_config"] {
+        reduce_collection(&mut scenario, pointer, MAX_TRIES, &mut reproduces)?;
+    }
+    let mut tries = MAX_TRIES;
+    for step in (0..length(&scenario["timeline"])).rev() {
+        let pointer = format!("/timeline/{step}/do/send/run");
+        tries = reduce_collection(&mut scenario, &pointer, tries, &mut reproduces)?;
     }
     Ok(scenario)
+}
+
+/// Reduces the list or map at the JSON `pointer`. Returns how many of the `tries` are left.
+fn reduce_collection<E>(
+    scenario: &mut Value,
+    pointer: &str,
+    mut tries: u32,
+    reproduces: &mut impl FnMut(&Value) -> Result<bool, E>,
+) -> Result<u32, E> {
+    let mut size = scenario.pointer(pointer).map_or(0, length);
+    while size > 2 {
+        size = size.div_ceil(2);
+        // The drawn steps are at the end, and are the least likely to matter.
+        let mut end = scenario.pointer(pointer).map_or(0, length);
+        while end > 0 && tries > 0 {
+            let start = end.saturating_sub(size);
+            let mut smaller = scenario.clone();
+            if let Some(collection) = smaller.pointer_mut(pointer) {
+                remove_range(collection, start, end);
+            }
+            if parse(&smaller.to_string(), "smaller.json").is_ok() {
+                tries -= 1;
+                if reproduces(&smaller)? {
+                    *scenario = smaller;
+                }
+            }
+            end = start;
+        }
+    }
+    Ok(tries)
 }
 
 fn length(collection: &Value) -> usize {
@@ -59,6 +77,20 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn one_command_of_a_long_step_is_found() {
+        let run = Vec::from_iter((0..100).map(|index| format!("ECHO {index}")));
+        let step = json!({"at": "1s", "do": {"send": {"node": "a", "run": run}}});
+        let scenario = json!({"name": "long", "nodes": [{"name": "a"}], "timeline": [step]});
+        let Ok(small) = without_unneeded_groups(scenario, |candidate| {
+            Ok::<_, Infallible>(candidate.to_string().contains("ECHO 37"))
+        });
+        assert!(
+            matches!(length(&small["timeline"][0]["do"]["send"]["run"]), 1 | 2),
+            "{small}"
+        );
+    }
 
     #[test]
     fn one_step_and_one_setting_among_many_are_found_in_few_runs() {

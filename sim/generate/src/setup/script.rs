@@ -45,16 +45,30 @@ impl<'a> SetupScript<'a> {
         self.now = 0;
     }
 
+    /// Moves to `time`, or to the end of the faults if that is earlier.
+    pub(super) fn jump_to(&mut self, time: u64) {
+        self.now = time.min(self.faults_until - 1);
+    }
+
+    /// Returns the actions of the steps that have a fixed time, each after that time.
+    pub(super) fn timed_actions(&self) -> Vec<(u64, &Value)> {
+        let steps = self.scenario["timeline"].as_array().into_iter().flatten();
+        steps
+            .filter_map(|step| {
+                let at = step["at"].as_str()?.strip_suffix("ms")?.parse().ok()?;
+                Some((at, &step["do"]))
+            })
+            .collect()
+    }
+
     /// Moves to a time at least a second before the faults heal. Half of these times closely follow
     /// an earlier step, when the servers are most likely to be in a rare state.
     pub(super) fn jump_to_random_time(&mut self) {
-        let steps = self.scenario["timeline"].as_array().into_iter().flatten();
-        let events = steps.filter(|step| {
-            step["do"].get("send").is_none() && step["do"].get("exercise").is_none()
-        });
-        let times: Vec<u64> = events
-            .filter_map(|step| step["at"].as_str()?.strip_suffix("ms")?.parse().ok())
-            .collect();
+        let events = self
+            .timed_actions()
+            .into_iter()
+            .filter(|(_, action)| action.get("send").is_none() && action.get("exercise").is_none());
+        let times: Vec<u64> = events.map(|(at, _)| at).collect();
         let latest = self.faults_until - 1_000;
         self.now = if times.is_empty() || self.draw.once_in(2) {
             self.draw.between(100, latest)

@@ -6,8 +6,18 @@ use std::path::Path;
 
 use super::diff::ChangedFile;
 
+/// The levels of callers whose names count as words of the patch.
+const CALLER_DEPTH: usize = 2;
+
+/// A function with more callers than this is a utility, and points to no command in particular.
+const MAX_CALLERS: usize = 6;
+
+/// The most functions of one level whose callers are looked up. Each costs a pass over all sources.
+const MAX_CALLEES: usize = 20;
+
 /// Returns the words of a file's hunks. If its source is at `compiled_path` or at the diff's own
-/// path, adds those of the changed functions, and the settings whose variables they use.
+/// path, adds those of the changed functions, the settings whose variables they use, and the names
+/// of their callers.
 pub(super) fn of_file(change: &ChangedFile, compiled_path: &str) -> BTreeSet<String> {
     let mut text = change.hunk_text.clone();
     let paths = [compiled_path, &change.path.text].map(Path::new);
@@ -15,9 +25,17 @@ pub(super) fn of_file(change: &ChangedFile, compiled_path: &str) -> BTreeSet<Str
         .into_iter()
         .find_map(|path| Some((path, read_source(path)?)));
     if let Some((path, source)) = found {
-        text += &changed_functions(&source, &(&change.added_lines | &change.after_deletions));
+        let functions =
+            changed_functions(&source, &(&change.added_lines | &change.after_deletions));
+        text += &functions;
         let definitions = read_source(&path.with_file_name("config.c")).unwrap_or_default();
         text += &settings_used_by(&text, &definitions);
+        let sources = read_neighbours(path);
+        text.extend(
+            callers_of(&functions, &sources)
+                .into_iter()
+                .flat_map(|name| ["\n", name]),
+        );
     }
     words(&text)
 }
@@ -26,6 +44,58 @@ fn read_source(path: &Path) -> Option<String> {
     // Reading a pipe or a device might never end.
     let bytes = path.is_file().then(|| fs::read(path))?.ok()?;
     Some(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Returns the C sources in the folder of `path`.
+fn read_neighbours(path: &Path) -> Vec<String> {
+    let entries = fs::read_dir(path.with_file_name("."))
+        .into_iter()
+        .flatten()
+        .flatten();
+    entries
+        .map(|entry| entry.path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "c"))
+        .filter_map(|path| read_source(&path))
+        .collect()
+}
+
+/// Returns the name of each function in `source`, and its text from the parameters on.
+fn definitions(source: &str) -> impl Iterator<Item = (&str, &str)> {
+    source.split("\n}").filter_map(|text| {
+        // Prototypes can precede the definition, and its body is indented.
+        let is_heading = |line: &&str| line.starts_with(char::is_alphabetic) && line.contains('(');
+        let heading = text.lines().rfind(is_heading)?;
+        let (before, rest) = text[text.rfind(heading)?..].split_once('(')?;
+        Some((
+            before
+                .rsplit(|character| !is_identifier_part(character))
+                .next()?,
+            rest,
+        ))
+    })
+}
+
+/// Returns the names of the functions in `sources` that lead to those in `code`.
+fn callers_of<'a>(code: &'a str, sources: &'a [String]) -> BTreeSet<&'a str> {
+    let all = Vec::from_iter(sources.iter().flat_map(|source| definitions(source)));
+    let direct_callers = |callee: &&str| {
+        let call = format!("{callee}(");
+        let callers = all.iter().filter(|(_, body)| body.contains(&call));
+        let names = Vec::from_iter(callers.map(|(name, _)| *name));
+        (names.len() <= MAX_CALLERS).then_some(names)
+    };
+    let mut level = BTreeSet::from_iter(definitions(code).map(|(name, _)| name));
+    let mut found = BTreeSet::new();
+    for _ in 0..CALLER_DEPTH {
+        level = level
+            .iter()
+            .take(MAX_CALLEES)
+            .filter_map(direct_callers)
+            .flatten()
+            .collect();
+        found.extend(&level);
+    }
+    found
 }
 
 /// Returns the functions that have one of the `changed` lines, each with the comment above it.
@@ -84,6 +154,26 @@ fn words(text: &str) -> BTreeSet<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn callers_are_followed_for_two_levels_unless_there_are_many() {
+        let function = |name: &str, callee: &str| {
+            format!(
+                "void leaf(void);\nstatic int *{name}(int a,\n  int b) {{\n  {callee}(a);\n}}\n"
+            )
+        };
+        let changed = function("leaf", "free");
+        let mut sources = vec![
+            function("near", "leaf") + &function("other", "free"),
+            function("getCommand", "near") + &function("far", "getCommand"),
+        ];
+        assert_eq!(
+            callers_of(&changed, &sources),
+            ["getCommand", "near"].into()
+        );
+        sources.push(function("user", "near").repeat(MAX_CALLERS));
+        assert_eq!(callers_of(&changed, &sources), ["near"].into());
+    }
 
     #[test]
     fn a_changed_function_names_its_settings_and_subcommands() {

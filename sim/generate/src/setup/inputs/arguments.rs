@@ -39,11 +39,20 @@ pub(super) fn key_creations(tag: &str) -> Vec<String> {
     KEY_TYPES.into_iter().flat_map(of_type).collect()
 }
 
+/// Returns the commands after which those keys expire within a millisecond.
+pub(super) fn key_expirations(tag: &str) -> Vec<String> {
+    KEY_TYPES
+        .map(|(group, _)| format!("PEXPIRE {tag}{group} 1"))
+        .into()
+}
+
 /// A command with its arguments.
 pub(super) struct CommandCall {
     pub(super) words: Vec<String>,
     /// The words that are keys.
     pub(super) keys: Vec<String>,
+    /// The stream consumer that it names.
+    pub(super) consumer: Option<String>,
 }
 
 /// The state for writing one call. Every list gets one element, so every count of elements is 1.
@@ -63,6 +72,7 @@ impl ArgumentWriter<'_> {
         let mut call = CommandCall {
             words: self.name.split(' ').map(str::to_owned).collect(),
             keys: Vec::new(),
+            consumer: None,
         };
         self.write_all(&self.command.arguments, &mut call)?;
         Some(call)
@@ -102,9 +112,13 @@ impl ArgumentWriter<'_> {
                 call.keys.push(key.clone());
                 call.words.push(key);
             }
-            kind => call
-                .words
-                .push(self.value(kind, &argument.name.to_ascii_lowercase())?),
+            kind => {
+                let value = self.value(kind, &argument.name.to_ascii_lowercase())?;
+                if argument.name == "consumer" {
+                    call.consumer = Some(value.clone());
+                }
+                call.words.push(value);
+            }
         }
         Some(())
     }

@@ -5,14 +5,14 @@ use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
 use super::DrawableInput;
-use super::arguments::{ArgumentWriter, CommandCall, key_creations};
+use super::arguments::{ArgumentWriter, CommandCall, key_creations, key_expirations};
 use crate::setup::script::SetupScript;
 
 type DrawableCommand = DrawableInput<DocumentedCommand>;
 
 /// The steps with ordinary commands in one setup, and the commands in each.
 const STEPS: usize = 16;
-const COMMANDS_PER_STEP: usize = 6;
+const COMMANDS_PER_STEP: usize = 16;
 
 /// The most administrative commands in one setup. Some of them take the deployment apart.
 const MAX_ADMIN_COMMANDS: u64 = 8;
@@ -65,10 +65,66 @@ pub(super) fn add_steps(
     let mut for_nodes = for_nodes.to_vec();
     for_nodes.retain(|command| script.is_cluster() || command.definition.group != "cluster");
     add_steps_at(script, &script.node_names(), &for_nodes, STEPS);
+    if script.draw.once_in(2) {
+        add_reads_of_expired_data(script, &for_nodes);
+    }
     if script.has_sentinels() {
         let sentinels = [0, 1, 2].map(|index| format!("sentinel/{index}"));
         add_steps_at(script, &sentinels, for_sentinels, 1);
     }
+}
+
+/// Sends every read to a primary whose keys or hash fields have expired, while a pause keeps it from
+/// deleting them.
+fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&DrawableCommand]) {
+    let (node, tag) = ("a", "{f}expired-");
+    let mut preparation = key_creations(tag);
+    if script.release >= (9, 0) && script.draw.once_in(3) {
+        preparation.push(format!("HPEXPIRE {tag}hash 1 FIELDS 1 1"));
+    } else {
+        preparation.extend(key_expirations(tag));
+    }
+    preparation.push("CLIENT PAUSE 20 WRITE".to_owned());
+    let reads = commands
+        .iter()
+        .filter(|command| has_flag(command, "readonly") && !has_flag(command, "blocking"));
+    let reads = reads
+        .filter_map(|command| write_call(script, command, tag))
+        .map(|call| to_step_entry(&call.words))
+        .collect();
+    script.jump_to_random_time();
+    for mut run in [
+        Vec::from_iter(preparation.into_iter().map(Value::from)),
+        reads,
+    ] {
+        if !script.is_cluster() {
+            // No other keys are in this database.
+            run.insert(0, json!("SELECT 3"));
+            run.push(json!("SELECT 0"));
+        }
+        if !run.is_empty() {
+            script.send(node, Value::Array(run));
+        }
+        script.wait(5, 10);
+    }
+}
+
+fn write_call(
+    script: &mut SetupScript<'_>,
+    command: &DrawableCommand,
+    tag: &str,
+) -> Option<CommandCall> {
+    let peer = script.random_node();
+    let writer = ArgumentWriter {
+        tag,
+        draw: script.draw,
+        name: &command.name,
+        command: &command.definition,
+        peer: &peer,
+    };
+    let call = writer.write_call()?;
+    script.builds_may_differ |= command.is_new;
+    Some(call)
 }
 
 fn add_steps_at(
@@ -102,18 +158,14 @@ fn add_step(script: &mut SetupScript<'_>, process: &str, commands: &[&DrawableCo
     let is_node = !process.starts_with("sentinel/");
     let mut run = Vec::new();
     for command in commands {
-        let peer = script.random_node();
-        let writer = ArgumentWriter {
-            tag: hash_tag(script, process),
-            draw: script.draw,
-            name: &command.name,
-            command: &command.definition,
-            peer: &peer,
-        };
-        let Some(call) = writer.write_call() else {
+        let Some(call) = write_call(script, command, hash_tag(script, process)) else {
             continue;
         };
-        script.builds_may_differ |= command.is_new;
+        // No release replicates a consumer that a command creates in passing. Both builds would
+        // diverge, which would hide any other divergence.
+        if let Some((key, consumer)) = call.keys.first().zip(call.consumer.as_ref()) {
+            run.push(json!(format!("XGROUP CREATECONSUMER {key} g {consumer}")));
+        }
         if is_node {
             run.extend(in_random_context(script, command, call));
         } else {

@@ -36,8 +36,8 @@ pub(super) fn maybe_add(script: &mut SetupScript<'_>, setting: &DrawableInput<Pr
     let is_number = definition.default.parse::<i64>().is_ok();
     // A switch selects other code, whereas a number mostly moves a threshold.
     let once_in = match (setting.is_preferred, is_disruptive, is_number) {
-        (true, false, _) => 2,
-        (true, true, _) | (false, false, false) => 4,
+        (true, ..) => 2,
+        (false, false, false) => 4,
         (false, false, true) => 12,
         (false, true, _) => 40,
     };
@@ -54,14 +54,21 @@ pub(super) fn maybe_add(script: &mut SetupScript<'_>, setting: &DrawableInput<Pr
         // The rewrite makes the value survive restarts.
         script.send_to_all(&json!([change(value), "CONFIG REWRITE"]));
     } else if is_disruptive && definition.is_mutable {
-        let node = script.random_node();
-        script.jump_to_random_time();
-        script.send(&node, json!([change(value)]));
-        script.wait(100, 900);
+        let nodes = if script.draw.once_in(2) {
+            script.node_names()
+        } else {
+            vec![script.random_node()]
+        };
         let restored = own_value
             .as_deref()
             .map_or(definition.default.clone(), |own| in_server_units(name, own));
-        script.send(&node, json!([change(&restored)]));
+        script.jump_to_random_time();
+        for value in [value, &restored] {
+            for node in &nodes {
+                script.send(node, json!([change(value)]));
+            }
+            script.wait(100, 900);
+        }
     } else if definition.is_mutable
         && script
             .draw
