@@ -123,9 +123,22 @@ pub struct NodeSlotMapView {
     /// The replies to `CLUSTER SLOTS` and `CLUSTER SHARDS`. The model derives both from `owners`,
     /// so only real servers have any.
     pub listings: Vec<(CommandKind, SlotListing)>,
-    /// The ways in which a real node's keys and `nodes.conf` contradict `owners`, as sentences.
+    /// The ways in which a real node's keys and `nodes.conf` contradict `owners`.
     #[doc(hidden)]
-    pub contradictions: Vec<(Cause, String)>,
+    pub contradictions: Vec<SlotContradiction>,
+    /// The causes of the contradictions that could be looked for.
+    #[doc(hidden)]
+    pub judged_causes: Vec<Cause>,
+}
+
+/// A conflict between a real node's slots and its keys or its `nodes.conf`.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct SlotContradiction {
+    pub cause: Cause,
+    /// The first sentence of its finding.
+    pub text: String,
+    pub detail: Option<FindingDetail>,
 }
 
 /// A reply to `WAIT`, with the nodes that lacked the connection's last `SET` at that moment.

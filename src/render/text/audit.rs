@@ -137,6 +137,14 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
             format!("{} compared after the same inputs", grouped(replies)),
         ));
     }
+    let unjudged = coverage.judged_runs.iter().filter(|(_, runs)| **runs == 0);
+    let unjudged = Vec::from_iter(unjudged.map(|(cause, _)| cause.clone()));
+    if !unjudged.is_empty() {
+        rows.push((
+            "not judged",
+            format!("no run met the conditions for {}", list(&unjudged)),
+        ));
+    }
     if !report.expected.is_empty() {
         let checks = counts(&report.expected);
         let text = format!("runs with findings that the injected faults can cause: {checks}");

@@ -216,6 +216,61 @@ fn a_restart_must_recover_the_data_of_its_file() {
     assert!(causes(&report).contains(&"wrong-recovery"), "{report}");
 }
 
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn two_restarts_from_one_file_must_give_the_same_data() {
+    let workspace = Workspace::new();
+    let crash = |at| json!({"at": at, "do": {"crash": {"node": "a", "restart_after": "10ms"}}});
+    let exercise = json!({"families": ["list"], "lasts": "50ms"});
+    workspace.write(
+        "s.json",
+        &single_node(&[
+            json!({"at": "0s", "do": {"exercise": exercise}}),
+            step("100ms", "send", "a", &["XADD events * f v"]),
+            crash("400ms"),
+            crash("900ms"),
+        ]),
+    );
+    assert_eq!(
+        causes(&workspace.json("run s.json", &server("9.1.0"))),
+        [""; 0]
+    );
+    // This server logs the `*`, so each restart gives the entry another ID.
+    let altered = server_without("rewriteClientCommandArgument", &workspace);
+    assert_has(
+        &workspace.json("run s.json", &altered)["findings"].to_string(),
+        &["restarted twice from the same append-only file"],
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_audit_says_which_rules_it_could_not_judge() {
+    let workspace = Workspace::new();
+    workspace.write("s.json", &changing_cluster());
+    let report = workspace.json("audit s.json --seeds 1 --html a.html", &server("9.1.0"));
+    let is_judged = ["stray-keys", "unsaved-slots", "wrong-recovery"]
+        .map(|cause| report["coverage"]["judged_runs"][cause].as_u64().unwrap() > 0);
+    assert_eq!(is_judged, [true, true, false]);
+    let page = std::fs::read_to_string(workspace.path().join("a.html")).unwrap();
+    assert_has(&page, &["no run met the conditions for torn-transaction"]);
+}
+
+#[test]
+#[ignore = "slow: confirms a difference on ten seeds"]
+fn a_failure_that_only_one_build_admits_is_a_regression() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "s.json",
+        &single_node(&[step("1ms", "send", "a", &["SAVE"])]),
+    );
+    let report = audit(&workspace, &server_without("rdbSave", &workspace));
+    assert_eq!(
+        report["regressions"][0]["symptom"], "server-error",
+        "{report}"
+    );
+}
+
 fn audit(workspace: &Workspace, patched: &Path) -> Value {
     let baseline = server("9.1.0");
     workspace.json(

@@ -271,6 +271,34 @@ fn a_hazard_is_known_by_what_happened_and_not_by_a_setting() {
 }
 
 #[test]
+#[ignore = "slow: shrinks three findings"]
+fn an_unrouted_msetex_and_an_empty_claim_are_known_hazards() {
+    let workspace = Workspace::new();
+    let claim = ["XGROUP CREATE b g 0 MKSTREAM", "XCLAIM b g idle 0 1"];
+    for (node, run, symptom) in [
+        (
+            "a2",
+            &["MSETEX 1 b 1"][..],
+            "missing-redirect by readonly-error",
+        ),
+        ("b", &["MSETEX 1 b 1"], "inconsistent-slots by stray-keys"),
+        ("a", &claim, "diverged-replica by different-data"),
+    ] {
+        let scenario = json!({
+            "name": "s",
+            "cluster": {},
+            "config": {"cluster-node-timeout": "2s"},
+            "nodes": [{"name": "a"}, {"name": "b"}, {"name": "a2", "replica_of": "a"}],
+            "timeline": [{"at": "1ms", "may_fail": true, "do": {"send": {"node": node, "run": run}}}],
+            "phases": {"faults_until": "100ms", "load_until": "5s"},
+        });
+        workspace.write("s.json", &scenario.to_string());
+        let report = workspace.json("audit s.json --seeds 1", &server("9.1.0"));
+        assert!(symptoms(&report, "known").contains(&symptom), "{report}");
+    }
+}
+
+#[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_defect_that_the_baseline_never_reaches_is_no_regression() {
     // This release cannot send a hash field's TTL in a dual-channel resync. Once that is avoided,

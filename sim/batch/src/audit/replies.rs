@@ -53,6 +53,8 @@ pub(super) struct ReplyComparison<'a> {
     pub(super) changed: BTreeMap<&'a str, ReplyDifference<'a>>,
     /// A command that only the other build answered.
     pub(super) missing: Option<ReplyDifference<'a>>,
+    /// A command that succeeded on the other build, and that this one admits to have failed.
+    pub(super) server_error: Option<ReplyDifference<'a>>,
 }
 
 impl<'a> ReplyComparison<'a> {
@@ -114,6 +116,12 @@ impl<'a> ReplyComparison<'a> {
         let is_in_time = |difference: &ReplyDifference<'_>| difference.other.at <= diverged_at;
         self.missing = self.missing.or(missing.into_iter().find(is_in_time));
         for difference in changed.into_iter().filter(is_in_time) {
+            if matches!(&difference.exchange.outcome, ExchangeOutcome::Answered(own) if own.is_server_error)
+                && difference.other.error_code.is_none()
+                && !difference.other.is_server_error
+            {
+                self.server_error.get_or_insert(difference);
+            }
             self.changed
                 .entry(&difference.exchange.name)
                 .or_insert(difference);
@@ -130,7 +138,7 @@ fn is_comparable(own: &RecordedReply, other: &RecordedReply) -> bool {
 }
 
 fn is_changed(exchange: &CommandExchange, own: &RecordedReply, other: &RecordedReply) -> bool {
-    let has_error = own.error_code.is_some() || other.error_code.is_some();
+    let has_error = own.is_server_error || own.error_code.is_some() || other.error_code.is_some();
     own.digest != other.digest && (exchange.is_deterministic || has_error)
 }
 
@@ -155,6 +163,7 @@ mod tests {
                 text: reply.to_owned(),
                 digest: xxh3_64(reply.as_bytes()),
                 error_code: reply.strip_prefix('-').map(str::to_owned),
+                is_server_error: reply == "-ERR",
                 role_digest,
                 input_digest: 0,
             };
@@ -173,6 +182,20 @@ mod tests {
             }
         };
         (0..).zip(script.split(' ')).map(parse).collect()
+    }
+
+    #[test]
+    fn a_server_error_counts_only_if_the_other_build_succeeds_in_the_same_role() {
+        for (ours, theirs, counts) in [
+            ("SAVE=-ERR", "SAVE=OK", true),
+            ("SAVE=-ERR", "SAVE=-BUSY", false),
+            ("SAVE=-BUSY", "SAVE=OK", false),
+            ("SAVE=-ERR*", "SAVE=OK", false),
+        ] {
+            let runs = [ours, theirs].map(exchanges);
+            let found = ReplyComparison::of(&runs[0], &runs[1], Time::NEVER);
+            assert_eq!(found.server_error.is_some(), counts, "{ours} {theirs}");
+        }
     }
 
     #[test]

@@ -142,7 +142,11 @@ pub struct AuditCoverage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compared_replies: Option<u64>,
-    /// The reason why the first of those has none.
+    /// For each cause that needs a settled cluster or a restart, the runs that were judged for it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub judged_runs: BTreeMap<String, u64>,
+    /// The reason why the first run without a result has none.
     pub first_error: Option<String>,
     /// The library scenarios that the baseline, or the only build, cannot run.
     pub skipped_scenarios: Vec<String>,
@@ -235,6 +239,7 @@ impl AuditCheckpointState {
             deployments: tally.deployments.clone(),
             errors: tally.errors,
             compared_replies: tally.compared_replies,
+            judged_runs: tally.judged_runs.clone(),
             first_error: tally.first_error.clone(),
             skipped_scenarios: tally.skipped.iter().cloned().collect(),
             write_commands: tally.write_commands.len() as u64,

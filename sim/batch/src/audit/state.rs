@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rebound_engine::CompactSort;
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{Cause, CheckId};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::ServerCoverage;
 use serde::{Deserialize, Serialize};
@@ -19,6 +19,14 @@ use super::symptom::{RunOutcome, Symptom};
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
 use crate::seeds::Seeds;
+
+/// The causes that need a settled cluster or a restart, so that a short audit may never judge them.
+const CONDITIONAL_CAUSES: [Cause; 4] = [
+    Cause::StrayKeys,
+    Cause::UnsavedSlots,
+    Cause::TornTransaction,
+    Cause::WrongRecovery,
+];
 
 /// The way in which the audited build differs from the baseline.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -107,6 +115,9 @@ pub(super) struct AuditTally {
     /// The replies that were compared. `None` without a baseline, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) compared_replies: Option<u64>,
+    /// The runs that were judged for each of [`CONDITIONAL_CAUSES`]. Empty in older files.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) judged_runs: BTreeMap<String, u64>,
     /// The first differing reply to each command.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) changed_replies: BTreeMap<String, String>,
@@ -151,6 +162,13 @@ impl AuditTally {
     }
 
     pub(super) fn add_coverage(&mut self, run: ServerCoverage) {
+        let count = |cause: Cause| {
+            (
+                cause.name().to_owned(),
+                run.judged_causes.contains(&cause).into(),
+            )
+        };
+        add_counts(&mut self.judged_runs, CONDITIONAL_CAUSES.map(count));
         self.reached_lines.extend(run.lines);
         self.add_write_commands(run.write_commands);
     }
@@ -192,6 +210,7 @@ impl AuditTally {
         self.runs += later.runs;
         add_counts(&mut self.deployments, later.deployments);
         add_counts(&mut self.expected, later.expected);
+        add_counts(&mut self.judged_runs, later.judged_runs);
         self.errors += later.errors;
         self.first_error = self.first_error.take().or(later.first_error);
         self.skipped.extend(later.skipped);

@@ -36,6 +36,8 @@ pub(super) enum Symptom {
     RunError,
     /// A command of a step or of `exercise` never gets its reply.
     MissingReply,
+    /// Such a command fails with an error that blames the server, and succeeds on the other build.
+    ServerError,
     /// A `ServerFinding` about a state that lasts until the end of the run.
     NoRecovery(CheckId),
     /// A finding that faults can cause, about the safety or the liveness of the servers.
@@ -52,9 +54,10 @@ pub(super) enum Symptom {
 
 impl Symptom {
     /// The symptoms that are not findings.
-    pub(super) const MEASURED: [Symptom; 7] = [
+    pub(super) const MEASURED: [Symptom; 8] = [
         Symptom::RunError,
         Symptom::MissingReply,
+        Symptom::ServerError,
         Symptom::LostWrites,
         Symptom::FailedStep,
         Symptom::FullResyncs,
@@ -73,6 +76,7 @@ impl Symptom {
             | Symptom::ClientFinding(..)
             | Symptom::RunError
             | Symptom::MissingReply
+            | Symptom::ServerError
             | Symptom::FailedStep
             | Symptom::FullResyncs => 1,
         };
@@ -148,6 +152,7 @@ impl Symptom {
             | Symptom::ClientFinding(check, _) => Some(*check),
             Symptom::RunError
             | Symptom::MissingReply
+            | Symptom::ServerError
             | Symptom::LostWrites
             | Symptom::FailedStep
             | Symptom::FullResyncs
@@ -177,6 +182,7 @@ impl Symptom {
             Symptom::NoRecovery(check) => format!("lasting {}", check.name()),
             Symptom::RunError => "run-error".to_owned(),
             Symptom::MissingReply => "missing-reply".to_owned(),
+            Symptom::ServerError => "server-error".to_owned(),
             Symptom::LostWrites => "lost-writes".to_owned(),
             Symptom::FailedStep => "failed-step".to_owned(),
             Symptom::FullResyncs => "full-resyncs".to_owned(),
@@ -190,7 +196,10 @@ impl Symptom {
     pub(super) fn checkpoint_key(&self) -> String {
         let rank = match self {
             Symptom::BrokenGuarantee { is_consequence, .. } => u8::from(*is_consequence),
-            Symptom::RunError | Symptom::MissingReply | Symptom::NoRecovery(_) => 2,
+            Symptom::RunError
+            | Symptom::MissingReply
+            | Symptom::ServerError
+            | Symptom::NoRecovery(_) => 2,
             Symptom::ServerFinding(_) => 3,
             Symptom::LostWrites => 4,
             Symptom::FailedStep => 5,
@@ -463,6 +472,7 @@ impl RunOutcome {
                 self.has_finding(symptom) && !other.has_finding(symptom)
             }
             Symptom::RunError => false,
+            Symptom::ServerError => self.compare_replies(other).server_error.is_some(),
             Symptom::MissingReply => {
                 (unanswered_step(ours, theirs).is_some()
                     || self.compare_replies(other).missing.is_some())
@@ -495,6 +505,11 @@ impl RunOutcome {
             && let Some(missing) = other.and_then(|other| self.compare_replies(other).missing)
         {
             return missing.describe(plan);
+        }
+        if *symptom == Symptom::ServerError
+            && let Some(failed) = other.and_then(|other| self.compare_replies(other).server_error)
+        {
+            return failed.describe(plan);
         }
         if let Some(finding) = self.finding_with_symptom(symptom) {
             let subject = [&finding.client, &finding.command].into_iter().flatten();
@@ -539,7 +554,8 @@ impl RunOutcome {
             | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..)
-            | Symptom::RunError => String::new(),
+            | Symptom::RunError
+            | Symptom::ServerError => String::new(),
         }
     }
 }
@@ -558,7 +574,7 @@ pub(super) fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
         | Symptom::ClientFinding(..)
         | Symptom::RunError => 0,
         Symptom::MissingReply => report.steps.iter().filter(|step| step.lacks_reply).count() as u64,
-        Symptom::FailedStep => report
+        Symptom::FailedStep | Symptom::ServerError => report
             .steps
             .iter()
             .filter(|step| step.outcome != StepOutcome::Applied)

@@ -5,6 +5,7 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
+use rebound_sim::results::Cause;
 use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::trace::{Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
 use rebound_sim::valkey::{Command, CommandKind, NodeId, Reply, ServerEvent};
@@ -78,6 +79,10 @@ impl<S: Sink> Sink for LatePauseDetector<'_, S> {
 
     fn server_coverage(&mut self, coverage: &ServerCoverage) {
         self.inner.server_coverage(coverage);
+    }
+
+    fn judged_causes(&mut self, causes: &[Cause]) {
+        self.inner.judged_causes(causes);
     }
 
     fn step(&mut self, at: Time, step: usize) {

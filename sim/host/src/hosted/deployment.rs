@@ -164,6 +164,9 @@ impl RealServerDeployment {
     pub(super) fn coverage(&self) -> ServerCoverage {
         let mut coverage = ServerCoverage::default();
         coverage.exchanges = self.checks.exchanges().recorded().to_vec();
+        coverage
+            .judged_causes
+            .clone_from(&self.checks.durability().judged_causes);
         for server in self.servers.iter() {
             coverage.lines.extend(server.reached_lines());
             for (id, at) in server.last_line_hits() {

@@ -75,21 +75,25 @@ impl Check for InconsistentSlotsCheck {
         let views = state.inspections();
         let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
         let cluster = FinalClusterViews::new(&self.plan, views.collect());
-        let contradictions = cluster.views.iter().flat_map(|(node, view)| {
-            let found = view.contradictions.iter().cloned();
-            found.map(|(cause, what)| (cause, Some(*node), what))
-        });
+        let mut contradictions = Vec::new();
+        for (node, view) in &cluster.views {
+            findings.judged_causes.extend(&view.judged_causes);
+            let own = view.contradictions.iter().cloned();
+            contradictions.extend(own.map(|own| ((own.cause, Some(*node), own.text), own.detail)));
+        }
         let found = [cluster.different_owners(), cluster.no_owner()];
-        for (cause, node, what) in found
+        let found = found
             .into_iter()
             .flatten()
-            .chain(cluster.find_omitted_slots())
-            .chain(contradictions)
+            .chain(cluster.find_omitted_slots());
+        for ((cause, node, what), detail) in found.map(|found| (found, None)).chain(contradictions)
         {
             let why =
                 format!("{what} No fault, command or change of slots had occurred since {since}.");
             let found = RawFinding::of_nodes(cause, ending.at, why).about_node(node);
-            findings.add(cause, || found.during(since, ending.at));
+            findings.add(cause, || {
+                found.during(since, ending.at).with_details(detail)
+            });
         }
     }
 }
@@ -282,6 +286,7 @@ mod tests {
         for (node, owner) in (0..).map(NodeId).zip(owners) {
             let mut view = NodeSlotMapView {
                 contradictions: Vec::new(),
+                judged_causes: Vec::new(),
                 known: (0..6).map(NodeId).collect(),
                 owners: table(owner),
                 listings: Vec::new(),

@@ -10,7 +10,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::Time;
-use rebound_scenario::results::Cause;
+use rebound_scenario::results::{Cause, FindingDetail};
 use rebound_scenario::scenario::{Plan, RawCommand};
 use rebound_server::valkey::{
     CommandKind, ErrorKind, Flags, Gate, GateVerdict, NodeId, Reply, ServerEvent,
@@ -57,7 +57,7 @@ impl Check for MissingRedirectCheck {
             return;
         };
         if command.flags().any(Flags::WRITE) && command != CommandKind::FlushAll {
-            self.report(now, node, command.name(), findings);
+            self.report(now, node, command.name(), command.name(), findings);
         }
     }
 
@@ -66,7 +66,8 @@ impl Check for MissingRedirectCheck {
             for reply in &inspection.replies {
                 let command = &self.plan.real.commands[reply.command as usize];
                 if reply.error.as_deref() == Some(READONLY) && has_keys(command) {
-                    self.report(reply.at, node, &format!("\"{command}\""), findings);
+                    let name = command.argument(0).unwrap_or_default();
+                    self.report(reply.at, node, name, &format!("\"{command}\""), findings);
                 }
             }
         }
@@ -75,13 +76,17 @@ impl Check for MissingRedirectCheck {
 
 impl MissingRedirectCheck {
     #[cold]
-    fn report(&self, at: Time, node: NodeId, command: &str, findings: &mut Findings) {
+    fn report(&self, at: Time, node: NodeId, name: &str, command: &str, findings: &mut Findings) {
         findings.add(Cause::ReadonlyError, || {
             let why = format!(
                 "The replica {} answered {command} with READONLY. A cluster client expects MOVED.",
                 self.plan.node_name(node)
             );
-            RawFinding::of_nodes(Cause::ReadonlyError, at, why).about_node(node)
+            RawFinding::of_nodes(Cause::ReadonlyError, at, why)
+                .about_node(node)
+                .with_details([FindingDetail::FailedCommand(
+                    name.to_ascii_lowercase().into(),
+                )])
         });
     }
 }
@@ -92,7 +97,9 @@ fn has_keys(command: &RawCommand) -> bool {
     if is_any(&["EVAL", "EVALSHA", "FCALL"]) {
         command.argument(2) != Some("0")
     } else {
-        !is_any(&["FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION", "EXEC"])
+        !is_any(&[
+            "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION", "EXEC", "CLUSTER",
+        ])
     }
 }
 
@@ -121,6 +128,7 @@ mod tests {
             ("FCALL f 1 k", READONLY, 1),
             ("FCALL f 0", READONLY, 0),
             ("FLUSHDB", READONLY, 0),
+            ("CLUSTER FLUSHSLOT 1", READONLY, 0),
             ("EVAL s 1 k", &in_script, 0),
             ("HSET k f v", "MOVED 7629 b:6379", 0),
         ] {

@@ -176,6 +176,8 @@ pub(crate) struct Findings {
     disabled: Vec<CheckId>,
     /// The times of all `lost-write` findings.
     pub(crate) lost_writes: LostWritesByTime,
+    /// The causes that only some runs can show, and that this run was judged for.
+    pub(crate) judged_causes: Vec<Cause>,
 }
 
 impl Default for Findings {
@@ -186,6 +188,7 @@ impl Default for Findings {
             max_kept: Finding::KEPT_PER_CAUSE,
             disabled: Vec::new(),
             lost_writes: LostWritesByTime::default(),
+            judged_causes: Vec::new(),
         }
     }
 }

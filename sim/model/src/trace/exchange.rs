@@ -49,6 +49,8 @@ pub struct RecordedReply {
     pub digest: u64,
     /// The first word of an error.
     pub error_code: Option<String>,
+    /// True for an error with which the server admits a failure of its own.
+    pub is_server_error: bool,
     /// A hash of the server's role, its slots and its cluster state.
     pub role_digest: u64,
     /// A hash of its replication state, its wall clock, and the amount of its other input.

@@ -11,7 +11,7 @@ use crate::dns::DnsAnswer;
 use rebound_client::{Client, ClientId, ConnSlot, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_scenario::results::{Finding, ReadOrWrite, TimeBins};
+use rebound_scenario::results::{Cause, Finding, ReadOrWrite, TimeBins};
 use rebound_server::valkey::{Addr, Message, NodeId};
 
 #[doc(hidden)]
@@ -55,6 +55,9 @@ pub struct ServerCoverage {
     /// The last turn in which each changed line ran, by its ID. Empty unless the plan asks for it.
     #[doc(hidden)]
     pub last_hits: BTreeMap<u32, (Time, HostId)>,
+    /// The causes that only some runs can show, and that this run was judged for.
+    #[doc(hidden)]
+    pub judged_causes: BTreeSet<Cause>,
 }
 
 /// A period in which a client's reads or writes went unserved.
@@ -155,6 +158,10 @@ pub trait Sink {
     /// Receives the number of lost writes by the time of their acknowledgement, once at the end of
     /// a run and at every level of detail.
     fn lost_writes(&mut self, _: &LostWritesByTime) {}
+
+    /// Receives the final checks' additions to [`ServerCoverage::judged_causes`].
+    #[doc(hidden)]
+    fn judged_causes(&mut self, _: &[Cause]) {}
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.

@@ -320,6 +320,7 @@ impl ScenarioRunner {
         recorder.end(&plan, behaviour, &mut conclusion, nodes);
         sink.outages(&mut recorder.metrics.longest_outages());
         sink.lost_writes(&recorder.checks.findings.lost_writes);
+        sink.judged_causes(&recorder.checks.findings.judged_causes);
         Ok(recorder.report(&plan, behaviour, seed, conclusion))
     }
 

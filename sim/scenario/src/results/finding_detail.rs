@@ -15,14 +15,16 @@ pub enum FindingDetail {
     NullDereference,
     /// The process stopped making system calls.
     EndlessLoop,
-    /// This replicated command failed. The name is the server's, such as `cluster|setslot`.
+    /// This command failed. The name is the server's, such as `cluster|setslot`.
     FailedCommand(Cow<'static, str>),
-    /// The data differ in this key.
+    /// The finding is about this key.
     Key(String),
     /// Only the replica or the file has the key, in a slot that its node does not serve.
     ExtraUnservedKey,
     /// Two hashes differ only in that the replica's or the file's has more expired fields.
     ExtraExpiredFields,
+    /// Two streams differ only in consumers that have no pending entries.
+    IdleConsumers,
     /// The data differ at replication offset 0.
     OffsetZero,
     /// The Sentinel had earlier marked another primary as objectively down.

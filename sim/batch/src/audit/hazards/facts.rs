@@ -21,6 +21,8 @@ pub(super) enum HazardousCommand {
     MigrateSlots,
     Multi,
     CopyKey,
+    /// `XCLAIM` or `XAUTOCLAIM`.
+    Claim,
     Select,
     EnableDualChannel,
 }
@@ -73,6 +75,7 @@ impl HazardousCommand {
                 ["cluster", "migrateslots", ..] => Self::MigrateSlots,
                 ["multi"] => Self::Multi,
                 ["copy", ..] => Self::CopyKey,
+                ["xclaim" | "xautoclaim", ..] => Self::Claim,
                 ["select", database] if *database != "0" => Self::Select,
                 ["config", "set", pairs @ ..]
                     if pairs.chunks(2).any(|pair| pair == [DUAL_CHANNEL, "yes"]) =>
@@ -148,6 +151,24 @@ impl FindingCircumstances<'_> {
         self.details
             .iter()
             .any(|detail| matches!(detail, FindingDetail::Key(key) if !is_copy(key)))
+    }
+
+    /// Returns whether the finding is about a key that no `MSETEX` writes.
+    pub(super) fn is_about_key_without_msetex(&self) -> bool {
+        let is_written = |key: &str| {
+            let mut commands = self.plan.real.commands.iter();
+            // `exercise` has two such keys for each hash tag.
+            key.ends_with("}temp")
+                || key.ends_with("}temp2")
+                || commands.any(|command| {
+                    command.is("MSETEX")
+                        && (2..command.arguments.len())
+                            .any(|index| command.argument(index) == Some(key))
+                })
+        };
+        self.details
+            .iter()
+            .any(|detail| matches!(detail, FindingDetail::Key(key) if !is_written(key)))
     }
 
     pub(super) fn sent_to_one_node(&self, one: HazardousCommand, other: HazardousCommand) -> bool {

@@ -11,7 +11,7 @@ use rebound_engine::Time;
 use rebound_sim::real::ServerBuild;
 use rebound_sim::results::FindingDetail::{
     self, AssertionIn, AssertionOn, EarlierOdown, EndlessLoop, ExtraExpiredFields,
-    ExtraUnservedKey, FailedCommand, NullDereference, OffsetZero, StackFrame,
+    ExtraUnservedKey, FailedCommand, IdleConsumers, NullDereference, OffsetZero, StackFrame,
 };
 use rebound_sim::results::{Cause, Finding, RunReport};
 use rebound_sim::scenario::Plan;
@@ -20,8 +20,8 @@ use super::history::RunHistory;
 use super::setups::valkey_release;
 use facts::FindingCircumstances;
 use facts::HazardousCommand::{
-    CopyKey, Detach, ForcedFailover, GracefulFailover, MigrateSlots, Multi, Replicate, Select,
-    SetSlot,
+    Claim, CopyKey, Detach, ForcedFailover, GracefulFailover, MigrateSlots, Multi, Replicate,
+    Select, SetSlot,
 };
 
 /// The major, minor and patch numbers of a release of Valkey.
@@ -76,6 +76,31 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         ],
         damages_data: true,
         needs: |run| run.may_have_sent(CopyKey) && !run.is_about_uncopied_key(),
+    },
+    KnownHazard {
+        id: "cluster-msetex-unrouted",
+        title: "A cluster does not redirect `MSETEX`",
+        releases: since(9, 1),
+        raises: &[
+            (
+                Cause::ReadonlyError,
+                Some(FailedCommand(Borrowed("msetex"))),
+            ),
+            (Cause::StrayKeys, None),
+        ],
+        damages_data: false,
+        needs: |run| !run.is_about_key_without_msetex(),
+    },
+    KnownHazard {
+        id: "claim-unreplicated-consumer",
+        title: "A claim of no entries creates an unreplicated consumer",
+        releases: since(7, 2),
+        raises: &[
+            (Cause::DifferentData, Some(IdleConsumers)),
+            (Cause::DifferentAfterReload, Some(IdleConsumers)),
+        ],
+        damages_data: false,
+        needs: |run| run.sent(Claim),
     },
     KnownHazard {
         id: "dual-channel-chained-database",
@@ -309,7 +334,6 @@ fn patch_release(build: &ServerBuild) -> PatchRelease {
 
 fn recognize(
     cause: Cause,
-
     release: PatchRelease,
     run: &FindingCircumstances<'_>,
 ) -> Option<&'static KnownHazard> {

@@ -229,10 +229,38 @@ fn further_cases() -> Vec<HazardCase> {
     ]
 }
 
+fn command_cases() -> Vec<HazardCase> {
+    vec![
+        (
+            "cluster-msetex-unrouted",
+            example(Cause::ReadonlyError, &[FailedCommand("msetex".into())], &[]),
+            |run| run.details[0] = FailedCommand("mset".into()),
+        ),
+        (
+            "cluster-msetex-unrouted",
+            example(
+                Cause::StrayKeys,
+                &[FindingDetail::Key("x".into())],
+                &["a MSETEX 1 x 1"],
+            ),
+            |run| run.commands[0] = "a MSETEX 1 y 1",
+        ),
+        (
+            "claim-unreplicated-consumer",
+            example(
+                Cause::DifferentData,
+                &[IdleConsumers],
+                &["a XCLAIM s g c 0 1"],
+            ),
+            |run| run.details.clear(),
+        ),
+    ]
+}
+
 #[test]
 fn each_hazard_is_recognized_and_a_similar_run_is_not() {
     let mut untested: BTreeSet<_> = KNOWN_HAZARDS.iter().map(|hazard| hazard.id).collect();
-    for (id, mut finding, change) in cases().into_iter().chain(further_cases()) {
+    for (id, mut finding, change) in [cases(), further_cases(), command_cases()].concat() {
         assert_eq!(finding.hazard(), Some(id));
         for index in 0..finding.commands.len() {
             let mut fewer = finding.clone();

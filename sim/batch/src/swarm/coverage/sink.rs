@@ -2,6 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::{ConnId, TcpEvent};
+use rebound_sim::results::Cause;
 use rebound_sim::scenario::{HostRole, Plan, Trigger, TriggerMessage};
 use rebound_sim::trace::{Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
 use rebound_sim::valkey::{
@@ -101,6 +102,10 @@ impl<'p> CoverageSink<'p> {
 impl Sink for CoverageSink<'_> {
     fn server_coverage(&mut self, coverage: &ServerCoverage) {
         self.real_servers.clone_from(coverage);
+    }
+
+    fn judged_causes(&mut self, causes: &[Cause]) {
+        self.real_servers.judged_causes.extend(causes);
     }
 
     fn wants(&self) -> TraceLevel {

@@ -97,6 +97,17 @@ fn internal_error(reply: &Resp) -> Option<&str> {
     (is_internal && !error.contains("script:")).then_some(error)
 }
 
+/// Returns whether `reply` has an error that gives no reason, or that refers to the server's logs.
+/// A fault such as a full disk can justify one, so only a baseline can show that it is wrong.
+fn is_server_error(reply: &Resp) -> bool {
+    let Resp::Error(error) = reply else {
+        return reply
+            .items()
+            .is_some_and(|items| items.iter().any(is_server_error));
+    };
+    error == "ERR" || error.split([' ', '.']).any(|word| word == "logs")
+}
+
 impl ExchangeRecorder {
     pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> ExchangeRecorder {
         ExchangeRecorder {
@@ -145,6 +156,10 @@ impl ExchangeRecorder {
         // Redis 6.2 has the flags `random` and `sort_for_script` in place of the tips.
         let is_random = has("nondeterministic_output") || has("random");
         let is_unordered = has("nondeterministic_output_order") || has("sort_for_script");
+        // `LOLWUT` and `MEMORY USAGE` count as reads, but describe the build.
+        let group = found.and_then(|(_, command)| command.group.as_deref());
+        let is_about_data =
+            (has("write") || has("readonly")) && (group != Some("server") || has("@keyspace"));
         let queue = self.open.entry((index, connection)).or_default();
         queue.push_back(OpenExchange {
             position: self.exchanges.len(),
@@ -159,7 +174,7 @@ impl ExchangeRecorder {
                 text: quote(&Vec::from_iter(texts).join(" ")),
                 digest: digest((connection, words)),
                 may_write: has("write") || runs_others,
-                is_deterministic: (has("write") || has("readonly")) && !runs_others && !is_random,
+                is_deterministic: is_about_data && !runs_others && !is_random,
                 outcome: ExchangeOutcome::Disconnected,
             });
         }
@@ -213,6 +228,7 @@ impl ExchangeRecorder {
             text: quote(&reply.json().to_string()),
             digest: reply_digest(reply, open.is_unordered),
             error_code,
+            is_server_error: is_server_error(reply),
             role_digest: role_digest(server, observer),
             input_digest: digest((replication, clock_ms, self.received_bytes[index])),
         });

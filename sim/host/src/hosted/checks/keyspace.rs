@@ -310,6 +310,13 @@ fn kind_of_difference(
     match nodes.map(|node| node.keys.get(key)) {
         [None, Some(None)] => Some(FindingDetail::ExtraUnservedKey),
         [Some(Some(one)), Some(Some(other))]
+            if one.expiry == other.expiry && one.kind == "stream" =>
+        {
+            let rest = [one, other].map(|stream| stream.parts(true).without_idle_consumers());
+            let remaining = ValueParts::first_difference(&rest, nodes.map(|node| node.clock));
+            remaining.is_none().then_some(FindingDetail::IdleConsumers)
+        }
+        [Some(Some(one)), Some(Some(other))]
             if one.expiry == other.expiry && one.hash_length()? < other.hash_length()? =>
         {
             let fields = [one, other].map(|hash| hash.parts(false).into_contents());

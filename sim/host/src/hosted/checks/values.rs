@@ -225,6 +225,19 @@ impl ValueParts {
         self
     }
 
+    /// Returns a stream without the consumers that have no pending entries.
+    pub(super) fn without_idle_consumers(mut self) -> ValueParts {
+        let zeros = self.parts.iter().filter(|part| part.value == "0");
+        let idle: Vec<String> = zeros
+            .filter_map(|part| part.noun.strip_prefix("pel-count of "))
+            .filter(|owner| owner.starts_with("consumer "))
+            .map(str::to_owned)
+            .collect();
+        self.parts
+            .retain(|part| !idle.iter().any(|consumer| part.noun.ends_with(consumer)));
+        self
+    }
+
     /// Describes the first part in which two values differ, as a phrase for each value. `clocks` are
     /// the wall clocks of their nodes.
     pub(super) fn first_difference(

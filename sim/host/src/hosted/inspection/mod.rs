@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use rebound_sim::inspection::ReplicaDataDiff;
 use rebound_sim::real::{Context, FinalNodeState, ServerError};
+use rebound_sim::results::Cause;
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{LinkState, NodeId, Role};
 
@@ -42,6 +43,7 @@ pub(super) fn run(
         if let Some(view) = &mut state.inspection.slots
             && let Some((reply, file)) = inspected.read_node_tables()?
         {
+            view.judged_causes.push(Cause::UnsavedSlots);
             view.contradictions
                 .extend(own_state::compare_with_file(&plan, node, &reply, &file));
         }
@@ -52,7 +54,9 @@ pub(super) fn run(
             // Rebound does not see the commands of scripts.
             if let Some(view) = &mut state.inspection.slots
                 && !deployment.servers().has_scripts()
+                && !own_state::may_strand_keys(&plan)
             {
+                view.judged_causes.push(Cause::StrayKeys);
                 view.contradictions
                     .extend(own_state::find_stray_key(&plan, node, &status, &keys));
             }

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use rebound_sim::results::Cause;
+use rebound_sim::inspection::SlotContradiction;
+use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, RawCommand, quoted};
 use rebound_sim::valkey::{CommandKind, HashSlot, NodeId};
 
@@ -40,7 +41,7 @@ pub(super) fn compare_with_file(
     node: NodeId,
     reply: &str,
     file: &str,
-) -> Option<(Cause, String)> {
+) -> Option<SlotContradiction> {
     let tables = [reply, file].map(describe_members);
     let mut ids = tables.iter().flat_map(BTreeMap::keys);
     let id = ids.find(|id| tables[0].get(*id) != tables[1].get(*id))?;
@@ -51,11 +52,15 @@ pub(super) fn compare_with_file(
         "{} knows {id} as {known}, but its nodes.conf has it as {saved}.",
         plan.node_name(node)
     );
-    Some((Cause::UnsavedSlots, addresses::with_names(plan, &text)))
+    Some(SlotContradiction {
+        cause: Cause::UnsavedSlots,
+        text: addresses::with_names(plan, &text),
+        detail: None,
+    })
 }
 
 /// Returns whether the operator can leave keys without their slot, as by abandoning an import.
-fn may_strand_keys(plan: &Plan) -> bool {
+pub(super) fn may_strand_keys(plan: &Plan) -> bool {
     const SUBCOMMANDS: [&str; 5] = ["DELSLOTS", "DELSLOTSRANGE", "FLUSHSLOTS", "FORGET", "RESET"];
     let has = |command: &RawCommand, index, word: &str| {
         command
@@ -81,9 +86,9 @@ pub(super) fn find_stray_key(
     node: NodeId,
     status: &NodeStatus,
     data: &KeyspaceSnapshot,
-) -> Option<(Cause, String)> {
+) -> Option<SlotContradiction> {
     let own = status.member(node)?;
-    if status.primary.is_some() || own.is_importing || may_strand_keys(plan) {
+    if status.primary.is_some() || own.is_importing {
         return None;
     }
     let key = data
@@ -95,5 +100,11 @@ pub(super) fn find_stray_key(
         quoted(&String::from_utf8_lossy(key)),
         HashSlot::of(key).0
     );
-    Some((Cause::StrayKeys, text))
+    Some(SlotContradiction {
+        cause: Cause::StrayKeys,
+        text,
+        detail: Some(FindingDetail::Key(
+            String::from_utf8_lossy(key).into_owned(),
+        )),
+    })
 }

@@ -13,7 +13,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::Time;
@@ -64,12 +64,15 @@ pub(crate) struct DurabilityChecks {
     plan: Arc<Plan>,
     /// By the index of the server.
     servers: Vec<ServerDurability>,
+    /// The causes for which some restart has been judged.
+    pub(crate) judged_causes: BTreeSet<Cause>,
 }
 
 impl DurabilityChecks {
     pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> DurabilityChecks {
         DurabilityChecks {
             plan: Arc::clone(plan),
+            judged_causes: BTreeSet::new(),
             servers: (0..server_count)
                 .map(|_| ServerDurability::default())
                 .collect(),
@@ -248,6 +251,7 @@ impl DurabilityChecks {
         else {
             return;
         };
+        self.judged_causes.insert(Cause::TornTransaction);
         // A cluster node serves no reads at this time, and deletes the keys of other nodes' slots.
         let is_readable = self.plan.cluster.is_none() && !observer.is_exempt_from_pauses();
         if let Some((cause, text)) = aof.judge_file() {
@@ -276,6 +280,7 @@ impl DurabilityChecks {
             && let Some(appended) = aof.appended()
             && let Ok(table) = server.binary().commands()
         {
+            self.judged_causes.insert(Cause::WrongRecovery);
             let mut found = aof.judge_data(&data, &appended, &*table);
             if appended.is_empty() {
                 if let Some((volume, file, earlier)) = &state.last_recovery
