@@ -6,7 +6,7 @@
 //! - Changes of names become durable in their order.
 //! - `fsync` of a file covers its data, its name, and therefore all earlier changes of names.
 //! - `fsync` of a directory covers all changes of names.
-//! - A durable rename includes the data that was written before it (`auto_da_alloc`).
+//! - A durable rename that replaces a file includes the data written before it (`auto_da_alloc`).
 
 use std::collections::VecDeque;
 use std::fs::{self, File};
@@ -188,9 +188,19 @@ impl PageCache {
             self.mark_durable(&change);
             // The data of a file that is gone for good can no longer be lost.
             match change.kind {
-                DiskChangeKind::Rename { replaced, .. } => {
-                    covered_files.push(change.inode);
-                    covered_files.extend(replaced.map(|file| file.inode));
+                DiskChangeKind::Rename {
+                    replaced: Some(file),
+                    ..
+                } => covered_files.extend([change.inode, file.inode]),
+                // A power loss must find the unsynced data under the new name.
+                DiskChangeKind::Rename { replaced: None, .. } => {
+                    for older in self
+                        .unsynced
+                        .iter_mut()
+                        .filter(|older| older.inode == change.inode)
+                    {
+                        older.path = Arc::clone(&change.path);
+                    }
                 }
                 DiskChangeKind::Unlink(file) => covered_files.push(file.inode),
                 DiskChangeKind::Append { .. }

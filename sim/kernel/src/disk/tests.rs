@@ -145,3 +145,13 @@ fn a_duplicate_descriptor_appends_to_the_same_file() {
     });
     assert_eq!(found[0], "ab", "{found:?}");
 }
+
+#[test]
+fn a_rename_to_a_new_name_does_not_flush_the_data() {
+    let history = |files: &mut DiskWithFiles| {
+        files.append("temporary", "aa");
+        files.rename("temporary", "new");
+        files.sync(None);
+    };
+    assert_eq!(outcomes("new", Time::ZERO, history), ["", "aa"]);
+}
