@@ -79,12 +79,17 @@ impl DnsRecord {
         }
     }
 
-    /// As with a search list, a query may omit any number of the domain's last labels.
+    /// As with a search list, a query may omit any number of the domain's last labels, unless it
+    /// ends with a dot. No entry of a pod's list begins inside the cluster's own domain.
     fn matches(&self, query: &str) -> bool {
+        if let Some(absolute) = query.strip_suffix('.') {
+            return absolute.eq_ignore_ascii_case(&self.name);
+        }
         let parts = self.name.split_at_checked(query.len());
         query.len() >= self.short_length
             && parts.is_some_and(|(head, rest)| {
-                head.eq_ignore_ascii_case(query) && (rest.is_empty() || rest.starts_with('.'))
+                head.eq_ignore_ascii_case(query)
+                    && (rest.is_empty() || (rest.starts_with('.') && !head.contains(".svc.")))
             })
     }
 }
@@ -92,7 +97,6 @@ impl DnsRecord {
 impl DnsPlan {
     /// Returns the index of the record for a name.
     pub fn find(&self, name: &str) -> Option<usize> {
-        let name = name.strip_suffix('.').unwrap_or(name);
         self.records.iter().position(|record| record.matches(name))
     }
 
@@ -131,5 +135,23 @@ impl Plan {
         let node = self.addresses.node(address).map(InstanceId::Node);
         let process = node.or(self.sentinel_listening(address).map(InstanceId::Sentinel))?;
         Some(&dns.host_record(process).name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_query_is_completed_as_in_a_pod() {
+        let text = r#"{"name": "s", "nodes": [{"name": "a"}], "dns": {"domain": "db.prod.svc.cluster.local"}}"#;
+        let plan = crate::scenario::parse(text, "s.json").unwrap();
+        for (query, resolves) in [
+            ("a.db", true),
+            ("a.db.", false),
+            ("a.db.prod.svc", true),
+            ("a.db.prod.svc.cluster", false),
+            ("a.db.prod.svc.cluster.local.", true),
+        ] {
+            assert_eq!(plan.dns().find(query).is_some(), resolves, "{query}");
+        }
     }
 }
