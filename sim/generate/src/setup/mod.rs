@@ -16,7 +16,7 @@ mod reduce;
 mod script;
 mod sentinel;
 mod settings;
-mod standalone;
+mod standalone;mod threads;
 
 use rebound_sim::scenario::{Plan, parse};
 use serde_json::{Value, json};
@@ -102,12 +102,7 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     *script.draw = draw("eviction");
     eviction::maybe_add(&mut script);
     *script.draw = draw("threads");
-    // Rebound cannot schedule the I/O threads of earlier releases.
-    if release >= (9, 1) && script.draw.once_in(4) {
-        let count = script.draw.one_of(&["2", "3"]);
-        script.set_unmodelled("io-threads", count);
-    }
-    inputs.add_to(&mut script, number);
+    threads::maybe_add(&mut script);inputs.add_to(&mut script, number);
     let builds_may_differ = script.builds_may_differ;
     if steps.is_some() {
         rewrite_aof(&mut scenario, deployment.faults_until);
