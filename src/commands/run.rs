@@ -237,10 +237,13 @@ fn add_body(
         add_causes(layout, out, report, context);
     }
     for (name, execution) in executions::named(&context.extensions.programs) {
-        layout.optional(
-            0,
-            executions::failed_children(&name, execution, out.verbose()),
-        );
+        // A test suite runs many commands that are meant to fail.
+        if out.verbose() || report.scenario != NO_SCENARIO {
+            layout.optional(
+                0,
+                executions::failed_children(&name, execution, out.verbose()),
+            );
+        }
         layout.optional(2, executions::output_tail(&name, execution, out.verbose()));
     }
     if let Some(next) = &context.next {

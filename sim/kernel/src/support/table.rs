@@ -129,7 +129,8 @@ pub static TABLE: &[SupportSection] = &[
         Approximate("It becomes readable only for signals to the process that has set its mask.")
             => signalfd signalfd4;
         Approximate("Real-time signals do not queue. Only `SIGSTOP` stops a process, and its \
-            parent gets no `SIGCHLD` for that.") => kill tkill tgkill pidfd_send_signal;
+            parent gets no `SIGCHLD` for that. A directory of `/proc` is no pidfd.")
+            => kill tkill tgkill pidfd_send_signal;
     },
     calls! { "Time";
         Exact => gettimeofday time clock_getres nanosleep clock_nanosleep alarm setitimer getitimer

@@ -40,10 +40,12 @@ impl TracedKernel {
         self.install_emulated(id, flags | libc::O_CLOEXEC)
     }
 
-    pub(super) fn process_of_pidfd(&mut self, fd: RawFd) -> Result<i32, Errno> {
-        let id = self.emulated_file(fd)?.ok_or(Errno::BADF)?;
+    pub(super) fn process_of_pidfd(&mut self, fd: RawFd) -> Result<i32, CallError> {
+        let id = self.emulated_file(fd)?.ok_or_else(|| {
+            CallError::Unsupported("a pidfd that is a file".to_owned(), Errno::BADF)
+        })?;
         let EmulatedFileKind::Process { pid, .. } = self.files.get(id).kind else {
-            return Err(Errno::BADF);
+            return Err(Errno::BADF.into());
         };
         Ok(pid as i32)
     }
