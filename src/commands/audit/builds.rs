@@ -75,7 +75,8 @@ fn read_diff(path: &Path) -> Result<ChangedLines, Failure> {
     let text = if path == Path::new(stdin::ARGUMENT) {
         String::from_utf8_lossy(stdin::bytes().map_err(refuse)?).into_owned()
     } else {
-        files::read_text(path)?
+        // A patch keeps the encoding of each source file.
+        files::read_text_lossily(path)?
     };
     ChangedLines::parse(&text).map_err(|error| refuse(error.to_string()))
 }

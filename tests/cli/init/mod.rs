@@ -121,7 +121,7 @@ fn a_configuration_is_read_by_the_servers_rules_and_every_line_is_reported() {
         "save": "300 10 60 10000",
     });
     assert_eq!(scenario["config"], config);
-    let for_real_servers = json!({"io-threads": "4", 
+    let for_real_servers = json!({"io-threads": "4",
         "maxmemory": "6gb", "masterauth": "password-1", "requirepass": "password-2",
         "user": ["app on >password-1 ~* +@all"], "rename-command": ["CONFIG renamed-1"],
     });

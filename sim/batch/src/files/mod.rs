@@ -233,11 +233,22 @@ fn open_file(path: &Path) -> Result<File, FileError> {
 /// # Errors
 /// If the file cannot be read or exceeds 256 MiB.
 pub fn read_text(path: &Path) -> Result<String, FileError> {
+    decode_text(&read_bytes(path)?).map_err(|why| FileError(format!("{} {why}", path.display())))
+}
+
+/// Like [`read_text`], but replaces the bytes that cannot be decoded.
+#[doc(hidden)]
+pub fn read_text_lossily(path: &Path) -> Result<String, FileError> {
+    let bytes = read_bytes(path)?;
+    Ok(decode_text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()))
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, FileError> {
     let mut bytes = Vec::new();
     BoundedReader::text(open_file(path)?)
         .read_to_end(&mut bytes)
         .map_err(|error| FileError::cannot_read(path, error))?;
-    decode_text(&bytes).map_err(|why| FileError(format!("{} {why}", path.display())))
+    Ok(bytes)
 }
 
 /// Reads JSON from `path`, stopping at the first error.

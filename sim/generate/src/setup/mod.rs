@@ -16,7 +16,8 @@ mod reduce;
 mod script;
 mod sentinel;
 mod settings;
-mod standalone;mod threads;
+mod standalone;
+mod threads;
 
 use rebound_sim::scenario::{Plan, parse};
 use serde_json::{Value, json};
@@ -102,7 +103,8 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     *script.draw = draw("eviction");
     eviction::maybe_add(&mut script);
     *script.draw = draw("threads");
-    threads::maybe_add(&mut script);inputs.add_to(&mut script, number);
+    threads::maybe_add(&mut script);
+    inputs.add_to(&mut script, number);
     let builds_may_differ = script.builds_may_differ;
     if steps.is_some() {
         rewrite_aof(&mut scenario, deployment.faults_until);

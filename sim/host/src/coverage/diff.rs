@@ -59,6 +59,11 @@ impl ChangedLines {
     /// name the diff's own file.
     pub fn parse(diff: &str) -> Result<ChangedLines, CoverageError> {
         let diff = diff.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        if diff.contains("\n***************") && !diff.contains("\n@@ ") {
+            return Err(CoverageError(
+                "this is a context diff; expected the output of `git diff` or `diff -u`".to_owned(),
+            ));
+        }
         let mut files: Vec<ChangedFile> = Vec::new();
         for patch in PatchSet::parse(&diff, ParseOptions::unidiff()) {
             let patch = patch.map_err(|error| {
@@ -102,6 +107,13 @@ impl ChangedLines {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_context_diff_is_named_as_such() {
+        let error =
+            ChangedLines::parse("*** a.c\n--- a.c\n***************\n*** 1 ****\n").unwrap_err();
+        assert!(error.to_string().contains("context diff"));
+    }
 
     const GIT: &str = "\
 From 1234 Mon Sep 17 00:00:00 2001
