@@ -21,11 +21,11 @@ const WRITEBACK: Duration = Duration::secs(30);
 
 /// A file, whatever its name. A number is never reused within a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct InodeNumber(pub(super) u64);
+pub struct InodeNumber(pub u64);
 
 /// The position of a change among all changes of one disk.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct DiskChangeId(pub(crate) u64);
+pub struct DiskChangeId(pub u64);
 
 /// A file that a change has removed, with its last contents.
 #[derive(Debug)]

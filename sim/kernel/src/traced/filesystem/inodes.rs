@@ -47,6 +47,13 @@ impl InodeTable {
         })
     }
 
+    /// Returns the real path of a file's private copy, unless that name now leads to another file.
+    pub(super) fn copy_of(&self, number: u64) -> Option<PathBuf> {
+        let path = self.copies.borrow().get(&number)?.clone();
+        let real_number = path.symlink_metadata().ok()?.ino();
+        (self.by_real_number.borrow().get(&real_number) == Some(&number)).then_some(path)
+    }
+
     pub(super) fn create(&mut self, attributes: ChangedAttributes) -> u64 {
         /// Emulated files have the numbers below.
         const FIRST: u64 = 1 << 30;

@@ -98,6 +98,9 @@ impl TracedKernel {
             return self.duplicate(Sysno::fcntl, fd, [command, 0]);
         }
 
+        if has(libc::O_CREAT) && path.as_os_str().as_bytes().ends_with(b"/") {
+            return Err(Errno::ISDIR.into());
+        }
         let is_exclusive = has(libc::O_CREAT | libc::O_EXCL);
         let last = if is_exclusive || has(libc::O_NOFOLLOW) {
             LastSymlink::Keep

@@ -67,9 +67,7 @@ impl TracedKernel {
     pub(in crate::traced) fn follow_private_copy(&mut self, fd: RawFd) -> Result<(), CallError> {
         let file = self.real_file(fd, Errno::SPIPE)?;
         let original = (!file.is_private).then_some(file.inode);
-        let Some(copy) =
-            original.and_then(|inode| self.filesystem.inodes.copies.get_mut().get(&inode).cloned())
-        else {
+        let Some(copy) = original.and_then(|inode| self.filesystem.inodes.copy_of(inode)) else {
             return Ok(());
         };
         let state = self.descriptor_state(fd)?;
