@@ -271,7 +271,7 @@ fn a_hazard_is_known_by_what_happened_and_not_by_a_setting() {
 }
 
 #[test]
-#[ignore = "slow: shrinks three findings"]
+#[ignore = "slow: audits three clusters"]
 fn an_unrouted_msetex_and_an_empty_claim_are_known_hazards() {
     let workspace = Workspace::new();
     let claim = ["XGROUP CREATE b g 0 MKSTREAM", "XCLAIM b g idle 0 1"];

@@ -235,7 +235,9 @@ impl BuildPair<'_> {
         if !confirmed && !scope.keeps_unconfirmed {
             return Ok(None);
         }
-        if confirmed && self.direction == AuditDirection::Worse {
+        // The findings page already has a small example of each known hazard.
+        let is_known = self.other.is_none() && symptom.known_hazard().is_some();
+        if confirmed && !is_known && self.direction == AuditDirection::Worse {
             // With one seed, the shrinker could drift to a scenario that differs only by chance.
             showing.truncate(if symptom.is_severe() { 1 } else { 2 });
             scenario = self.shrink(scenario, symptom, &showing, stop)?;

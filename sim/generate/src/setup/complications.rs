@@ -1,11 +1,15 @@
-//! Circumstances that any script can meet: a replica that is down, and an operator who retries.
+//! Circumstances that any script can meet: a missing replica, and an operator who retries.
+
+use serde_json::Value;
 
 use super::script::SetupScript;
 
-/// Adds a missing replica to one setup in three, and a repeated command to one in four.
+/// Takes a replica from some setups, and repeats a command in some.
 pub(super) fn maybe_add(script: &mut SetupScript<'_>) {
     if script.draw.once_in(3) {
         stop_replica(script);
+    } else if script.is_cluster() && script.draw.once_in(2) {
+        remove_unused_replica(script, "a3");
     }
     if script.draw.once_in(4) {
         repeat_command(script);
@@ -22,6 +26,18 @@ fn stop_replica(script: &mut SetupScript<'_>) {
     script.rewind();
     script.wait(100, 600);
     script.kill(replica, 4_000, 5_300);
+}
+
+/// Removes a replica that no step names, so that its sibling has no replica after a failover.
+fn remove_unused_replica(script: &mut SetupScript<'_>, name: &str) {
+    if script.scenario["timeline"].to_string().contains(name) {
+        return;
+    }
+    for (pointer, field) in [("/nodes", "name"), ("/network/paths", "from")] {
+        if let Some(Value::Array(entries)) = script.scenario.pointer_mut(pointer) {
+            entries.retain(|entry| entry[field] != name);
+        }
+    }
 }
 
 fn repeat_command(script: &mut SetupScript<'_>) {

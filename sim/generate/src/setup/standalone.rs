@@ -33,7 +33,8 @@ pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
             ],
             "phases": {"faults_until": "6s", "load_until": "11s", "settle_within": "3s"},
         }),
-        policy: "valkey-go",
+        // Without a limit on redirects, a run that has no primary would spend all its events on them.
+        policy: "cap-5",
         faults_until: 6_000,
         workload_once_in: 1,
         workload_period: "30ms",
