@@ -121,6 +121,7 @@ impl Caller for TracedKernel {
         if self.interrupting_signal()?.is_some() {
             return self.interrupt_call();
         }
+        self.thread().calls_without_waiting = 0;
         self.thread().state = TracedThreadState::Blocked(event);
         Ok(CallDisposition::Reschedule)
     }

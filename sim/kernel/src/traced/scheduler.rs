@@ -156,11 +156,13 @@ impl TracedKernel {
                     | Sysno::fdatasync
             )
         );
-        let may_stall = now >= thread.no_stall_before;
-        let Some(stall) = is_noticeable
-            .then(|| self.schedule.draw_preemption(may_stall))
-            .flatten()
-        else {
+        if !is_noticeable {
+            return false;
+        }
+        thread.calls_without_waiting += 1;
+        let (may_stall, calls) = (now >= thread.no_stall_before, thread.calls_without_waiting);
+        let pause = Some(self.schedule.throttle(calls)).filter(|pause| *pause > 0);
+        let Some(stall) = pause.or_else(|| self.schedule.draw_preemption(may_stall)) else {
             return false;
         };
         // Stalls take at most a fifth of a thread's time, so that it still makes progress.

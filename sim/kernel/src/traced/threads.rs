@@ -47,6 +47,8 @@ pub(super) struct TracedThread {
     pub(super) no_stall_before: u64,
     /// The times that it has been found spinning since its latest call.
     pub(super) spins: u32,
+    /// The calls that others can notice, since it last blocked.
+    pub(super) calls_without_waiting: u32,
 }
 
 impl TracedThread {
@@ -67,6 +69,7 @@ impl TracedThread {
             was_delayed: false,
             no_stall_before: 0,
             spins: 0,
+            calls_without_waiting: 0,
         }
     }
 

@@ -28,6 +28,7 @@ impl MachineLoad {
 /// The schedule of one machine.
 pub(super) struct ScheduleVariation {
     random: SeededEntropy,
+    load: MachineLoad,
     wake_up_delay: u64,
     slow_process_delay: u64,
     stall: u64,
@@ -52,6 +53,7 @@ impl ScheduleVariation {
             calls_per_switch: none_or_up_to(&mut random, 32),
             readings_per_switch: 32 << random.below(4),
             random,
+            load,
         }
     }
 
@@ -69,6 +71,16 @@ impl ScheduleVariation {
 
     pub(super) fn draw_wake_up_delay(&mut self, slowness: u64) -> u64 {
         self.random.below(slowness)
+    }
+
+    /// Returns the pause after a call of a thread that has made `calls` without waiting. A test's load
+    /// generator would otherwise make millions in each virtual second.
+    pub(super) fn throttle(&self, calls: u32) -> u64 {
+        if self.load == MachineLoad::Heavy && calls > 1_000 {
+            500_000
+        } else {
+            0
+        }
     }
 
     /// Returns for how long a thread loses the processor after a call, if it does.
