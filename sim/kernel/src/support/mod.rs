@@ -1,4 +1,4 @@
-//! How faithfully the kernel serves each system call, flag and option.
+//! The fidelity with which the kernel serves each system call, flag and option.
 //!
 //! Every intercepted call is checked against the [`TABLE`] before its handler runs, so whatever the
 //! table lacks fails and is reported.
