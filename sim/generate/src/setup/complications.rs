@@ -1,10 +1,10 @@
-//! Circumstances that any script can meet: a missing replica, and an operator who retries.
+//! Circumstances that any script can meet: a missing replica, a retried command and a further failover.
 
 use serde_json::Value;
 
 use super::script::SetupScript;
 
-/// Takes a replica from some setups, and repeats a command in some.
+/// Adds each circumstance to some setups.
 pub(super) fn maybe_add(script: &mut SetupScript<'_>) {
     if script.draw.once_in(3) {
         stop_replica(script);
@@ -13,6 +13,9 @@ pub(super) fn maybe_add(script: &mut SetupScript<'_>) {
     }
     if script.draw.once_in(4) {
         repeat_command(script);
+    }
+    if script.is_cluster() && script.draw.once_in(3) {
+        fail_second_shard(script);
     }
 }
 
@@ -38,6 +41,14 @@ fn remove_unused_replica(script: &mut SetupScript<'_>, name: &str) {
             entries.retain(|entry| entry[field] != name);
         }
     }
+}
+
+/// Stops the primary `b` until it has been replaced. Most scripts have no election, which is where
+/// a replica's wrong state shows.
+fn fail_second_shard(script: &mut SetupScript<'_>) {
+    script.rewind();
+    script.wait(2_000, 3_300);
+    script.kill("b", 3_400, 3_600);
 }
 
 fn repeat_command(script: &mut SetupScript<'_>) {

@@ -151,6 +151,9 @@ fn add_torn_writes(script: &mut SetupScript<'_>) {
     script.set("appendonly", json!(true));
     script.reset_setting("persistence");
     script.set_unmodelled("auto-aof-rewrite-percentage", "0");
+    // Other values, which a setup could draw, would leave no torn file to load.
+    script.set_unmodelled("aof-load-truncated", "yes");
+    script.set_unmodelled("appendfsync", "everysec");
     for _ in 0..8 {
         script.add_action(json!({"host_down": {"node": "a", "lasts": "20ms"}}));
         script.wait(400, 580);

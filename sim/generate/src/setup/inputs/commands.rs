@@ -65,9 +65,7 @@ pub(super) fn add_steps(
     let mut for_nodes = for_nodes.to_vec();
     for_nodes.retain(|command| script.is_cluster() || command.definition.group != "cluster");
     add_steps_at(script, &script.node_names(), &for_nodes, STEPS);
-    if script.draw.once_in(2) {
-        add_reads_of_expired_data(script, &for_nodes);
-    }
+    add_reads_of_expired_data(script, &for_nodes);
     if script.has_sentinels() {
         let sentinels = [0, 1, 2].map(|index| format!("sentinel/{index}"));
         add_steps_at(script, &sentinels, for_sentinels, 1);
@@ -92,7 +90,9 @@ fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&Drawable
         .filter_map(|command| write_call(script, command, tag))
         .map(|call| to_step_entry(&call.words))
         .collect();
-    script.jump_to_random_time();
+    // The node is still a primary before the script begins.
+    script.rewind();
+    script.wait(100, 600);
     for mut run in [
         Vec::from_iter(preparation.into_iter().map(Value::from)),
         reads,
