@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_batch::verify::RunSpec;
-use rebound_sim::scenario::SCENARIO_EXTENSIONS;
+use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS};
 use rebound_view::TimeWindow;
 
 use crate::arguments::{OverrideArguments, behaviour_named, load};
@@ -15,8 +15,11 @@ use crate::render::report::run::{RunPageData, capture};
 /// Repeats a `stored` run to draw it. Unless a scenario is `named`, one with the same name and
 /// hash is looked for next to `source`, in `scenarios/` and in the built-in library.
 ///
+/// A built-in scenario's hash changes when a release rewords its description. That scenario is
+/// therefore tried whatever its hash, and is drawn if it gives the stored trace and findings.
+///
 /// # Errors
-/// If the named scenario has another hash, or the model panics.
+/// If the named scenario is not the run's, or the model panics.
 pub fn redraw(
     mut stored: RunPageData,
     source: &Path,
@@ -27,16 +30,20 @@ pub fn redraw(
     let report = &stored.report;
     let built_in =
         BuiltInScenario::find(&report.scenario).and_then(|scenario| scenario.load().ok());
+    let has_stored_hash = |plan: &Plan| format!("{:032x}", plan.hash) == report.scenario_hash;
+    let other_scenario = |path: &Path, plan: &Plan| {
+        Failure::usage(format!(
+            "{} is not the scenario of this run: its hash is {:032x}, and the run's {}",
+            path.display(),
+            plan.hash,
+            report.scenario_hash
+        ))
+    };
     let plan = match named {
         Some(path) => {
             let (plan, _) = load(path, None, overrides)?;
-            let hash = format!("{:032x}", plan.hash);
-            if hash != report.scenario_hash {
-                return Err(Failure::usage(format!(
-                    "{} is not the scenario of this run: its hash is {hash}, and the run's {}",
-                    path.display(),
-                    report.scenario_hash
-                )));
+            if !has_stored_hash(&plan) && built_in.is_none_or(|own| own.hash != plan.hash) {
+                return Err(other_scenario(path, &plan));
             }
             Some(plan)
         }
@@ -44,28 +51,43 @@ pub fn redraw(
             .iter()
             .filter_map(|path| rebound_sim::scenario::load(path).ok())
             .filter(|plan| plan.needs_real_servers().is_none())
-            .chain(built_in)
-            .map(Arc::new)
-            .find(|plan| format!("{:032x}", plan.hash) == report.scenario_hash),
+            .find(has_stored_hash)
+            .or(built_in.filter(|plan| plan.needs_real_servers().is_none()))
+            .map(Arc::new),
     };
     let behaviour = behaviour_named(&report.behaviour);
+    let not_found = format!(
+        "The scenario ({}.json, hash {}) was found neither next to the report nor in \
+             scenarios/: name it with --scenario FILE, and repeat any --set, to draw the run.",
+        report.scenario, report.scenario_hash
+    );
     let details = match (plan, behaviour, report.seed.parse::<u64>()) {
         _ if !stored.extensions.programs.is_empty() => Err(
             "The run had programs, which a stored result never starts: give `rebound report` the \
              scenario, the seed and the programs to draw it."
                 .to_owned(),
         ),
-        (None, ..) => Err(format!(
-            "The scenario ({}.json, hash {}) was found neither next to the report nor in \
-             scenarios/: name it with --scenario FILE, and repeat any --set, to draw the run.",
-            report.scenario, report.scenario_hash
-        )),
+        (None, ..) => Err(not_found),
         (Some(plan), Ok(behaviour), Ok(seed)) => {
             let case = RunSpec::new(plan, behaviour, seed);
             let again = capture(&case, window)?;
-            if again.report.trace_hash == report.trace_hash {
+            let is_original = has_stored_hash(&case.plan);
+            if again.report.trace_hash == report.trace_hash
+                && (is_original || again.report.causes == report.causes)
+            {
+                // JSON does not store how long a finding's state lasted.
+                for (old, new) in stored.report.findings.iter_mut().zip(again.report.findings) {
+                    old.data = new
+                        .data
+                        .filter(|_| (old.check, old.at_ns) == (new.check, new.at_ns));
+                }
                 stored.explanation = again.explanation;
                 again.details
+            } else if !is_original {
+                if let Some(path) = named {
+                    return Err(other_scenario(path, &case.plan));
+                }
+                Err(not_found)
             } else {
                 Err(format!(
                     "Under this build, seed {seed} gives a different run (trace {} instead of {}), \
