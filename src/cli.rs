@@ -55,7 +55,7 @@ pub enum CliCommand {
     Init(init::Arguments),
     /// Run a scenario once and explain its findings
     Run(run::Arguments),
-    /// Run a scenario over a range of seeds
+    /// Run a scenario, or your program in it, over many seeds
     Sweep(sweep::Arguments),
     /// Compare versions, settings or scenarios, or suggest changes
     Compare(compare::Arguments),
@@ -83,7 +83,7 @@ pub enum CliCommand {
     CheckHistory(check_history::Arguments),
     /// Compare the model with real servers, live or recorded
     Conform(conform::Arguments),
-    /// Put a real client through a scenario, over loopback sockets
+    /// Serve a scenario on loopback ports, in real time
     Serve(serve::Arguments),
     /// List the built-in scenarios by topic, or print one to edit
     Scenarios(scenarios::Arguments),

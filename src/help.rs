@@ -3,20 +3,37 @@
 use crate::render::text::table::{AlignedTable, TextAlign};
 use clap::{Arg, Command};
 
+/// The users' main tasks, each with the command that starts it.
+const TASKS: [(&str, &str); 4] = [
+    (
+        "Run a scenario on the built-in model, or add --server PATH for real servers",
+        "run handover-slow",
+    ),
+    (
+        "Judge a patch to the server",
+        "audit --server new/valkey-server --baseline old/valkey-server",
+    ),
+    (
+        "Test your application in many failovers",
+        "sweep sentinel-classic-crash --server valkey-server -- ./my-app",
+    ),
+    (
+        "Rehearse a failover of your deployment",
+        "init valkey.conf sentinel.conf --drill all",
+    ),
+];
+
 const GROUPS: &[(&str, &[&str])] = &[
     (
-        "Run scenarios",
-        &["init", "run", "sweep", "compare", "scenarios"],
+        "Main commands",
+        &["run", "sweep", "audit", "init", "compare", "scenarios"],
     ),
     (
         "Investigate a finding",
         &["replay", "report", "tui", "shrink", "cause", "bisect"],
     ),
     ("Verify at scale", &["check", "explore", "mutate", "merge"]),
-    (
-        "Test real software",
-        &["audit", "serve", "conform", "check-history"],
-    ),
+    ("Test in other ways", &["serve", "conform", "check-history"]),
     (
         "Look things up",
         &["behaviours", "policies", "schema", "completions", "man"],
@@ -87,12 +104,15 @@ fn option_applies_to(option: &str, command: &str) -> bool {
     }
 }
 
-/// Adds the command groups and the examples to the program's help.
+/// Adds the tasks, the command groups and the examples to the program's help.
 pub fn arrange(program: Command) -> Command {
+    let tasks = TASKS
+        .map(|(task, line)| format!("{task}:\n  rebound {line}\n"))
+        .concat();
     let template = format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}\
-         Start with `rebound run handover-slow`. For options and examples, run \
-         `rebound COMMAND --help`.\n\nOptions:\n{{options}}{{after-help}}",
+        "{{about-with-newline}}\n{tasks}\n{{usage-heading}} {{usage}}\n\n{}\
+         For options and examples, run `rebound COMMAND --help`.\n\n\
+         Options:\n{{options}}{{after-help}}",
         command_list(&program)
     );
     let globals: Vec<Arg> = program.get_arguments().cloned().collect();
@@ -202,6 +222,14 @@ mod tests {
                     panic!("{line}: {error}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn every_task_has_a_valid_command() {
+        for (_, line) in TASKS {
+            let words = ["rebound"].into_iter().chain(line.split(' '));
+            cli::command().try_get_matches_from(words).expect(line);
         }
     }
 
