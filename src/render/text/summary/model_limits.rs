@@ -1,18 +1,85 @@
 //! Warnings that a run on the model uses something that the model ignores or is known to get wrong.
 //!
-//! Each entry stands for rows of "Known differences" in `docs/explanation/fidelity.md` that can
-//! change a verdict.
+//! Each entry stands for rows that can change a verdict, of "Known differences" in
+//! `docs/explanation/fidelity.md` or of the simplifications in `docs/reference/server-model.md`.
 
 use itertools::Itertools;
 use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction, is_access_setting};
+use rebound_sim::client::Workload;
+use rebound_sim::scenario::{
+    ActionKind, ExpectedVerdict, Plan, SentinelAction, StepTiming, TimelineAction,
+    is_access_setting,
+};
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand};
-use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind, Config, Persistence};
+use rebound_sim::valkey::{
+    Behaviour, ClusterFailover, Command, CommandKind, Config, DisklessLoad, Persistence,
+};
+
+/// A save or a load that takes this long can overlap a fault or a timeout.
+const SLOW: Duration = Duration::secs(1);
 
 /// A difference from real servers, with the test of whether a scenario can meet it.
 type ModelLimit = (&'static str, fn(&Plan) -> bool);
 
-const LIMITS: [ModelLimit; 11] = [
+const LIMITS: &[ModelLimit] = &[
+    (
+        "its cluster nodes learn new addresses at once, whereas a real cluster stays down if all nodes move",
+        |plan| {
+            plan.cluster.is_some()
+                && plan
+                    .restart_changes()
+                    .any(|(_, changes)| changes.address.is_some())
+        },
+    ),
+    (
+        "its nodes keep loading while their process is paused",
+        |plan| {
+            has_action(plan, ActionKind::Pause)
+                && any_node(plan, |config| {
+                    config.dataset_load.max(config.snapshot_load) >= SLOW
+                })
+        },
+    ),
+    (
+        "its replicas answer at once during a diskless load, so they are never marked down",
+        |plan| {
+            (plan.cluster.is_some() || plan.sentinel.is_some())
+                && any_node(plan, |config| {
+                    config.repl_diskless_load != DisklessLoad::Disabled
+                        && config.snapshot_load >= SLOW
+                })
+        },
+    ),
+    (
+        "its replicas can shut down during their first append-only rewrite",
+        |plan| {
+            (has_action(plan, ActionKind::Terminate) || runs_command(plan, CommandKind::Shutdown))
+                && any_node(plan, |config| {
+                    config.appendonly && config.snapshot_save >= SLOW
+                })
+        },
+    ),
+    (
+        "it may accept FAILOVER to a replica whose link was reset during a pause",
+        |plan| {
+            has_action(plan, ActionKind::Pause)
+                && has_action(plan, ActionKind::Reset)
+                && runs_command(plan, CommandKind::Failover)
+        },
+    ),
+    (
+        "its FAILOVER without TO prefers the nearest replica",
+        |plan| {
+            let mut commands = plan.operators_commands();
+            plan.nodes.len() > 2
+                && plan.written["network"]["paths"].is_array()
+                && commands.any(|command| matches!(command, Command::Failover { to: None, .. }))
+        },
+    ),
+    (
+        "its new Sentinels can miss a replica for the first 10s",
+        |plan| plan.written["sentinel"]["new"] == true,
+    ),
     (
         "its servers neither announce nor resolve host names",
         |plan| plan.dns().is_configured,
@@ -33,7 +100,7 @@ const LIMITS: [ModelLimit; 11] = [
         |plan| runs_command(plan, CommandKind::ClusterMigrateSlots) && changes_primary(plan),
     ),
     (
-        "it lacks the known defects of a failover to a replica that has just changed shard",
+        "it lacks the known defects of a failover to a replica that has just joined its shard",
         |plan| {
             runs_command(plan, CommandKind::ClusterReplicate)
                 && runs_command(plan, CommandKind::ClusterFailover)
@@ -90,6 +157,114 @@ const LIMITS: [ModelLimit; 11] = [
     ),
 ];
 
+/// The differences from certain versions, each after the prefixes of those versions' names.
+const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
+    (
+        &["9.0", "9.1"],
+        (
+            "it lacks the hang of a pipeline that is split during a write pause (before 9.1.2)",
+            |plan| {
+                let pauses = [
+                    CommandKind::ClientPause,
+                    CommandKind::Failover,
+                    CommandKind::ClusterFailover,
+                ];
+                pauses.into_iter().any(|kind| runs_command(plan, kind))
+                    && any_workload(plan, |load| load.pipeline > 1 || load.mix.multi > 0)
+            },
+        ),
+    ),
+    (
+        &["9."],
+        (
+            "its REPLICAOF never blocks on a download from a silent primary",
+            |plan| {
+                let silences = [
+                    ActionKind::Pause,
+                    ActionKind::HostDown,
+                    ActionKind::Cut,
+                    ActionKind::Clog,
+                ];
+                (plan.sentinel.is_some() || runs_command(plan, CommandKind::ReplicaOf))
+                    && silences.into_iter().any(|kind| has_action(plan, kind))
+                    && any_node(plan, |config| config.snapshot_save >= SLOW)
+            },
+        ),
+    ),
+    (
+        &["7.", "8.", "redis-"],
+        (
+            "its older replicas can still restart after they reject a newer snapshot",
+            |plan| {
+                let is_mixed = plan.changes_versions()
+                    || plan.nodes.iter().any(|node| node.behaviour.is_some());
+                is_mixed && stops_node(plan)
+            },
+        ),
+    ),
+    (
+        &["redis-6.2"],
+        (
+            "its scripts obey min-replicas-to-write even before Redis 6.2.7",
+            |plan| {
+                any_node(plan, |config| config.min_replicas_to_write > 0)
+                    && any_workload(plan, |load| load.mix.eval_set > 0)
+            },
+        ),
+    ),
+    (
+        &["redis-6.2"],
+        (
+            "it ignores hostname, with which Redis 6.2 does not start",
+            |plan| {
+                let mut nodes = plan.written["nodes"].as_array().into_iter().flatten();
+                nodes.any(|node| node["hostname"].is_string())
+            },
+        ),
+    ),
+];
+
+/// Returns the differences that runs of `plan` under `behaviours` can meet.
+fn met_limits(plan: &Plan, behaviours: &[&'static Behaviour]) -> Vec<&'static str> {
+    let of_nodes = plan.nodes.iter().filter_map(|node| node.behaviour);
+    let at_start = behaviours
+        .iter()
+        .copied()
+        .chain(of_nodes)
+        .map(|behaviour| behaviour.base.name());
+    let upgrades = plan
+        .restart_changes()
+        .filter_map(|(_, changes)| changes.version.as_ref());
+    let mut versions: Vec<&str> = at_start.collect();
+    versions.extend(upgrades.map(|version| &*version.name));
+    let is_used = |prefix: &&str| versions.iter().any(|version| version.starts_with(prefix));
+    let of_versions = VERSION_LIMITS
+        .iter()
+        .filter(|(prefixes, _)| prefixes.iter().any(is_used));
+    let limits = LIMITS.iter().chain(of_versions.map(|(_, limit)| limit));
+    let mut met = limits
+        .filter(|(_, applies)| applies(plan))
+        .map(|(text, _)| *text)
+        .collect_vec();
+    let mut on_servers = plan.real.expectations.iter().filter(|entry| !entry.skip);
+    if met.is_empty()
+        && on_servers.any(|entry| plan.expect[entry.index].verdict == ExpectedVerdict::Flagged)
+    {
+        met.push("the scenario expects findings that only certain releases have");
+    }
+    met
+}
+
+fn has_action(plan: &Plan, kind: ActionKind) -> bool {
+    plan.actions().any(|action| action.kind() == kind)
+}
+
+fn any_workload(plan: &Plan, test: impl Fn(&Workload) -> bool) -> bool {
+    plan.modelled_groups()
+        .iter()
+        .any(|group| test(&group.workload))
+}
+
 fn runs_command(plan: &Plan, kind: CommandKind) -> bool {
     (plan.operators_commands()).any(|command| command.kind() == kind)
 }
@@ -126,12 +301,108 @@ pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String>
         .unique()
         .join(", ");
     let ignored = (!ignored.is_empty()).then(|| format!("it ignores {ignored}"));
-    let met = LIMITS.iter().filter(|(_, applies)| applies(plan));
-    let all = ignored
-        .into_iter()
-        .chain(met.map(|(text, _)| (*text).to_owned()));
+    let met = met_limits(plan, behaviours).into_iter();
+    let all = ignored.into_iter().chain(met.map(str::to_owned));
     let all = all.collect::<Vec<_>>().join("; ");
     (!all.is_empty()).then(|| {
         format!("The model may differ from real servers here: {all}. Confirm it with --server.")
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::library::BuiltInScenario;
+
+    fn warning_for(fields: &Value, actions: &Value) -> Option<String> {
+        let steps = actions
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|action| json!({"at": "1s", "do": action}));
+        let replica = |name| json!({"name": name, "replica_of": "a"});
+        let mut scenario = json!({
+            "name": "s", "behaviour": "9.1", "timeline": steps.collect_vec(),
+            "nodes": [{"name": "a"}, replica("b"), replica("c")],
+        });
+        for (name, value) in fields.as_object().unwrap() {
+            scenario[name] = value.clone();
+        }
+        let plan = rebound_sim::scenario::parse(&scenario.to_string(), "s.json").unwrap();
+        warning(&plan, &[plan.behaviour])
+    }
+
+    #[test]
+    fn a_limit_is_named_only_for_a_deployment_that_can_meet_it() {
+        for (expected, fields, actions) in [
+            (
+                "learn new addresses",
+                json!({"cluster": {}}),
+                json!([{"crash": {"node": "a"}}, {"restart": {"node": "a", "address": "x"}}]),
+            ),
+            (
+                "keep loading",
+                json!({"config": {"dataset-load": "2s"}}),
+                json!([{"pause": {"node": "a", "lasts": "1s"}}]),
+            ),
+            (
+                "diskless load",
+                json!({"cluster": {}, "config": {"repl-diskless-load": "swapdb", "snapshot-load": "2s"}}),
+                json!([]),
+            ),
+            (
+                "append-only rewrite",
+                json!({"config": {"appendonly": true, "snapshot-save": "2s"}}),
+                json!([{"terminate": {"node": "b"}}]),
+            ),
+            (
+                "nearest replica",
+                json!({"network": {"paths": [{"from": "b", "to": "a", "latency": "5ms"}]}}),
+                json!([{"command": {"node": "a", "run": ["FAILOVER"]}}]),
+            ),
+            (
+                "new Sentinels",
+                json!({"sentinel": {"new": true}}),
+                json!([]),
+            ),
+            (
+                "never blocks",
+                json!({"sentinel": {}, "config": {"snapshot-save": "2s"}}),
+                json!([{"pause": {"node": "a", "lasts": "1s"}}]),
+            ),
+            (
+                "newer snapshot",
+                json!({"behaviour": "8.1"}),
+                json!([{"crash": {"node": "a"}}, {"restart": {"node": "a", "behaviour": "9.1"}}]),
+            ),
+            (
+                "scripts obey",
+                json!({"behaviour": "redis-6.2", "config": {"min-replicas-to-write": 1}, "clients": [{"name": "app", "workload": {"mix": {"eval_set": 1}}}]}),
+                json!([]),
+            ),
+            (
+                "hang of a pipeline",
+                json!({"clients": [{"name": "app", "workload": {"pipeline": 2}}]}),
+                json!([{"command": {"node": "a", "run": ["FAILOVER"]}}]),
+            ),
+        ] {
+            let warning = warning_for(&fields, &actions).expect(expected);
+            assert!(warning.contains(expected), "{warning}");
+            assert_eq!(warning_for(&json!({}), &actions), None);
+        }
+    }
+
+    #[test]
+    fn library_scenarios_of_defects_that_the_model_lacks_have_a_warning() {
+        for name in [
+            "split-pipeline-paused",
+            "bug-slot-lost-while-paused",
+            "cluster-replica-cycle",
+        ] {
+            let plan = BuiltInScenario::find(name).unwrap().load().unwrap();
+            assert!(warning(&plan, &[plan.behaviour]).is_some(), "{name}");
+        }
+    }
 }
