@@ -209,8 +209,9 @@ impl RunSpec {
         }
         Err(Error::Nondeterminism(format!(
             "seed {} is not deterministic: a program sent or printed something else when run \
-             again. It may read a file that has changed. The run's findings are not reported.",
-            self.seed
+             again. It may read a file that has changed. The run's findings are not reported.{}",
+            self.seed,
+            rdrand_note(&self.plan)
         )))
     }
 
@@ -310,9 +311,16 @@ impl RunSpec {
 }
 
 /// Checks that a repetition of `seed` gave the same trace hash as its `first` run.
-pub(crate) fn check_trace(seed: u64, first: &str, again: &str) -> Result<(), Error> {
-    let error = || Error::Nondeterminism(mismatch(seed, first, again));
+pub(crate) fn check_trace(plan: &Plan, seed: u64, first: &str, again: &str) -> Result<(), Error> {
+    let error = || Error::Nondeterminism(mismatch(seed, first, again) + &rdrand_note(plan));
     (first == again).then_some(()).ok_or_else(error)
+}
+
+/// Returns a sentence, after a space, if the processor may be why a program's runs differ.
+pub(crate) fn rdrand_note(plan: &Plan) -> String {
+    let programs = plan.program_reports();
+    let warning = programs.iter().find_map(|program| program.rdrand_warning());
+    warning.map_or_else(String::new, |warning| format!(" Note that {warning}."))
 }
 
 /// Returns the message for a seed that gave two different results.

@@ -33,6 +33,24 @@ pub(crate) fn find(given: &Path) -> Result<PathBuf, String> {
     }
 }
 
+/// Like [`find`], but says how to install a server if a bare name is nowhere to be found.
+pub(crate) fn find_server(given: &Path) -> Result<PathBuf, String> {
+    find(given).map_err(|why| {
+        if given.parent() != Some(Path::new("")) || given.exists() {
+            return why;
+        }
+        let package = if given.to_string_lossy().starts_with("redis") {
+            "redis-server"
+        } else {
+            "valkey-server"
+        };
+        format!(
+            "{why}. To install a server, run `apt install {package}` or \
+             `conda install -c conda-forge {package}`"
+        )
+    })
+}
+
 /// Returns the hash that identifies a binary.
 pub(crate) fn binary_hash(mut file: impl Read) -> io::Result<String> {
     let mut hash = Xxh3::new();

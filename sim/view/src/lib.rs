@@ -43,3 +43,5 @@ pub use timeline::{
 
 #[doc(hidden)]
 pub use crate::compat::root::*;
+#[doc(hidden)]
+pub use format::join_names;

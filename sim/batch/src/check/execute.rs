@@ -14,7 +14,7 @@ use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
-use crate::verify::{RunSpec, mismatch};
+use crate::verify::{RunSpec, mismatch, rdrand_note};
 
 /// The result of a check task.
 #[derive(Clone, Debug)]
@@ -43,7 +43,8 @@ impl RegressionTask {
         };
         let (first, again) = (run()?, run()?);
         if again != first {
-            let text = mismatch(seed, &first.trace_hash, &again.trace_hash);
+            let text =
+                mismatch(seed, &first.trace_hash, &again.trace_hash) + &rdrand_note(&self.plan);
             return Err(Error::Nondeterminism(format!("{}: {text}", self.plan.path)));
         }
         Ok(first)

@@ -240,7 +240,7 @@ impl ClientView<'_> {
             _ if is_slow => {
                 Obstacle::new(Unreachable, format!("{node} or the path to it was slow"))
             }
-            _ if is_prompt => delay(format!("{name}'s command was on its way to {node}")),
+            _ if is_prompt => delay(format!("a command of {name} was on its way to {node}")),
             WaitReason::Connection(_) if was_disrupted => {
                 let why = format!("{name} waited for a connection attempt that {node} had missed");
                 Obstacle::new(Unreachable, why).governed_by("dial_timeout")
@@ -255,7 +255,7 @@ impl ClientView<'_> {
             | WaitReason::Element(_)
             | WaitReason::Redirect { .. }
             | WaitReason::Primary
-            | WaitReason::Topology => Obstacle::new(Unexplained, "unexplained"),
+            | WaitReason::Topology => Obstacle::new(Unexplained, "Rebound found no cause"),
         }
     }
 
@@ -279,10 +279,10 @@ impl ClientView<'_> {
         // The client has had no occasion to choose a node since the right one is there.
         if is_silent && command.waiting_since < able.since {
             if let WaitReason::Connection(_) = command.wait_reason {
-                let why = format!("{name} was still connecting to the silent {old}");
+                let why = format!("{name} was still connecting to the unresponsive {old}");
                 return Obstacle::new(StaleClient, why).governed_by("dial_timeout");
             } else if let WaitReason::Reply(_) | WaitReason::Element(_) = command.wait_reason {
-                let why = self.awaiting_timeout(&format!("at the silent {old}"));
+                let why = self.awaiting_timeout(&format!("for the unresponsive {old}"));
                 return Obstacle::new(StaleClient, why).governed_by("command_timeout");
             }
         }
@@ -298,7 +298,7 @@ impl ClientView<'_> {
             let why = if target.is_some_and(|node| state.node(node).shard == self.requests.shard) {
                 format!("{name} was still using {old}")
             } else {
-                format!("{name}'s command was on its way to {old}")
+                format!("a command of {name} was on its way to {old}")
             };
             return Obstacle::new(ClientDelay, why);
         }

@@ -20,6 +20,7 @@ use super::view::{AbleServers, ClientView, ContactOutcome};
 pub(super) fn times(number: u64) -> String {
     match number {
         1 => "once".to_owned(),
+        2 => "twice".to_owned(),
         _ => format!("{} times", grouped(number)),
     }
 }
@@ -55,7 +56,7 @@ impl AttemptFailure {
             AttemptFailure::NotAccepted(host) | AttemptFailure::Unanswered(host) => {
                 (host, "did not answer".to_owned())
             }
-            AttemptFailure::Disconnected(host) => (host, "lost the connection".to_owned()),
+            AttemptFailure::Disconnected(host) => (host, "disconnected".to_owned()),
             AttemptFailure::Rejected(host, error) => {
                 (host, format!("answered {}", error_code(error)))
             }
@@ -116,7 +117,7 @@ impl<'a> ClientView<'a> {
                 let commands = count(total.all, "command");
                 Obstacle::new(
                     ClientDelay,
-                    format!("{name}'s library failed {commands} that it had not sent"),
+                    format!("the library of {name} failed {commands} that it had not sent"),
                 )
             });
         };
@@ -244,7 +245,10 @@ impl<'a> ClientView<'a> {
         let peer = state.name(node);
         let is_silent = state.is_silent(from, node, wait.since);
         let (cause, why) = match (able.nodes.contains(&node), is_silent) {
-            (false, true) => (StaleClient, format!("{name} waited at the silent {peer}")),
+            (false, true) => (
+                StaleClient,
+                format!("{name} waited for the unresponsive {peer}"),
+            ),
             (false, false) => return Some(self.held_obstacle(state, node)),
             (true, true) => (
                 Unreachable,
@@ -256,7 +260,7 @@ impl<'a> ClientView<'a> {
             }
             (true, false) if wait.until <= able.since + self.latency => (
                 ClientDelay,
-                format!("{name}'s command was on its way to {peer}"),
+                format!("a command of {name} was on its way to {peer}"),
             ),
             (true, false) => (
                 Unexplained,
@@ -296,7 +300,7 @@ impl<'a> ClientView<'a> {
             ContactOutcome::Answered(_, Reply::Error(error)) => (
                 ClientDelay,
                 format!(
-                    "{peer} had answered {name}'s handshake or query with {}",
+                    "{peer} had answered a handshake or query of {name} with {}",
                     error_code(error)
                 ),
             ),

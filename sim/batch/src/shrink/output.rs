@@ -2,6 +2,7 @@
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
+use rebound_sim::scenario::{ActionKind, describe_connections};
 use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
@@ -96,9 +97,9 @@ pub(crate) fn describe_step(item: &Value) -> String {
         (None, None) if item["then"] == true => "once the previous step has run".to_owned(),
         (None, None) => "at the start".to_owned(),
     };
-    let after = item.get("after").map_or(String::new(), |after| {
-        format!(" and {} passed", text(after))
-    });
+    let after = item
+        .get("after")
+        .map_or(String::new(), |after| format!(" and after {}", text(after)));
     let wait = item
         .get("wait_for")
         .map_or(String::new(), |wait| match wait.get("node") {
@@ -107,49 +108,67 @@ pub(crate) fn describe_step(item: &Value) -> String {
         });
     let action = item["do"].as_object().and_then(|all| all.iter().next());
     let Some((kind, fields)) = action else {
-        return format!("{when}{after}{wait}, the sequence continues");
+        return format!("{when}{after}{wait}, continue");
     };
     let field = |name: &str| fields.get(name).map(text);
     let what = match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
         ("command" | "send", Some(run)) => {
             let commands: Vec<String> = run.iter().map(text).collect();
             let node = field("node").unwrap_or_default();
-            format!("the operator runs {} on {node}", commands.join(", "))
+            format!("run {} on {node}", commands.join(", "))
         }
         ("exercise", _) => {
             let families = fields.get("families").and_then(Value::as_array);
             let names: Vec<String> = families.into_iter().flatten().map(text).collect();
             if names.is_empty() {
-                "commands of all families start".to_owned()
+                "send commands of all families".to_owned()
             } else {
-                format!("commands of these families start: {}", names.join(", "))
+                format!("send commands of these families: {}", names.join(", "))
             }
         }
         ("sentinel", _) if fields["failover"].is_string() => format!(
-            "a Sentinel is asked for a {} failover",
+            "ask a Sentinel for a {} failover",
             text(&fields["failover"])
         ),
-        ("terminate", _) => format!("{} receives SIGTERM", field("node").unwrap_or_default()),
-        (kind, _) => {
-            let subject = match (field("from"), field("to")) {
-                (Some(from), Some(to)) => format!("connections from {from} to {to} have"),
-                (_, _) => format!("{} has", field("node").unwrap_or_default()),
-            };
-            let phrase = |before: &str, name| {
-                field(name).map_or(String::new(), |it| format!("{before} {it}"))
-            };
-            let (lasts, again) = (
-                phrase(" for", "lasts"),
-                phrase(", and is back after", "restart_after"),
-            );
-            let (version, address) = (phrase(" as", "behaviour"), phrase(" at", "address"));
-            format!(
-                "{subject} a {}{version}{address}{lasts}{again}",
-                kind.replace('_', " ")
-            )
-        }
+        (kind, _) => describe_action(kind, fields),
     };
     format!("{when}{after}{wait}, {what}")
+}
+
+/// Describes an action that sends no commands, from its key and its fields in a scenario.
+fn describe_action(kind: &str, fields: &Value) -> String {
+    let names = |field: &str| -> Vec<String> {
+        let value = &fields[field];
+        let values = value
+            .as_array()
+            .map_or(std::slice::from_ref(value), Vec::as_slice);
+        values
+            .iter()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect()
+    };
+    let target = match (names("from"), names("to")) {
+        (_, to) if to.is_empty() => [names("node"), names("name")].concat().join(", "),
+        (from, to) if from.is_empty() => format!("{} to {}", names("name").concat(), to.join(", ")),
+        (from, to) => describe_connections(from, to, fields["both_ways"] == true),
+    };
+    let mut text =
+        ActionKind::named(kind).map_or_else(|| kind.to_owned(), |kind| kind.instruction(&target));
+    text.extend(fields["direction"].as_str().map(|_| " in one direction"));
+    for (field, lead) in [
+        ("behaviour", "as"),
+        ("address", "at"),
+        ("lasts", "for"),
+        ("restart_after", "and restart it after"),
+    ] {
+        text.extend(
+            fields[field]
+                .as_str()
+                .map(|value| format!(" {lead} {value}")),
+        );
+    }
+    text
 }
 
 /// Formats a scenario with one line per field, and per element of a list of objects.

@@ -222,7 +222,12 @@ impl FaultSearchFindings {
         let found = finding_signatures(&executed.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
             let again = fuzzer.report(&executed.trial)?.trace_hash;
-            check_trace(executed.trial.seed, &executed.report.trace_hash, &again)?;
+            check_trace(
+                &executed.plan,
+                executed.trial.seed,
+                &executed.report.trace_hash,
+                &again,
+            )?;
         }
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(executed.trial.clone(), found.clone())];

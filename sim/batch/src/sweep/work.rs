@@ -13,7 +13,7 @@ use super::detail::SweepDetailSink;
 use crate::error::Error;
 use crate::panics::{catch_run_panic, try_run};
 use crate::pool::{JobOutcome, StopFlag};
-use crate::verify::{check_trace, mismatch};
+use crate::verify::{check_trace, mismatch, rdrand_note};
 
 /// Without `--verify`, a flagged seed is run twice if it is a multiple of this.
 const VERIFY_EVERY: u64 = 64;
@@ -85,7 +85,7 @@ impl SweepJobs<'_> {
             let again = try_run(plan, behaviour, runner, seed)?;
             if again != report {
                 let text = mismatch(seed, &report.trace_hash, &again.trace_hash);
-                return Err(Error::Nondeterminism(text));
+                return Err(Error::Nondeterminism(text + &rdrand_note(plan)));
             }
         }
         tally.add(seed, &report);
@@ -104,6 +104,6 @@ impl SweepJobs<'_> {
     /// If they differ.
     pub fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
         let again = try_run(&self.0.plan, self.0.behaviour, &mut self.runner(), seed)?;
-        check_trace(seed, trace_hash, &again.trace_hash)
+        check_trace(&self.0.plan, seed, trace_hash, &again.trace_hash)
     }
 }

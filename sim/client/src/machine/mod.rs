@@ -191,7 +191,7 @@ impl PendingCommandInfo {
                 host(to)
             ),
             WaitReason::Redial { to, at } => format!(
-                "cannot connect to {}; tries again in {}",
+                "cannot connect to {}, and tries again in {}",
                 host(to),
                 at.since(now)
             ),

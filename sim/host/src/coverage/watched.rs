@@ -137,7 +137,7 @@ impl WatchedLines {
     /// names none of its source files.
     pub fn load(program: &Path, selection: &LineSelection) -> Result<WatchedLines, CoverageError> {
         let load = || {
-            let bytes = fs::read(program::find(program)?);
+            let bytes = fs::read(program::find_server(program)?);
             let bytes = bytes.map_err(|error| format!("cannot be read: {error}"))?;
             WatchedLines::resolve(&bytes, selection)
         };

@@ -10,6 +10,7 @@ use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::scenario::{HostSelector, Plan};
+use rebound_server::text::grouped;
 
 /// With more nodes, attempts are counted per destination, since connecting to every node once is no
 /// storm.
@@ -95,8 +96,8 @@ _ => format!(" beyond its usual {ordinary}"),
 };
 let why = format!(
                 "{initiator} opened {} connections{whereto} within {took}; {} in {} are allowed{beyond}.",
-                allowed + 1,
-                config.max_opened,
+                grouped(allowed as u64 + 1),
+                grouped(config.max_opened.into()),
                 config.within
             );
             RawFinding {

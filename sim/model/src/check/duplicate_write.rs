@@ -155,7 +155,7 @@ impl DuplicateWriteCheck {
     fn describe_retry(&self, repeated: &RepeatedExecution) -> String {
         let name = self.plan.node_name(repeated.node);
         format!(
-            "It was sent again, and {name} executed it although its dataset already contained it."
+            "The command was sent again, and {name} executed it although its dataset already contained it."
         )
     }
 
@@ -216,7 +216,7 @@ mod tests {
         assert_eq!(found[0].at, Time(40));
         assert_eq!(
             found[0].why,
-            "It was sent again, and new executed it although its dataset already contained it. That \
+            "The command was sent again, and new executed it although its dataset already contained it. That \
              happened 2 times. The counter was incremented once per execution."
         );
     }

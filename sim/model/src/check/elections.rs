@@ -5,6 +5,7 @@ use super::prose::{count_votes, join_nodes};
 use super::role_log::RoleTransition;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
+use rebound_server::text::grouped;
 use rebound_server::valkey::{ClusterEvent, NodeId};
 
 /// The elections of one shard during a period without a primary.
@@ -68,7 +69,7 @@ impl ShardElections<'_> {
         if tries.len() > MAX_ATTEMPTS_SHOWN {
             let more = tries.len() - MAX_ATTEMPTS_SHOWN;
             let noun = if more == 1 { "time" } else { "times" };
-            described += &format!(" It tried {more} more {noun}.");
+            described += &format!(" It tried {} more {noun}.", grouped(more as u64));
         }
         described
     }

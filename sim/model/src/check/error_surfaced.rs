@@ -8,6 +8,7 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
+use rebound_server::text::grouped;
 use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
 
 /// The occurrences of one error code.
@@ -62,7 +63,7 @@ impl Check for ErrorSurfacedCheck {
             findings.add(cause, || {
                 let more = match kind.count {
                     1 => format!("The only {} error", kind.code),
-                    count => format!("The first of {count} {} errors", kind.code),
+                    count => format!("The first of {} {} errors", grouped(count), kind.code),
                 };
                 let from = kind
                     .node
@@ -80,9 +81,13 @@ impl Check for ErrorSurfacedCheck {
                     .filter(|_| kind.text == ErrorKind::Other.text());
                 let reply =
                     recording.and_then(|clients| clients.command_error(command.0, command.1));
+                // Only a server's reply starts with a dash, and only that is a quotation.
+                let error = match reply.or(kind.text.strip_prefix('-')) {
+                    Some(reply) => format!("\"{reply}\""),
+                    None => kind.text.to_owned(),
+                };
                 let why = format!(
-                    "{more}: the {subject} got \"{}\"{}{end}.",
-                    reply.unwrap_or(kind.text.trim_start_matches('-')),
+                    "{more}: the {subject} got {error}{}{end}.",
                     from.unwrap_or_default()
                 );
                 RawFinding::of_command(cause, at, command, why)
@@ -121,9 +126,9 @@ impl ErrorSurfacedCheck {
         let text = match outcome {
             CommandOutcome::Error(error) => error.text(),
             CommandOutcome::Served => "",
-            CommandOutcome::Redirect => "a redirect that its library did not follow (further)",
+            CommandOutcome::Redirect => "an unfollowed redirect",
             CommandOutcome::TimedOut => "no reply in time",
-            CommandOutcome::Disconnected => "a lost connection",
+            CommandOutcome::Disconnected => "a connection error",
             CommandOutcome::Unreachable => "no connection",
         };
         let is_reply = matches!(outcome, CommandOutcome::Error(_) | CommandOutcome::Redirect);

@@ -14,6 +14,7 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_engine::{Duration, Time, memory};
 use rebound_scenario::scenario::Plan;
+use rebound_server::text::grouped;
 use rebound_server::valkey::{
     Addr, Command, CommandKind, MessageId, NodeId, ServerEvent, shard_channel_key,
 };
@@ -216,10 +217,12 @@ impl LostMessageCheck {
             None => "to the end".to_owned(),
         };
         format!(
-            "It believed it was subscribed to channel {} from {} {until}, and missed {missed} of \
-             {all} messages. {} accepted the first of them; {then}.",
+            "The client believed it was subscribed to channel {} from {} {until}, and missed {} of \
+             {} messages. {} accepted the first of them; {then}.",
             self.plan.names().channel(subscriber.channel),
             subscriber.since,
+            grouped(missed as u64),
+            grouped(all as u64),
             self.plan.node_name(first.node)
         )
     }
@@ -350,7 +353,7 @@ mod tests {
         assert_eq!(found[0].at, at(6));
         assert_eq!(
             found[0].why,
-            "It believed it was subscribed to channel 3 from 0.002000s to the end, and missed \
+            "The client believed it was subscribed to channel 3 from 0.002000s to the end, and missed \
              1 of 3 messages. old accepted the first of them; its library had lost the connection at \
              0.005000s and was not subscribed again then."
         );

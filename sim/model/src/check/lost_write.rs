@@ -222,8 +222,8 @@ impl LostWriteCheck {
             acknowledged_by,
         } = *acknowledged;
         let what = match writes.count {
-            1 => "It".to_owned(),
-            all => format!("{lost} of its {all} writes are gone. It"),
+            1 => "The command".to_owned(),
+            all => format!("{lost} of its {all} writes are gone. The command"),
         };
         let wait = if cause == Cause::ConfirmedByWait {
             " WAIT then confirmed it."
@@ -267,8 +267,9 @@ mod tests {
     fn the_time_of_an_acknowledgement_is_that_of_its_arrival() {
         let (_, found) = lost(1);
         let arrival = Time(90);
-        let sentence =
-            format!("It was acknowledged by old, whose reply reached the client at {arrival}.");
+        let sentence = format!(
+            "The command was acknowledged by old, whose reply reached the client at {arrival}."
+        );
         assert_eq!(found, [sentence]);
     }
 

@@ -1,6 +1,7 @@
 //! The `no-primary` check: no node, or in a cluster no node of one shard, accepts writes for too
 //! long.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::elections::ShardElections;
@@ -204,7 +205,8 @@ impl NoPrimaryCheck {
     fn idle_nodes(&self, outages: &[&PrimaryOutage]) -> (String, &'static str) {
         let nodes = outages.iter().filter_map(|outage| outage.idle_primary);
         let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
-        names.dedup();
+        let mut seen = BTreeSet::new();
+        names.retain(|name| seen.insert(*name));
         (
             join_nodes(&names),
             if names.len() == 1 { "it" } else { "they" },
@@ -214,7 +216,10 @@ impl NoPrimaryCheck {
     /// Describes the length of an outage and the events at its two ends.
     fn describe_period(&self, outage: &PrimaryOutage, state: &CheckState) -> String {
         let PrimaryOutage { since, until, .. } = *outage;
-        let from = state.role_log.primary_lost_at(since).map(|entry| {
+        // The primaries of several shards can die at the same instant.
+        let is_member = |node| state.primaries.shards().shard_before(since, node) == outage.shard;
+        let lost = state.role_log.primary_lost_among(since, &is_member);
+        let from = lost.map(|entry| {
             let name = self.plan.node_name(entry.node);
             match entry.became {
                 RoleTransition::Dead => format!(", when {name} died"),
@@ -257,6 +262,9 @@ mod tests {
             check.idle_nodes(&[&first, &first]),
             ("old".to_owned(), "it")
         );
-        assert_eq!(check.idle_nodes(&[&first, &second]).1, "they");
+        assert_eq!(
+            check.idle_nodes(&[&first, &second, &first]),
+            ("old and new".to_owned(), "they")
+        );
     }
 }

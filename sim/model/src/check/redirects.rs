@@ -6,6 +6,7 @@ use super::role_log::{RoleLogEntry, RoleTransition};
 use super::{Cause, CheckState};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
+use rebound_server::text::grouped;
 use rebound_server::valkey::{
     ClusterEvent, Command, FailoverState, HashSlot, NodeId, RedirectKind, Role,
 };
@@ -92,29 +93,27 @@ impl<'a> RedirectChainAnalysis<'a> {
     /// Describes the length of the chain and its diagnosis.
     pub(super) fn describe(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
         let hops = self.hops;
-        let counted = match hops.iter().filter(|hop| hop.bounce).count() {
-            0 => format!(
-                "{} redirects in a row, none of them back to a node that had already redirected the command.",
-                hops.len()
-            ),
-            bounces => format!(
-                "{} redirects in a row, {bounces} of them back to a node that had already redirected the command.",
-                hops.len()
-            ),
+        let bounces = match hops.iter().filter(|hop| hop.bounce).count() {
+            0 => "none".to_owned(),
+            bounces => grouped(bounces as u64),
         };
-        format!("{counted} {}", self.describe_one(why))
+        format!(
+            "The command got {} redirects in a row, {bounces} of them back to a node that had already redirected it. {}",
+            grouped(hops.len() as u64),
+            self.describe_one(why)
+        )
     }
 
     fn describe_one(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
         match why {
             RedirectLoopDiagnosis::OwnName(hop) => self.describe_own_name(hop),
             RedirectLoopDiagnosis::HandOver(old, new) => format!(
-                "{} had demoted itself for a failover that was still in progress, and {} had not promoted itself yet: both were replicas, and each sent the client to the other (gate StandaloneRedirect).",
+                "{} had demoted itself for a failover that was still in progress, and {} had not promoted itself yet: both were replicas, and each sent the client to the other.",
                 self.name(*old),
                 self.name(*new)
             ),
             RedirectLoopDiagnosis::MutualReplicas(one, other) => format!(
-                "{} and {} were replicas of each other outside any failover, so each sent the client to the other (gate StandaloneRedirect).",
+                "{} and {} were replicas of each other outside any failover, so each sent the client to the other.",
                 self.name(*one),
                 self.name(*other)
             ),
@@ -138,7 +137,7 @@ impl<'a> RedirectChainAnalysis<'a> {
             RedirectLoopDiagnosis::OwnersDisagree(slot, one, other) => {
                 let (slot, one, other) = (slot.0, self.name(*one), self.name(*other));
                 format!(
-                    "{one} considered {other} the owner of slot {slot}, and {other} considered {one} the owner (gate ClusterRedirect)."
+                    "{one} considered {other} the owner of slot {slot}, and {other} considered {one} the owner."
                 )
             }
             RedirectLoopDiagnosis::SetSlot(slot) => format!(
@@ -228,7 +227,7 @@ impl<'a> RedirectChainAnalysis<'a> {
         format!(
             "The client retried at {}, which sent {} consecutive redirects, the last one to {}{}.",
             self.name(last.from),
-            hops.len(),
+            grouped(hops.len() as u64),
             self.plan.names().listener(last.to),
             down.unwrap_or_default()
         )

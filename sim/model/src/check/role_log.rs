@@ -109,9 +109,19 @@ impl RoleLog {
     /// Returns the change by which a node stopped being a primary at exactly `at`. Unless that is
     /// the start of the run, the node may have been promoted in the same instant.
     pub(super) fn primary_lost_at(&self, at: Time) -> Option<&RoleLogEntry> {
+        self.primary_lost_among(at, &|_| true)
+    }
+
+    /// Like [`primary_lost_at`](Self::primary_lost_at), for the nodes that `is_member` accepts.
+    pub(super) fn primary_lost_among(
+        &self,
+        at: Time,
+        is_member: &dyn Fn(NodeId) -> bool,
+    ) -> Option<&RoleLogEntry> {
         let losses = || {
             self.entries.iter().enumerate().filter(move |(_, entry)| {
                 entry.at == at
+                    && is_member(entry.node)
                     && matches!(entry.became, RoleTransition::Replica | RoleTransition::Dead)
             })
         };

@@ -39,7 +39,7 @@ impl StuckClientCheck {
                 } else {
                     String::new()
                 };
-                let why = format!("It took {took}{late}; {} is allowed.", self.within);
+                let why = format!("The command took {took}{late}; {} is allowed.", self.within);
                 RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
             });
         }
@@ -82,7 +82,7 @@ impl Check for StuckClientCheck {
             findings.mark_affected(cause, unfinished.command.0);
             findings.add(cause, || {
                 let why = format!(
-                    "It was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
+                    "The command was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
                     unfinished.issued_at,
                     unfinished.reason,
                     self.describe_dead_nodes(state)

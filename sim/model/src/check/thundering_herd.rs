@@ -8,6 +8,7 @@ use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
+use rebound_server::text::grouped;
 use rebound_server::valkey::ServerEvent;
 
 pub(super) struct ThunderingHerdCheck {
@@ -46,8 +47,8 @@ impl Check for ThunderingHerdCheck {
             let why = format!(
                 "{} handled {} requests {took}; {} in {} are allowed.",
                 self.plan.node_name(node),
-                u64::from(config.max_requests) + 1,
-                config.max_requests,
+                grouped(u64::from(config.max_requests) + 1),
+                grouped(config.max_requests.into()),
                 config.within
             );
             RawFinding::of_nodes(Cause::Requests, now, why).about_node(node)

@@ -11,6 +11,7 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
+use rebound_server::text::grouped;
 use rebound_server::valkey::NodeId;
 
 /// A period in which a shard has several primaries.
@@ -193,7 +194,7 @@ impl TwoPrimariesCheck {
             let name = self.plan.node_name(*node);
             match writes(node) {
                 0 => format!("none by {name}"),
-                writes => format!("{writes} by {name}"),
+                writes => format!("{} by {name}", grouped(writes)),
             }
         };
         let all: Vec<String> = nodes.iter().map(by).collect();

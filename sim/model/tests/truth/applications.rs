@@ -12,7 +12,7 @@ use crate::truth::sentences::Sentence;
 pub const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::StuckClient],
-        r"It took {d}(?:, and {w} of that after the fault phase ended, at {t})?; {m} is allowed\.",
+        r"The command took {d}(?:, and {w} of that after the fault phase ended, at {t})?; {m} is allowed\.",
         |c| {
             let (_, ended) = c.command()?;
             let (_, ClientEvent::Ended { took, .. }) = ended? else {
@@ -23,7 +23,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::StuckClient],
-        r"It was issued at {t} and is unfinished at the end, {d} after (?:the fault phase ended|that): it {*reason}\.",
+        r"The command was issued at {t} and is unfinished at the end, {d} after (?:the fault phase ended|that): it {*reason}\.",
         |c| {
             let (issued, ended) = c.command()?;
             Some(c.is_printed("t", issued?) && ended.is_none())
@@ -36,7 +36,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::ErrorSurfaced],
-        r#"The (?:first of {n}|only) {code} errors?: the application got "[^"]*"(?: from {a})?\."#,
+        r#"The (?:first of {n}|only) {code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
         |c| {
             let code = c.text("code");
             let failed = c.seen.events().filter(|(_, event)| {
@@ -45,7 +45,7 @@ pub const SENTENCES: &[Sentence] = &[
             let told = c
                 .words
                 .name("n")
-                .map_or(Some(1), |n| n.as_str().parse().ok())?;
+                .map_or(Some(1), |n| n.as_str().replace(',', "").parse().ok())?;
             let failed: Vec<&(Time, Event)> = failed.collect();
             let (at, Event::Client(_, ClientEvent::Ended { from, .. })) = failed.first()? else {
                 return None;
@@ -57,7 +57,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::DuplicateWrite],
-        r"It was sent again, and {a} executed it although its dataset already contained it\.",
+        r"The command was sent again, and {a} executed it although its dataset already contained it\.",
         |c| {
             let first = *c.repetitions()?.first()?;
             Some(first.0 == Time(c.finding.at_ns) && Some(first.1) == c.node("a"))
@@ -98,7 +98,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostMessage],
-        r"It believed it was subscribed to channel {c} from {s} (?:until {u}|to the end), and missed {m} of {n} messages\.",
+        r"The client believed it was subscribed to channel {c} from {s} (?:until {u}|to the end), and missed {m} of {n} messages\.",
         |c| {
             let missed = c.messages()?;
             let lost = missed.iter().filter(|(.., heard)| !heard);

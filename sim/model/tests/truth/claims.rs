@@ -21,7 +21,7 @@ impl Claim<'_> {
     }
 
     pub fn number(&self, name: &str) -> Option<u64> {
-        self.text(name).parse().ok()
+        self.text(name).replace(',', "").parse().ok()
     }
 
     pub fn node(&self, name: &str) -> Option<NodeId> {

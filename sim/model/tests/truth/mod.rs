@@ -216,10 +216,10 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         |why| why.replacen("1 redirects", "2 redirects", 1),
     ),
     ("denies that it went back", CheckId::Bounce, |why| {
-        let end = why.find("command. ").map_or(0, |at| at + "command. ".len());
+        let end = why.find(" it. ").map_or(0, |at| at + " it. ".len());
         format!(
-            "{} redirects in a row, none of them back to a node that had already redirected the command. {}",
-            why.split(' ').next().unwrap_or(""),
+            "The command got {} redirects in a row, none of them back to a node that had already redirected it. {}",
+            why.split(' ').nth(3).unwrap_or(""),
             &why[end..]
         )
     }),
@@ -227,14 +227,14 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         "blames the target for the failover",
         CheckId::Bounce,
         |why| {
-            let (counted, rest) = why.split_once(" command. ").unwrap_or(("", why));
-            format!("{counted} command. {}", swapped(rest, "old", "new"))
+            let (counted, rest) = why.split_once(" it. ").unwrap_or(("", why));
+            format!("{counted} it. {}", swapped(rest, "old", "new"))
         },
     ),
     ("forgets the failover", CheckId::Bounce, |why| {
-        match why.split_once(" command. ") {
+        match why.split_once(" it. ") {
             Some((counted, _)) => format!(
-                "{counted} command. old and new were replicas of each other outside any failover, so each sent the client to the other (gate StandaloneRedirect)."
+                "{counted} it. old and new were replicas of each other outside any failover, so each sent the client to the other."
             ),
             None => why.to_owned(),
         }

@@ -29,17 +29,17 @@ pub type Sentence = (
 const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::Bounce],
-        r"{n} redirects in a row, none of them back to a node that had already redirected the command\.",
+        r"The command got {n} redirects in a row, none of them back to a node that had already redirected it\.",
         |c| Some(c.number("n")? == c.hops() && c.bounces() == 0),
     ),
     (
         &[CheckId::Bounce],
-        r"{n} redirects in a row, {m} of them back to a node that had already redirected the command\.",
+        r"The command got {n} redirects in a row, {m} of them back to a node that had already redirected it\.",
         |c| Some(c.number("n")? == c.hops() && c.number("m")? == c.bounces() && c.bounces() > 0),
     ),
     (
         &[CheckId::Bounce],
-        r"{a} had demoted itself for a failover that was still in progress, and {b} had not promoted itself yet: both were replicas, and each sent the client to the other \(gate StandaloneRedirect\)\.",
+        r"{a} had demoted itself for a failover that was still in progress, and {b} had not promoted itself yet: both were replicas, and each sent the client to the other\.",
         |c| {
             let (old, new) = (c.text("a"), c.text("b"));
             let in_progress = FailoverState::InProgress.name();
@@ -81,7 +81,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"{a} and {b} were replicas of each other outside any failover, so each sent the client to the other \(gate StandaloneRedirect\)\.",
+        r"{a} and {b} were replicas of each other outside any failover, so each sent the client to the other\.",
         |c| {
             let outside = |hop: &str| hop.starts_with("replica") && !hop.contains("failover");
             let (a, b) = (c.text("a"), c.text("b"));
@@ -138,7 +138,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"{a} considered {b} the owner of slot {n}, and {c} considered {d} the owner \(gate ClusterRedirect\)\.",
+        r"{a} considered {b} the owner of slot {n}, and {c} considered {d} the owner\.",
         |c| {
             let (a, b) = (c.text("a"), c.text("b"));
             let there = (a, b) == (c.text("d"), c.text("c"));
@@ -184,7 +184,7 @@ const SENTENCES: &[Sentence] = &[
     }),
     (
         &[CheckId::LostWrite],
-        r"({k} of its {n} writes are gone\. )?It was acknowledged by {a}, whose reply reached the client at {t}\.",
+        r"({k} of its {n} writes are gone\. )?The command was acknowledged by {a}, whose reply reached the client at {t}\.",
         |c| {
             let (at, client_event) = c.command()?.1?;
             let ClientEvent::Ended {
@@ -365,7 +365,7 @@ const SENTENCES: &[Sentence] = &[
                 let count = if count == "none" {
                     Some(0)
                 } else {
-                    count.parse().ok()
+                    count.replace(',', "").parse().ok()
                 };
                 let of = c
                     .seen

@@ -59,7 +59,12 @@ fn hops_signature(finding: &Finding) -> Option<String> {
 
 impl fmt::Display for FindingSignature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} by {}", self.check.name(), self.cause)?;
+        let by = if self.cause.starts_with("by-") {
+            ""
+        } else {
+            "by "
+        };
+        write!(f, "{} {by}{}", self.check.name(), self.cause)?;
         match &self.hops {
             Some(hops) => write!(f, ", redirected by {hops}"),
             None => Ok(()),

@@ -1,11 +1,13 @@
 //! The wording of actions and their targets, derived from their descriptions.
 
+use std::collections::BTreeSet;
+
 use rebound_server::sentinel::SentinelCommand;
 use rebound_server::valkey::{Addr, Command};
 
-use super::action::{ActionTarget, SentinelAction, SentinelTarget, TimelineAction};
+use super::action::{ActionKind, ActionTarget, SentinelAction, SentinelTarget, TimelineAction};
 use super::dns::DnsFault;
-use super::plan::{HostSelector, Paths, Plan, SENTINEL};
+use super::plan::{HostSelector, PathFault, Paths, Plan, SENTINEL};
 use super::request::{cluster_id, request};
 use super::zones::OUTSIDE;
 
@@ -13,21 +15,77 @@ impl TimelineAction {
     /// Describes the action in a few words, such as `FAILOVER on old` or `crash new`.
     #[doc(hidden)]
     pub fn text(&self, plan: &Plan) -> String {
-        let verb = match command_texts(plan, self) {
-            Some(commands) => format!("{} on", commands.join("; ")),
-            None => self.kind().name().to_owned(),
-        };
-        let object = if let ActionTarget::Paths(_) = self.target() {
-            // A list of paths can be longer than a line.
-            self.duration().map(|lasts| format!("for {lasts}"))
+        let target = if let ActionTarget::Paths(paths) = self.target() {
+            let names = paths
+                .ends
+                .iter()
+                .map(|(from, to)| (selector_name(plan, *from), selector_name(plan, *to)));
+            let (from, to) = names.unzip();
+            describe_connections(from, to, paths.both_ways)
+        } else if let TimelineAction::Dns(DnsFault::Removed(record), _) = *self {
+            plan.dns().records[record].short_name().to_owned()
         } else {
-            self.target().name(plan)
+            self.target().name(plan).unwrap_or_default()
         };
-        let words = [verb].into_iter().chain(object);
-        let words: Vec<String> = words
-            .chain(detail_phrases(plan, &self.parts()[0]))
-            .collect();
-        words.join(" ")
+        let mut phrases = vec![match command_texts(plan, self) {
+            Some(commands) => format!("{} on {target}", commands.join("; ")),
+            None => self.kind().instruction(&target),
+        }];
+        phrases.extend(detail_phrases(plan, &self.parts()[0]));
+        if self.kind().description().duration_field == Some("lasts") {
+            phrases.extend(self.duration().map(|lasts| format!("for {lasts}")));
+        }
+        phrases.join(" ")
+    }
+}
+
+impl ActionKind {
+    /// Words this action on `target` in the imperative, such as `fill the disk of old`.
+    pub fn instruction(self, target: &str) -> String {
+        match self {
+            ActionKind::Point
+            | ActionKind::Cut
+            | ActionKind::Reset
+            | ActionKind::Pause
+            | ActionKind::Crash
+            | ActionKind::Restart
+            | ActionKind::Terminate => format!("{} {target}", self.name()),
+            ActionKind::Command | ActionKind::Send => format!("run commands on {target}"),
+            ActionKind::Sentinel => "ask a Sentinel for a failover".to_owned(),
+            ActionKind::Clog => format!("stall {target}"),
+            ActionKind::Spike => format!("add latency to {target}"),
+            ActionKind::Loss => format!("drop some packets of {target}"),
+            ActionKind::Refuse => format!("make {target} refuse connections"),
+            ActionKind::Slow => format!("slow down {target}"),
+            ActionKind::HostDown => format!("power off {target}"),
+            ActionKind::JumpClock => format!("make the clock of {target} jump"),
+            ActionKind::Exercise => "send generated commands".to_owned(),
+            ActionKind::FillDisk => format!("fill the disk of {target}"),
+            ActionKind::SlowDisk => format!("slow down the disk of {target}"),
+            ActionKind::DnsDown => "take DNS down".to_owned(),
+            ActionKind::SlowDns => "slow down DNS".to_owned(),
+            ActionKind::RemoveRecord => format!("remove the DNS record of {target}"),
+            ActionKind::Wait => "wait".to_owned(),
+        }
+    }
+}
+
+/// Names the connections that the hosts `from` open to the hosts `to`.
+#[doc(hidden)]
+pub fn describe_connections(from: Vec<String>, to: Vec<String>, both_ways: bool) -> String {
+    const MAX_NAMED: usize = 3;
+    let [from, to] = [from, to].map(|names| {
+        let names = Vec::from_iter(BTreeSet::from_iter(names));
+        if names.len() > MAX_NAMED {
+            format!("{} (and {} others)", names[0], names.len() - 1)
+        } else {
+            names.join(", ")
+        }
+    });
+    if both_ways {
+        format!("the connections between {from} and {to}")
+    } else {
+        format!("the connections from {from} to {to}")
     }
 }
 
@@ -75,8 +133,10 @@ fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
     if let TimelineAction::Point(_, nodes) = action {
         let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
         vec![format!("to {}", nodes.join(", "))]
-    } else if let TimelineAction::Dns(DnsFault::Removed(record), _) = *action {
-        vec![plan.dns().records[record].short_name().to_owned()]
+    } else if let TimelineAction::Paths(_, PathFault::Cut(Some(_)) | PathFault::Clog(Some(_)), _) =
+        action
+    {
+        vec!["in one direction".to_owned()]
     } else if let TimelineAction::RestartWith(_, changes) = action {
         let version = changes.version.as_ref().map(|it| format!("as {}", it.name));
         let host = changes

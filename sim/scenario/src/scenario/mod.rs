@@ -54,6 +54,8 @@ pub use action::{
     ActionClass, ActionDescription, ActionKind, ActionTarget, ProgramAction, RequiredProcessState,
     SentinelAction, SentinelTarget, TimelineAction, UntimedForm,
 };
+#[doc(hidden)]
+pub use action_text::describe_connections;
 pub use budget::EventBudgetRates;
 pub use config_line::{quote_config_word, split_config_line};
 pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};

@@ -216,6 +216,12 @@ impl<'a> DisplayNames<'a> {
         nodes.chain(groups).chain(sentinels).max().unwrap_or(0)
     }
 
+    /// Returns `false` for a program without a scenario, whose only node is a placeholder.
+    #[doc(hidden)]
+    pub fn has_servers(&self) -> bool {
+        self.scenario() != super::programs::NO_SCENARIO
+    }
+
     /// Returns the number of nodes.
     pub fn nodes(&self) -> usize {
         self.plan.nodes.len()

@@ -107,7 +107,7 @@ impl ConsumerTraffic<'_> {
             )
         });
         let description = format!(
-            "It waited for \"{}\", and {what} at {since}. The consumer never resumed in the remaining {}{writable}.",
+            "The client waited for \"{}\", and {what} at {since}. The consumer never resumed in the remaining {}{writable}.",
             self.key,
             until.since(since)
         );

@@ -9,6 +9,7 @@ use rebound_engine::{CompactSort, Time};
 use rebound_sim::check::RawFinding;
 use rebound_sim::results::{Cause, ReadOrWrite};
 use rebound_sim::scenario::Plan;
+use rebound_sim::text::grouped;
 use rebound_sim::trace::ClientOutage;
 
 use super::commands::ClientCommands;
@@ -264,8 +265,10 @@ impl<'a> SubscriptionJudge<'a> {
             "channel"
         };
         let why = format!(
-            "It subscribed to {noun} {target} at {}, and missed {lost} of {owed} messages. {} accepted the first of them; {state}.",
+            "The client subscribed to {noun} {target} at {}, and missed {} of {} messages. {} accepted the first of them; {state}.",
             parts[0].since,
+            grouped(lost as u64),
+            grouped(owed as u64),
             name(publisher)
         );
         let command = self.all.identify(self.all.command_of(parts[0].attempt)?);

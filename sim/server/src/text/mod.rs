@@ -1,13 +1,16 @@
-//! Escaping, quoting, masking and spelling suggestions for user-supplied text in messages.
+//! Text in messages: escaping, quoting, masking, counts and spelling suggestions.
 
 mod escape;
 mod file_name;
+mod number;
 mod secrets;
 mod shell;
 mod suggest;
 
 pub use escape::{escape, is_unprintable, truncate};
 pub use file_name::portable_file_name;
+#[doc(hidden)]
+pub use number::grouped;
 #[doc(hidden)]
 pub use secrets::{MIN_SECRET_BYTES, excerpt, mask_secret_bytes, mask_secrets, register_secret};
 pub use shell::{shell_path, shell_word};

@@ -205,9 +205,27 @@ impl DiagramBuilder {
         }
     }
 
-    /// Adds a note for each finding, except those about clients that are not shown.
+    /// Adds a note for each finding, except those about clients that are not shown. A condensed
+    /// diagram has one note for all of a client's findings with the same cause.
     fn add_findings(&mut self, report: &RunReport) {
-        for finding in &report.findings {
+        let window = self.filter.from..self.filter.until;
+        let findings = report
+            .findings
+            .iter()
+            .filter(|finding| window.contains(&Time(finding.at_ns)));
+        let mut kinds: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (index, finding) in findings.clone().enumerate() {
+            kinds
+                .entry((finding.check, &finding.cause, &finding.client))
+                .or_default()
+                .push(index);
+        }
+        for (index, finding) in findings.enumerate() {
+            let alike = &kinds[&(finding.check, &finding.cause, &finding.client)];
+            let is_folded = self.filter.condensed && finding.client.is_some() && alike.len() > 1;
+            if is_folded && alike[0] != index {
+                continue;
+            }
             let client = finding.client_id();
             if client.is_some_and(|client| !self.shows_client(client)) {
                 continue;
@@ -219,6 +237,15 @@ impl DiagramBuilder {
             let mut label = format!("FINDING: {}", finding.check.name());
             if let Some(command) = &finding.command {
                 label.push_str(&format!(", {command}"));
+            }
+            if is_folded {
+                let causes = report.causes.get(finding.check.name());
+                let count = causes.and_then(|causes| causes.get(&finding.cause));
+                let total = count.map_or(alike.len() as u64, |count| count.findings);
+                label.push_str(&format!(
+                    " (1 of {} in the run)",
+                    crate::format::grouped(total)
+                ));
             }
             self.entries.push(CandidateDiagramRow {
                 order: u64::MAX,

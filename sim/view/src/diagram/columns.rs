@@ -42,7 +42,7 @@ pub(super) fn select_columns(
     }
     let wanted = builder.filter.nodes.as_ref();
     let every = (0..names.nodes() as u16).map(NodeId);
-    let few = names.nodes() <= 2;
+    let few = names.nodes() <= 2 && names.has_servers();
     let nodes: Vec<_> = every
         .filter(|node| {
             shown.contains(&ColumnSubject::Host(HostRole::Node(*node)))

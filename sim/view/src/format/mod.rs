@@ -33,7 +33,8 @@ pub fn short_span(nanos: u64) -> String {
 }
 
 /// Joins names as `a`, `a and b` or `a, b and c`. More than six become five and a count.
-pub(super) fn join_names(names: &[String]) -> String {
+#[doc(hidden)]
+pub fn join_names(names: &[String]) -> String {
     const NAMED: usize = 5;
     match names {
         [] => String::new(),
@@ -64,15 +65,7 @@ pub fn join_or_count(nodes: &[impl AsRef<str>], separator: &str) -> String {
 
 /// Formats `1234567` as `1,234,567`.
 pub fn grouped(n: u64) -> String {
-    let digits = n.to_string();
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
+    rebound_sim::text::grouped(n)
 }
 
 /// Formats a replication ID. Real ones are 40 hexadecimal digits. Here `replid-1.2` is the second

@@ -163,6 +163,7 @@ impl StoryFilter {
             })
         };
         self.kinds.contains(&kind)
+            && (kind != StoryKind::Node || names.has_servers())
             && self.clients.as_ref().is_none_or(chosen)
             && self
                 .nodes

@@ -247,16 +247,16 @@ impl EventSentenceWriter<'_> {
         match verdict {
             GateVerdict::Passed => append!(text, ": it passes all gates"),
             GateVerdict::Redirected(gate, to) => {
-                append!(text, ": gate ", gate.name(), " redirects it to ", to);
+                append!(text, " and redirects it to ", to);
                 append!(text, ", because ", name, " is ", is, " and ");
                 return append_redirect_reason(gate, kind, status, node, text);
             }
             GateVerdict::Postponed(gate) => {
-                append!(text, ": gate ", gate.name(), " postpones it");
+                append!(text, " and postpones it");
                 append!(text, ", because ", why_postponed(gate, status, node));
             }
             GateVerdict::Rejected(gate, error) => {
-                append!(text, ": gate ", gate.name(), " rejects it with ");
+                append!(text, " and rejects it with ");
                 append!(text, error.text(), ", because ", why_rejected(gate, error));
             }
         }

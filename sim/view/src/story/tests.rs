@@ -226,7 +226,7 @@ fn a_redirect_names_its_gate_and_why() {
         issued(1, CommandKind::Get),
         gate(OLD, (1, CommandKind::Get), redirected, handing_over()),
     ]);
-    let why = "gate StandaloneRedirect redirects it to new:6379, because old is a replica of new, \
+    let why = "and redirects it to new:6379, because old is a replica of new, \
                failover-in-progress, link down and the client sent CLIENT CAPA redirect";
     let lines = story_of(&events);
     assert_eq!(
@@ -447,7 +447,7 @@ fn operator_commands_are_shown_with_their_replies() {
         story_of(&events),
         [
             "old answers the operator's REPLICAOF: +OK",
-            "old handles SET from the operator: gate ClientPause postpones it, because of CLIENT \
+            "old handles SET from the operator and postpones it, because of CLIENT \
              PAUSE (old is a primary)",
         ]
     );
@@ -549,10 +549,10 @@ fn postponed_commands_are_followed() {
     assert_eq!(
         story_of(&events)[1..],
         [
-            "old handles SET #0 from app/0: gate ClientPause postpones it, because writes are \
+            "old handles SET #0 from app/0 and postpones it, because writes are \
              paused for the failover (old is a primary, waiting-for-sync)",
             "old retries 1 postponed command",
-            "old retries SET #0 of app/0: gate StandaloneRedirect postpones it, because \
+            "old retries SET #0 of app/0 and postpones it, because \
              its failover is in progress (old is a replica, \
              failover-in-progress, link down)",
         ]

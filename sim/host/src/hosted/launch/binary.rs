@@ -27,7 +27,7 @@ use super::probe::ProbedProgram;
 use super::run_files::{self, write_error};
 use super::setting_table;
 use crate::coverage::WatchedLines;
-use crate::program::{binary_hash, find};
+use crate::program::{binary_hash, find_server};
 use crate::script_folder::ScriptFolder;
 use crate::{DebuggerAttachPoint, NodeScript, ServerBinarySelection};
 
@@ -118,7 +118,7 @@ impl VerifiedServerBinary {
         let problem = |why: String| {
             ServerError::new(format!("--server {}: the program {why}", given.display()))
         };
-        let program = find(given).map_err(problem)?;
+        let program = find_server(given).map_err(problem)?;
         let directory = run_files::create_directory()?;
         let failed = |error: KernelError| {
             if let KernelError::NotHosted { output, .. } = &error {

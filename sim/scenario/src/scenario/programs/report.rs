@@ -51,6 +51,15 @@ impl ProgramReport {
     pub fn short_hash(&self) -> &str {
         self.hash.get(..8).unwrap_or(&self.hash)
     }
+
+    /// Returns the warning that the processor cannot hide `RDRAND`. Every program on such a machine
+    /// has it, but it matters only if a repeated run differs.
+    #[doc(hidden)]
+    pub fn rdrand_warning(&self) -> Option<&String> {
+        self.warnings
+            .iter()
+            .find(|warning| warning.ends_with("RDRAND instruction"))
+    }
 }
 
 /// Splits one of [`Plan::override_texts`] into an option and its value, if it concerns programs.
