@@ -1,15 +1,13 @@
 //! `rebound run`: runs a scenario once and explains its findings.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use itertools::Itertools;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{
-    Cause, Finding, FindingsOfCause, RunExtensions, RunReport, StepReport, Verdict,
-};
+use rebound_sim::results::{Cause, Finding, RunExtensions, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
@@ -18,11 +16,11 @@ use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, affected, chain, events, figure_rows, finding_background, grouped,
+    RunOrSweepMetrics, abridged, chain, events, figure_rows, finding_background, grouped,
     not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::{
-    Abbreviations, OneScreenReport, SummaryOpening, model_limits, outages, paragraph, short_time,
+    Abbreviations, OneScreenReport, SummaryOpening, findings, model_limits, outages, paragraph,
     warnings,
 };
 use crate::render::text::{executions, latency, programs};
@@ -266,6 +264,7 @@ fn add_body(
     layout.required(unused_choices_row(&report.unmet_choices));
     if out.verbose() {
         layout.required(programs::approximations_row(&context.extensions.programs));
+        layout.required(programs::processor_row(&context.extensions.programs));
         layout.required(verbose_details(report));
     } else {
         layout.optional(4, latency::outages(&report.groups));
@@ -289,13 +288,13 @@ fn add_body(
 
 /// Adds the phases of the longest outage, and those of the other client groups if they fit.
 fn add_outages(layout: &mut OneScreenReport, out: &Output, context: &RunOutputExtras<'_>) {
-    let all = outages::notable(&context.explanation).iter();
-    let mut texts = all.map(|outage| outages::text(outage, out.verbose(), &context.names));
+    let all = outages::distinct(&context.explanation).into_iter();
+    let mut texts = all.map(|outage| outage.text(out.verbose(), &context.names));
     layout.required(texts.next().unwrap_or_default());
     texts.for_each(|text| layout.optional(6, text));
 }
 
-/// Adds the outages and the most harmful finding, and a line for the other checks.
+/// Adds the outages and the most harmful finding, and then the other findings.
 fn add_causes(
     layout: &mut OneScreenReport,
     out: &Output,
@@ -323,21 +322,24 @@ fn add_causes(
         layout.required(paragraph(&context.names.apply(&cause), ""));
     }
     layout.required(truncate(&explain(finding)));
-    let name = |group: &FindingsOfCause<'_>| {
-        let finding = group.findings[0];
-        format!("{} ({})", finding.check.name(), finding.cause)
-    };
-    if !others.is_empty() {
-        let names = others.iter().map(name).join(", ");
-        layout.optional(0, paragraph(&format!("Also found: {names}."), ""));
-    }
     if !finding.check.description().follows_outage {
         add_outages(layout, out, context);
     }
-    let worst = causes.iter().map(|group| group.worst_first()[0]);
-    for finding in worst.unique_by(|it| it.check.name()).skip(1) {
-        layout.optional(5, explain(finding));
-    }
+    let mut explained_checks = BTreeSet::from([finding.check]);
+    let further = others.iter().map(|group| {
+        let worst = group.worst_first()[0];
+        let another = if worst.check == finding.check {
+            "another "
+        } else {
+            ""
+        };
+        let name = format!("{another}{} ({})", worst.check.name(), worst.cause);
+        (
+            name,
+            explained_checks.insert(worst.check).then(|| explain(worst)),
+        )
+    });
+    layout.further_findings(5, further);
 }
 
 /// Describes a bad state that never ends, unless it is the `main` finding and that comes first.
@@ -443,12 +445,10 @@ fn explain_in_run(
 
 /// Returns a finding's heading and its explanation, after a blank line.
 pub fn explain(out: &Output, finding: &Finding, names: &Abbreviations) -> String {
-    let subjects: String = affected(finding).map(|part| format!(", {part}")).collect();
-    let subjects = names.apply(&subjects);
     format!(
-        "\n{} at {}{subjects}\n{}",
+        "\n{} {}\n{}",
         out.paint(Style::Bold, finding.check.name()),
-        short_time(finding.at_ns),
-        paragraph(&names.apply(&finding.why), "  ")
+        names.apply(&findings::circumstances(finding)),
+        paragraph(&names.explanation(finding), "  ")
     )
 }

@@ -20,7 +20,7 @@ test("they share time, clients and filter", async () => {
   assert.equal(await pictures.count(), 2);
   const [broken, cured] = await page.locator(".event").allTextContents();
   assert.match(broken, /^readers\/2 receives -REDIRECT/);
-  assert.match(cured, /^1\.319855s old handles GET #136 from readers\/2: gate StandaloneRedirect postpones it/);
+  assert.match(cured, /^1\.319855s old handles GET #136 from readers\/2 and postpones it/);
   const heads = page.locator("#states thead th");
   assert.deepEqual(await heads.allTextContents(), ["Who", "8.0.0-rc1", "merged"]);
   const readers = page.locator("#states tr", { hasText: "readers/2" });

@@ -49,7 +49,7 @@ test("a run holds in every view", () => holds(browser, path, "run"));
 test("a run is whole without scripts", async () => {
   const { page, close } = await open(browser, path, { javaScriptEnabled: false });
   const text = await page.locator("main").innerText();
-  for (const part of ["flagged by bounce, connection-storm", "bounce at 3.321264s, arrivals/8, SET #0", "The diagram needs scripts"]) {
+  for (const part of ["flagged by bounce, connection-storm", "bounce from 1.32s for 2s, readers/2, GET #136", "The diagram needs scripts"]) {
     assert.ok(text.includes(part), part);
   }
   await close();
@@ -58,7 +58,7 @@ test("a run is whole without scripts", async () => {
 test("it begins at the first bounce, and steps forward and back", async () => {
   const { page, complaints, close } = await drawn();
   const begun = await place(page);
-  assert.match(await event(page), /^readers\/2 receives -REDIRECT .*Decided at .* gate StandaloneRedirect redirects it to/);
+  assert.match(await event(page), /^readers\/2 receives -REDIRECT .*Decided at .* and redirects it to/);
   assert.equal(await page.locator("#chosen li").first().textContent(), "readers/2 ×");
   await page.locator("#forward").click();
   const next = await place(page);
@@ -103,6 +103,7 @@ test("a link leads to an instant and a client, and the address follows", async (
   await page.waitForFunction(() => /^#t=1\.36[23]\d{6}s&span=3ms&client=readers\/1/.test(location.hash));
   const written = (await page.evaluate(() => location.hash)).slice(3, 11);
   assert.ok((await place(page)).startsWith(written), written);
+  await page.locator(".alike > summary").first().click();
   const finding = page.locator("article", { hasText: "readers/1" }).getByRole("link", { name: "Show it in the diagram" }).first();
   await finding.click();
   await page.waitForFunction(() => document.getElementById("place").textContent.startsWith("1.36295"));
@@ -252,7 +253,7 @@ test("the pointer is told of the event and the gate that decided", async () => {
   await frame(page);
   await point([0.3]);
   const all = [...seen].join("\n");
-  assert.match(all, /receives -REDIRECT .*Decided at .* gate StandaloneRedirect redirects it/);
+  assert.match(all, /receives -REDIRECT .*Decided at .* and redirects it/);
   assert.match(all, /failover-in-progress to new, 1\.\d+s to 3\.\d+s/);
   assert.match(all, /other clients, .* to .*: \d+ (request|redirect|BOUNCE)/);
   assert.deepEqual(complaints, []);

@@ -113,17 +113,17 @@ fn a_flagged_run_shows_the_chain_and_the_replay_command() {
     for part in [
         "handover-slow under 8.0.0-rc1, seed 3: flagged",
         "  writes       0 lost, 0 executed twice",
-        "\nbounce at ",
+        "\nbounce from ",
         "old → new:6379          replica, failover-in-progress, link down",
         "new → old:6379  BOUNCE  replica, link up",
         " more hops\n",
         " more like it; ",
-        "(gate StandaloneRedirect)",
+        "both were replicas",
     ] {
         assert!(out.contains(part), "{part}: {out}");
     }
     assert!(out.lines().all(|line| line.chars().count() <= 100), "{out}");
-    assert_eq!(out.matches("\nbounce at ").count(), 2);
+    assert_eq!(out.matches("\nbounce from ").count(), 2);
 
     let last = out.lines().last().expect("a last line");
     let pasted = lab.shell(last);
@@ -150,7 +150,7 @@ fn the_story_of_a_bounce_is_short_and_complete() {
         "hands over to new (failover-in-progress)",
         "FAULT: its path to new is clogged",
         "no node is a primary, since new is a replica of old",
-        "gate StandaloneRedirect redirects it to new:6379, because old is a replica of new",
+        "and redirects it to new:6379, because old is a replica of new",
         "the client sent CLIENT CAPA redirect",
         "; the pause is checked only later",
         "back to old: BOUNCE (old had already redirected it)",

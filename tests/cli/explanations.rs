@@ -122,7 +122,7 @@ fn a_replica_without_a_password_is_refused_at_each_attempt() {
 fn a_worker_without_a_timeout_waits_at_the_silent_primary() {
     assert_says(
         "worker-without-timeout",
-        &["worker waited at the silent a, because it has no timeout (command_timeout)"],
+        &["worker waited for the unresponsive a, because it has no timeout (command_timeout)"],
     );
     let findings = &report("worker-without-timeout")["findings"];
     let checks = findings.as_array().unwrap().iter().map(|it| &it["check"]);
@@ -210,7 +210,7 @@ fn a_connection_stays_with_its_node_when_the_name_moves() {
     );
     let outage = lab.json(&["run", "s.json"]).1["outages"][0].to_string();
     assert!(outage.contains("kept its connection to a, although db"));
-    assert!(!outage.contains("unexplained"), "{outage}");
+    assert!(!outage.contains("found no cause"), "{outage}");
 }
 
 #[test]

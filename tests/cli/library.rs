@@ -24,7 +24,7 @@ fn a_copied_binary_runs_the_first_example_in_an_empty_directory() {
     assert!(copy.status().expect("cp").success());
     let ended = lab.shell("./rebound run handover-slow");
     assert_eq!(ended.code, 1, "{}", ended.stderr);
-    assert!(ended.stdout.contains("\nbounce at "), "{}", ended.stdout);
+    assert!(ended.stdout.contains("\nbounce from "), "{}", ended.stdout);
     let replay = printed_command(&ended.stdout);
     assert!(replay.starts_with("rebound replay handover-slow --seed 1"));
     let replayed = lab.shell(&format!("./{replay}"));
@@ -40,6 +40,9 @@ fn the_list_has_one_line_for_each_scenario_file() {
 
     let lab = Lab::empty();
     let text = lab.run(&["scenarios"]).stdout;
+    for line in text.lines() {
+        assert!(line.len() <= 100, "shorten the first sentence: {line}");
+    }
     let rows = text.lines().filter_map(|line| line.strip_prefix("  "));
     let mut listed: Vec<&str> = rows.filter_map(|row| row.split(' ').next()).collect();
     listed.sort_unstable();

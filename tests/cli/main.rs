@@ -39,6 +39,7 @@ mod skipped;
 mod spellings;
 mod states;
 mod stories;
+mod summaries;
 mod swarm;
 mod sweeps;
 mod tui;

@@ -129,10 +129,10 @@ fn a_run_under_several_behaviours_shows_where_they_diverge() {
         .expect("a section");
     let (parting, _) = parting.split_once("</section>").expect("its end");
     for part in [
-        "<li>under 8.0.0-rc1, <strong>old</strong> handles GET #11 from app/7: gate \
-         StandaloneRedirect redirects it to new:6379",
-        "<li>under merged, <strong>old</strong> handles GET #11 from app/7: gate \
-         StandaloneRedirect postpones it",
+        "<li>under 8.0.0-rc1, <strong>old</strong> handles GET #11 from app/7 and \
+         redirects it to new:6379",
+        "<li>under merged, <strong>old</strong> handles GET #11 from app/7 and \
+         postpones it",
     ] {
         assert!(parting.contains(part), "{parting}");
     }
@@ -473,7 +473,7 @@ fn flagged_and_clean_runs_are_contrasted() {
     assert_eq!(outage["less"], 90_000, "{outage}");
     sweep["verdicts"] = serde_json::json!({"clean": 900, "flagged": 100, "inconclusive": 0});
     lab.write("sweep.json", &sweep.to_string());
-    let html = page("<td>less than a clean one in 100 % of pairs</td>");
+    let html = page("<td>less than a clean one in 100% of pairs</td>");
     assert!(html.contains("<th scope=\"row\">longest write outage</th>"));
     assert!(!html.contains("<th scope=\"row\">longest chain</th>"));
     assert!(html.contains("rebound cause scenarios/clean-failover.json --seed 25"));

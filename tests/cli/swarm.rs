@@ -29,11 +29,12 @@ fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
     for part in [
         "searched with seeds 0..20: flagged",
         "  coverage ",
-        "never ",
         "  needs ",
     ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }
+    let heading = ended.stdout.lines().nth(2).unwrap_or_default();
+    assert!(heading.ends_with("first seed  found"), "{}", ended.stdout);
     let lines = ended.stdout.lines();
     let again: Vec<&str> = lines
         .filter(|line| line.starts_with("rebound run "))

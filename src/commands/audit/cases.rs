@@ -5,6 +5,7 @@ use rebound_batch::audit::{AuditFinding, AuditReport};
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::audit as wording;
+use crate::render::text::summary::Abbreviations;
 
 pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
     let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
@@ -62,7 +63,11 @@ fn regression_case(finding: &AuditFinding, overall: &CiCase) -> CiCase {
         place: (finding.file.as_ref()).map_or(overall.place.clone(), SourceLocation::of),
         status: CiCaseStatus::Failed,
         expected: String::new(),
-        found: format!("{}: {}", finding.symptom, finding.evidence.why),
+        found: format!(
+            "{}: {}",
+            finding.symptom,
+            Abbreviations::default().apply(&finding.evidence.why)
+        ),
         details,
         ..overall.clone()
     }

@@ -7,6 +7,7 @@ use rebound_sim::scenario::escape;
 use crate::output::{Output, Style};
 use crate::render::text::audit as wording;
 use crate::render::text::format::{in_verdict_colour, row, wrap, wrap_to, wrapped_row};
+use crate::render::text::summary::Abbreviations;
 use crate::render::text::table::TextAlign;
 use crate::render::text::width;
 
@@ -64,7 +65,7 @@ fn side_by_side(stories: &BuildStories) -> String {
 fn describe(out: &Output, finding: &AuditFinding, in_full: bool) -> String {
     let evidence = &finding.evidence;
     let mut text = format!("\n{}\n", out.paint(Style::Bold, &wording::title(finding)));
-    text += &wrap(&evidence.why, "  ");
+    text += &wrap(&Abbreviations::default().apply(&evidence.why), "  ");
     if in_full {
         text += &wrapped_row("seen", &wording::frequency(finding));
         text += &wrapped_row("scenario", &wording::steps(finding));

@@ -147,10 +147,8 @@ fn check_and_print(
 /// Warns of the limits that programs have met, and of seeds of `--seed` that were not kept.
 fn print_warnings(arguments: &Arguments, checks: &RegressionCheckResults) {
     let tasks = || checks.items.iter().map(|(task, _)| task);
-    let reports = tasks()
-        .flat_map(|task| task.plan.program_reports())
-        .collect_vec();
-    for warning in reports.iter().flat_map(programs::warnings).unique() {
+    let warnings = tasks().flat_map(|task| programs::warnings(&task.plan.program_reports()));
+    for warning in warnings.unique() {
         print_message(&format!("warning: {warning}"));
     }
     for wanted in &arguments.seeds_to_keep {

@@ -20,7 +20,7 @@ use crate::render::text::width;
 fn method_footnote(report: &CompareReport) -> String {
     let intervals = &report.intervals;
     format!(
-        "Mean difference of a run from the run with the same seed; in brackets the {} % interval \
+        "Mean difference of a run from the run with the same seed; in brackets the {}% interval \
          ({}).",
         intervals.level_percent, intervals.method
     )

@@ -22,7 +22,7 @@ use crate::commands::cause;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
 use crate::render::diagram::{self, DiagramClientPicker, DiagramOptions};
-use crate::render::text::format::{count, wrap};
+use crate::render::text::format::{count, grouped, wrap};
 
 /// Arguments of `rebound replay`.
 #[derive(Args)]
@@ -262,7 +262,10 @@ fn render_footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -
         crate::render::text::format::verdict(out, report.verdict)
     );
     if omitted > 0 {
-        text.push_str(&format!("; {omitted} more lines were cut off by --limit"));
+        text.push_str(&format!(
+            "; {} more lines were cut off by --limit",
+            grouped(omitted)
+        ));
     }
     format!("\n{}", wrap(&text, ""))
 }

@@ -49,6 +49,9 @@ pub fn show(
         let names: Vec<_> = nodes.iter().map(|node| case.names().node(*node)).collect();
         state.nodes.retain(|node| names.contains(&&*node.node));
     }
+    if !case.names().has_servers() {
+        state.nodes.clear();
+    }
     let mut summary = None;
     if let Some(focus) = focus.filter(|_| filter.nodes.is_none() && !out.json_wanted()) {
         let nodes = focus.nodes().iter();

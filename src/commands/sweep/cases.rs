@@ -13,6 +13,7 @@ use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
 use crate::render::text::format::model_notice;
 use crate::render::text::format::{RunOrSweepMetrics, count, grouped, share};
+use crate::render::text::summary::model_limits;
 use crate::render::text::summary::step_count;
 
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
@@ -24,6 +25,12 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
         finished.verdict().name()
     );
     ci_report.figures = summary_metrics(finished);
+    let warning = finished
+        .plan
+        .and_then(|plan| model_limits::warning(plan, &[finished.behaviour]));
+    ci_report
+        .figures
+        .splice(..0, warning.map(|warning| ("warning", warning)));
     let report = ReportDocument::Sweep(Box::new(finished.report.clone()));
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));

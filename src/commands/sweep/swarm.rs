@@ -14,7 +14,7 @@ use rebound_sim::scenario::scenario_arguments;
 
 use super::Arguments;
 use super::finished::FinishedSweep;
-use super::text::summary;
+use super::text::{render_warnings, summary};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
@@ -163,23 +163,34 @@ fn text(
         finished.seeds,
         verdict(out, finished.verdict())
     );
+    text.push_str(&render_findings(&report.finds));
     if !out.quiet() {
-        text.push_str(&summary(out, finished));
-        text.push_str(&render_coverage(&report.coverage));
         text.push_str(&crate::render::text::baseline::text(&finished.followed));
+        text.push_str(&render_warnings(out, finished));
+        text.push('\n');
+        text.push_str(&summary(out, finished));
+        text.push_str(&render_coverage(out, &report.coverage));
     }
-    text.push_str(&render_findings(&report.finds, arguments, finished));
+    if !report.finds.is_empty() {
+        text.push_str(&render_commands(&report.finds, arguments, finished));
+    }
     text
 }
 
-fn render_coverage(report: &CoverageReport) -> String {
+fn render_coverage(out: &Output, report: &CoverageReport) -> String {
+    let trend = match report.seeds_without_new {
+        0 => "still growing".to_owned(),
+        seeds => format!("nothing new in the last {}", count(seeds, "seed")),
+    };
     let visited = format!(
-        "{} of {} visited, nothing new in the last {}",
+        "{} of {} visited, {trend}",
         grouped(report.visited),
         count(report.known, "point"),
-        count(report.seeds_without_new, "seed")
     );
-    let mut text = format!("\n{}", wrapped_row("coverage", &visited));
+    let mut text = wrapped_row("coverage", &visited);
+    if !out.verbose() {
+        return text + &wrapped_row("more", "--verbose lists what the search never reached");
+    }
     for never in &report.never {
         let line = format!("never {}: {}", never.phase, never.what.join("; "));
         text.push_str(&wrap(&line, "    "));
@@ -187,18 +198,18 @@ fn render_coverage(report: &CoverageReport) -> String {
     text
 }
 
-/// Lists the findings, and the commands that reproduce them.
-fn render_findings(
-    finds: &[FaultSearchFinding],
-    arguments: &Arguments,
-    finished: &FinishedSweep<'_>,
-) -> String {
+/// Lists the findings and their triggers, those of the most harmful checks first.
+fn render_findings(finds: &[FaultSearchFinding]) -> String {
     if finds.is_empty() {
         return String::new();
     }
+    let finds = finds
+        .iter()
+        .sorted_by_key(|find| find.same.check.description().harm)
+        .collect_vec();
     let mut table = AlignedTable::new(2, [Right, Right, Left]).min_widths(&[8]);
     table.push(["runs", "first seed", "found"]);
-    for find in finds {
+    for find in &finds {
         table.push([
             grouped(find.runs),
             find.first_seed.clone(),
@@ -212,7 +223,16 @@ fn render_findings(
     for (row, below) in table.lines().zip(once(String::new()).chain(triggers)) {
         text += &format!("{row}\n{below}");
     }
-    text.push('\n');
+    text
+}
+
+/// Returns the commands that reproduce the findings, after a blank line.
+fn render_commands(
+    finds: &[FaultSearchFinding],
+    arguments: &Arguments,
+    finished: &FinishedSweep<'_>,
+) -> String {
+    let mut text = "\n".to_owned();
     match &arguments.swarm.keep {
         Some(folder) => {
             for (find, way) in finds

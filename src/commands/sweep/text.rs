@@ -6,7 +6,6 @@ use std::sync::Arc;
 use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
-use rebound_engine::Duration;
 use rebound_sim::results::{
     ChainLengthBucket, MODEL, RunReport, SweepReport, TruncatedSeedList, Verdict,
 };
@@ -17,7 +16,7 @@ use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
-    unvalidated_row, verdict, wrapped_row,
+    short_span, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::programs;
 use crate::render::text::summary::Abbreviations;
@@ -74,24 +73,13 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
             finished.behaviour.options()
         );
     }
-    let versions = SimulatedVersions {
-        simulated: &[finished.behaviour],
-        requested: finished.requested.as_slice(),
-    };
-    let mut warnings = Vec::new();
-    if let Some(plan) = finished.plan {
-        warnings = warnings::of_scenario(plan, versions);
-        warnings.extend(warnings::of_result(plan, &report.groups, &report.writes));
-    }
-    if !warnings.is_empty() {
-        text.push('\n');
-    }
-    text.extend(warnings.iter().map(|warning| warnings::text(out, warning)));
+    text += &render_warnings(out, finished);
     text += &render_findings(out, report);
     text += &baseline::text(&finished.followed);
     text.push('\n');
     text += &render_metrics(out, finished);
     if out.verbose() {
+        text += &programs::processor_row(&finished.programs());
         text += &latency::table(&report.groups);
         text += &longest_chains(report);
         text.push('\n');
@@ -100,6 +88,27 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text += &wrapped_row("more", "--verbose prints all figures");
     }
     text + &render_hashes(out, report)
+}
+
+/// Returns the warnings after a blank line, or nothing if there are none.
+pub fn render_warnings(out: &Output, finished: &FinishedSweep<'_>) -> String {
+    let Some(plan) = finished.plan else {
+        return String::new();
+    };
+    let versions = SimulatedVersions {
+        simulated: &[finished.behaviour],
+        requested: finished.requested.as_slice(),
+    };
+    let mut all = warnings::of_scenario(plan, versions);
+    all.extend(warnings::of_result(
+        plan,
+        &finished.report.groups,
+        &finished.report.writes,
+    ));
+    let gap = (!all.is_empty()).then(|| "\n".to_owned());
+    gap.into_iter()
+        .chain(all.iter().map(|warning| warnings::text(out, warning)))
+        .collect()
 }
 
 /// Returns the scenario if this build can reproduce the sweep's runs.
@@ -195,7 +204,7 @@ fn describe_speed(progress: &SweepProgress) -> String {
         rate(progress.seeds as f64 / seconds),
         rate(progress.events as f64 / seconds),
         count(progress.events, "event"),
-        Duration(nanos)
+        short_span(nanos)
     )
 }
 

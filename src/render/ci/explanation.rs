@@ -17,6 +17,7 @@ use super::json_path;
 use super::location::SourceLocation;
 use crate::render::focus;
 use crate::render::text::format::{affected_suffix, grouped, instant};
+use crate::render::text::summary::Abbreviations;
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 
@@ -174,7 +175,7 @@ impl ExplanationStepPicker<'_> {
         let left_out = omit_middle_steps(&mut self.steps, here + 1);
         FindingExplanation {
             title: title(self.finding),
-            why: self.finding.why.clone(),
+            why: Abbreviations::default().explanation(self.finding),
             steps: self
                 .steps
                 .iter()

@@ -5,6 +5,7 @@ use rebound_batch::audit::{AuditFinding, AuditReport};
 use super::{assets, audit_diagram};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::audit as wording;
+use crate::render::text::summary::Abbreviations;
 
 pub fn page(report: &AuditReport) -> String {
     let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
@@ -80,7 +81,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         "<h3>{}</h3>\n<p>{}</p>\n{}<details>\n<summary>The scenario, for seed {}</summary>\n\
          <pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n",
         wording::title(finding),
-        evidence.why,
+        Abbreviations::default().apply(&evidence.why),
         body,
         evidence.run_seed,
         Markup::joined(&Vec::from_iter(lines), "\n")

@@ -13,7 +13,7 @@ pub fn frequency(finding: &FindingWithStatus) -> String {
         None => format!("{share}, first seed {}", seen.seed),
         Some(missed) if missed < 1.0 => format!("was in {share}"),
         Some(missed) => {
-            format!("was in {share}, and would be missed by chance {missed:.0} % of the time")
+            format!("was in {share}, and would be missed by chance {missed:.0}% of the time")
         }
     }
 }

@@ -15,7 +15,7 @@ const BRIEF_LINE_CHARS: usize = 95;
 pub fn named(programs: &[ProgramReport]) -> impl Iterator<Item = (String, &ProgramExecution)> {
     programs.iter().flat_map(|program| {
         (1..).zip(&program.executions).map(|(start, execution)| {
-            let group = escape(&program.group);
+            let group = super::programs::name(program, programs);
             match program.executions.len() {
                 1 => (group, execution),
                 _ => (format!("{group} (start {start})"), execution),

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
-use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BounceCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding, MODEL,
@@ -323,7 +322,11 @@ pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
             parts.push(format!("{} partial", grouped(resyncs.partial)));
         }
         if resyncs.full() > 0 {
-            let why = counts(&resyncs.full);
+            let why = resyncs
+                .full
+                .keys()
+                .exactly_one()
+                .map_or_else(|_| counts(&resyncs.full), String::clone);
             parts.push(format!("{} full ({why})", grouped(resyncs.full())));
         }
         format!("{node}: {}", parts.join(", "))
@@ -346,12 +349,18 @@ pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
 
 /// Formats the totals and maxima of hops and bounces.
 pub fn redirects(hops: &RedirectCounts, bounces: &BounceCounts) -> String {
+    let describe = |total, noun, most| match total {
+        0 => format!("no {noun}s"),
+        _ => format!(
+            "{} (up to {} per command)",
+            count(total, noun),
+            grouped(most)
+        ),
+    };
     format!(
-        "{}, the longest chain {}; {}, at most {} for one command",
-        count(hops.total, "hop"),
-        grouped(hops.max_chain),
-        count(bounces.total, "bounce"),
-        grouped(bounces.max)
+        "{}, {}",
+        describe(hops.total, "hop", hops.max_chain),
+        describe(bounces.total, "bounce", bounces.max)
     )
 }
 
@@ -607,7 +616,7 @@ pub fn run_title(report: &RunReport) -> String {
 
 /// Formats a run's number of events and its length.
 pub fn events(report: &RunReport) -> String {
-    let length = Duration(report.virtual_ns);
+    let length = short_span(report.virtual_ns);
     format!("{} in {length} of virtual time", grouped(report.events))
 }
 

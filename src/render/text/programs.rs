@@ -2,7 +2,9 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::escape;
-use rebound_sim::scenario::programs::{NO_SCENARIO, ProgramReport, split_program_option};
+use rebound_sim::scenario::programs::{
+    ALL_CLIENTS, NO_SCENARIO, ProgramReport, split_program_option,
+};
 
 use super::format::wrapped_row;
 
@@ -15,11 +17,24 @@ pub fn subject(scenario: &str, behaviour: &str) -> String {
     }
 }
 
+/// Names one of `all` programs in a sentence. The target `clients` is no name: findings call that
+/// program by the scenario's first group.
+pub fn name(program: &ProgramReport, all: &[ProgramReport]) -> String {
+    match (&*program.group, all) {
+        (ALL_CLIENTS, [_]) => "the program".to_owned(),
+        (ALL_CLIENTS, _) => "the client program".to_owned(),
+        (group, _) => escape(group),
+    }
+}
+
 /// Identifies a program by its group, command, hash and variables, and lists its unsupported calls.
 pub fn describe(program: &ProgramReport) -> String {
+    let group = match &*program.group {
+        ALL_CLIENTS => "all clients",
+        group => group,
+    };
     let mut text = format!(
-        "{}: {} (hash {})",
-        program.group,
+        "{group}: {} (hash {})",
         program.command,
         program.short_hash()
     );
@@ -69,10 +84,39 @@ pub fn approximations_row(programs: &[ProgramReport]) -> String {
     wrapped_row("approximate", &escape(&names))
 }
 
+/// Returns a row with the limit of this machine's processor, if it has one.
+pub fn processor_row(programs: &[ProgramReport]) -> String {
+    let warning = programs.iter().find_map(ProgramReport::rdrand_warning);
+    warning.map_or_else(String::new, |warning| wrapped_row("machine", warning))
+}
+
 /// Returns a sentence for each limit of the simulation that a program has met.
-pub fn warnings(program: &ProgramReport) -> impl Iterator<Item = String> {
-    program
-        .warnings
-        .iter()
-        .map(|warning| format!("The program for {}: {warning}.", program.group))
+pub fn warnings(programs: &[ProgramReport]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for program in programs {
+        let own = program
+            .warnings
+            .iter()
+            .filter(|warning| Some(*warning) != program.rdrand_warning());
+        let name = name(program, programs);
+        sentences.extend(own.map(|warning| format!("In the run of {name}: {warning}.")));
+    }
+    sentences
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_of_the_processor_is_a_row_and_no_warning() {
+        let mut program = ProgramReport::default();
+        program.group = "app".to_owned();
+        program.warnings = ["it may use the RDRAND instruction", "it spins"]
+            .map(String::from)
+            .into();
+        let programs = [program];
+        assert_eq!(warnings(&programs), ["In the run of app: it spins."]);
+        assert!(processor_row(&programs).contains("RDRAND"));
+    }
 }

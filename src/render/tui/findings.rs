@@ -7,6 +7,7 @@ use super::app::TuiApp;
 use super::cursor::CursorPosition;
 use super::text::{SemanticTextStyle, StyledText, scroll_to};
 use crate::render::text::format::{affected, count, grouped, instant};
+use crate::render::text::summary::Abbreviations;
 
 /// A finding's position in the recording.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -40,7 +41,10 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
             );
             if here {
                 StyledText::new(tone, what)
-                    .with(SemanticTextStyle::Plain, format!(": {}", finding.why))
+                    .with(
+                        SemanticTextStyle::Plain,
+                        format!(": {}", Abbreviations::default().explanation(finding)),
+                    )
                     .wrap(width, 2)
             } else {
                 vec![StyledText::new(tone, what).truncate(width)]

@@ -67,3 +67,21 @@ fn the_memory_limit_names_its_variable() {
     assert_eq!(ended.code, 2);
     assert_in_order(&ended.stderr, &["30 MiB", "REBOUND_PROGRAM_MEMORY"]);
 }
+
+#[test]
+fn no_view_shows_the_placeholder_node_or_the_limit_of_the_processor() {
+    let lab = Lab::empty();
+    for view in [
+        "run",
+        "replay",
+        "replay --state",
+        "replay --diagram",
+        "replay --format svg",
+    ] {
+        let text = output(&lab, &format!("{view} -- echo hello"), 0);
+        assert!(
+            !text.contains("unused") && !text.contains("RDRAND"),
+            "{text}"
+        );
+    }
+}

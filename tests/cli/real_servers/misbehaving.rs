@@ -41,6 +41,7 @@ fn a_file_that_is_no_server_is_refused() {
     workspace.write("notes.txt", "text");
     for (server, expected) in [
         ("no-such-server", "is not in PATH"),
+        ("no-such-server", "apt install valkey-server"),
         ("./missing", "cannot be read"),
         ("/", "is not a file"),
         ("./notes.txt", "could not be started"),

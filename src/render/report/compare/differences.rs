@@ -11,6 +11,7 @@ use crate::render::text::comparison::conclusion::NEGLIGIBLE;
 use crate::render::text::comparison::rows::{
     against_first, change, difference, differing_metrics, spread,
 };
+use crate::render::text::format::grouped;
 
 /// Renders one forest plot for each metric in which any behaviour differs.
 pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Markup {
@@ -24,9 +25,9 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
         return html;
     }
     html.push(markup!(
-        "<p>Mean difference of a run from the run with the same seed; the bar is the {} % interval \
+        "<p>Mean difference of a run from the run with the same seed; the bar is the {}% interval \
          ({}). Values left of the line are lower. A value is grey if its interval \
-         includes zero or it is at most {} % of the mean under {}.</p>\n<div class=\"panels\">\n",
+         includes zero or it is at most {}% of the mean under {}.</p>\n<div class=\"panels\">\n",
         method.level_percent,
         method.method,
         NEGLIGIBLE * 100.0,
@@ -56,6 +57,17 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     )
 }
 
+/// Formats a change relative to the first value. A large one is clearer as a factor.
+fn relative_change(ratio: f64) -> String {
+    if ratio >= 9.0 {
+        format!("×{}", grouped((ratio + 1.0).round() as u64))
+    } else if ratio.abs() < 0.001 {
+        "under 0.1%".to_owned()
+    } else {
+        format!("{:+.1}%", ratio * 100.0)
+    }
+}
+
 fn render_panel(metric: Metric, others: &[BehaviourResults], before: f64) -> Markup {
     let rows: Vec<ForestPlotRow<'_>> = others
         .iter()
@@ -68,8 +80,11 @@ fn render_panel(metric: Metric, others: &[BehaviourResults], before: f64) -> Mar
             negligible: d.mean.abs() <= before * NEGLIGIBLE,
             words: match metric.unit() {
                 MetricUnit::Count | MetricUnit::Nanos if before > 0.0 && d.mean != 0.0 => {
-                    let percent = d.mean / before * 100.0;
-                    format!("{} ({percent:+.1} %)", change(metric, d.mean))
+                    format!(
+                        "{} ({})",
+                        change(metric, d.mean),
+                        relative_change(d.mean / before)
+                    )
                 }
                 MetricUnit::Runs | MetricUnit::Count | MetricUnit::Nanos => change(metric, d.mean),
             },

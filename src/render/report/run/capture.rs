@@ -32,12 +32,17 @@ pub struct RunPageData {
 }
 
 impl RunPageData {
+    /// Returns the means to shorten the times and the host names in a sentence.
+    pub fn abbreviations(&self) -> Abbreviations {
+        let details = self.details.as_ref();
+        details
+            .map(|details| details.names.clone())
+            .unwrap_or_default()
+    }
+
     /// Shortens the times and the host names in a sentence.
     pub fn shorten(&self, sentence: &str) -> String {
-        match &self.details {
-            Ok(details) => details.names.apply(sentence),
-            Err(_) => Abbreviations::default().apply(sentence),
-        }
+        self.abbreviations().apply(sentence)
     }
 }
 

@@ -22,7 +22,7 @@ use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
-use crate::render::text::summary::outages;
+use crate::render::text::summary::{findings, outages};
 use crate::render::text::{executions, programs};
 
 /// Renders the page.
@@ -55,7 +55,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         }),
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
-        render_findings(report, details.is_ok()),
+        render_findings(run),
         render_programs(&run.extensions.programs),
         with_details(&|it| it.logs.section()),
         markup!(
@@ -131,13 +131,27 @@ fn labelled_metrics(report: &RunReport) -> Vec<(&'static str, Markup)> {
     facts
 }
 
-fn render_findings(report: &RunReport, has_timeline: bool) -> Markup {
+/// Renders the worst finding of each cause, with the others folded below it.
+fn render_findings(run: &RunPageData) -> Markup {
+    let report = &run.report;
     let mut html = markup!("<section>\n<h2 id=\"findings\">Findings</h2>\n");
     if report.findings.is_empty() {
         html.push(markup!("<p>No check found anything.</p>\n"));
     }
-    for finding in &report.findings {
-        html.push(finding_article(finding, has_timeline));
+    for cause in report.by_cause() {
+        let mut articles = cause
+            .worst_first()
+            .into_iter()
+            .map(|finding| finding_article(finding, run));
+        html.push(articles.next().unwrap_or_default());
+        let others = articles.len() as u64;
+        if others > 0 {
+            html.push(markup!(
+                "<details class=\"alike\">\n<summary>{} like this</summary>\n{}</details>\n",
+                count(others, "more finding"),
+                articles.collect::<Markup>()
+            ));
+        }
     }
     let kept = report.findings.len() as u64;
     let total: u64 = report
@@ -154,18 +168,14 @@ fn render_findings(report: &RunReport, has_timeline: bool) -> Markup {
     html
 }
 
-fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
-    let affected: Markup = format::affected(finding)
-        .map(|part| markup!(", {}", part))
-        .collect();
+fn finding_article(finding: &Finding, run: &RunPageData) -> Markup {
     let mut html = markup!(
-        "<article>\n<h3>{} at {}{}</h3>\n<p>{}</p>\n",
+        "<article>\n<h3>{} {}</h3>\n<p>{}</p>\n",
         finding.check.name(),
-        instant(finding.at_ns),
-        affected,
-        finding.why
+        findings::circumstances(finding),
+        run.abbreviations().explanation(finding)
     );
-    if has_timeline {
+    if run.details.is_ok() {
         html.push(markup!(
             "<p><a href=\"{}\">Show it in the diagram</a></p>\n",
             finding_fragment(finding)

@@ -60,12 +60,17 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
     let details = || runs.iter().filter_map(|run| run.details.as_ref().ok());
     let timelines = names.zip(details().map(|details| &details.timeline));
     let sections = runs.iter().map(behaviour_section).collect::<Markup>();
+    let warnings = details()
+        .flat_map(|details| details.warnings.clone())
+        .unique()
+        .collect_vec();
     let body = [
         Markup::fixed("<a class=\"skip\" href=\"#diagram\">To the diagrams</a>\n"),
         html::heading(
             &title,
             &markup!("The same scenario and seed under each behaviour."),
         ),
+        html::caveats(&warnings),
         details().next().map(scenario_section).unwrap_or_default(),
         markup!("<div class=\"runs\">\n{}</div>\n", sections),
         render_divergences(runs),

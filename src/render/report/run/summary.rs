@@ -1,17 +1,19 @@
 //! The summary at the top of a run's page: one sentence per cause, and the sequence diagram of the
 //! worst-affected client.
 
+use std::iter::once;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use itertools::Itertools;
 use rebound_sim::results::{Finding, FindingsOfCause, Verdict};
 
 use super::capture::{RunPageData, StoryDiagram};
 use super::finding_fragment;
 use crate::render::html::{self, Markup, command, markup};
-use crate::render::text::format::{
-    affected_suffix, count, finding_background, instant, short_span,
-};
-use crate::render::text::summary::{SummaryOpening, outages};
+use crate::render::text::format::{affected_suffix, count, finding_background, short_span};
+use crate::render::text::summary::outages::{self, SharedOutage};
+use crate::render::text::summary::{SummaryOpening, findings};
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
@@ -19,8 +21,8 @@ const MAX_LINKS: usize = 4;
 /// Renders the run's impact on the application.
 pub fn answer(run: &RunPageData) -> Markup {
     let answer = SummaryOpening::of_explained_run(&run.report, &run.explanation, &run.extensions);
-    let longest = outages::notable(&run.explanation).first();
-    let sentences = [Some(answer.impact), longest.map(outages::headline)];
+    let longest = outages::distinct(&run.explanation).into_iter().next();
+    let sentences = [Some(answer.impact), longest.map(|outage| outage.headline())];
     let impact = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
     html::answer(&answer.caveats, &run.shorten(&impact))
 }
@@ -35,15 +37,22 @@ pub fn outages(run: &RunPageData) -> Markup {
             run.shorten(&why)
         )
     };
-    let outage = |outage| {
-        let phases = outages::rows(outage, MAX_PHASES).into_iter().map(phase);
+    let outage = |outage: &SharedOutage<'_>| {
+        let parts = outage
+            .parts()
+            .into_iter()
+            .map(|part| markup!("<p>{}</p>\n", run.shorten(&part)));
+        let phases = outages::rows(outage.longest, Some(MAX_PHASES))
+            .into_iter()
+            .map(phase);
         markup!(
-            "<p>{}</p>\n<ol class=\"phases\">\n{}</ol>\n",
-            run.shorten(&outages::headline(outage)),
-            phases.collect::<Markup>()
+            "<p>{}</p>\n<ol class=\"phases\">\n{}</ol>\n{}",
+            run.shorten(&outage.headline()),
+            phases.collect::<Markup>(),
+            parts.collect::<Markup>()
         )
     };
-    match outages::notable(&run.explanation) {
+    match &outages::distinct(&run.explanation)[..] {
         [] => Markup::default(),
         all => html::section("Outages", &all.iter().map(outage).collect()),
     }
@@ -93,12 +102,15 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
     let findings = alike.worst_first();
     let worst = findings[0];
     let background = finding_background(worst, &run.report, &run.explanation);
-    let why = [vec![worst.why.clone()], background].concat().join(" ");
+    let background = background.iter().map(|text| run.shorten(text));
+    let why = once(run.abbreviations().explanation(worst))
+        .chain(background)
+        .join(" ");
     let mut html = markup!(
         "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">",
         worst.check.name(),
         affected_suffix(worst),
-        run.shorten(&why)
+        why
     );
     if let Some(all) = alike.count.filter(|all| all.findings > 1) {
         let findings = count(all.findings, "finding");
@@ -110,6 +122,12 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
     if run.details.is_ok() {
         let links: Vec<Markup> = findings
             .iter()
+            .unique_by(|finding| {
+                finding
+                    .client
+                    .clone()
+                    .unwrap_or_else(|| findings::when(finding))
+            })
             .take(MAX_LINKS)
             .map(|one| finding_link(one))
             .collect();
@@ -120,12 +138,12 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
 }
 
 fn finding_link(finding: &Finding) -> Markup {
-    let affected = finding.client.as_deref().unwrap_or("all");
+    let affected = finding.client.as_deref().unwrap_or("the servers");
     markup!(
-        "<a href=\"{}\">{} at {}</a>",
+        "<a href=\"{}\">{} {}</a>",
         finding_fragment(finding),
         affected,
-        instant(finding.at_ns)
+        findings::when(finding)
     )
 }
 

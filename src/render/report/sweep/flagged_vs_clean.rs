@@ -142,7 +142,7 @@ fn describe_effect_size(share: f64) -> String {
         (1.0 - share, "less")
     };
     let percent = (share * 100.0).floor();
-    format!("{which} than a clean one in {percent} % of pairs")
+    format!("{which} than a clean one in {percent}% of pairs")
 }
 
 #[cfg(test)]
@@ -170,7 +170,7 @@ mod tests {
         assert_eq!(share(60_000_000, 40_000_000, 10_000, 10_000), None);
         assert_eq!(
             describe_effect_size(0.25),
-            "less than a clean one in 75 % of pairs"
+            "less than a clean one in 75% of pairs"
         );
     }
 }

@@ -138,6 +138,10 @@ pub fn worst(report: &SweepReport) -> Markup {
     let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
     if report.worst_seeds.is_empty() {
         section.push(markup!("<p>No command was redirected in any run.</p>\n"));
+    } else if report.hops.max_chain <= 1 {
+        section.push(markup!(
+            "<p>No command was redirected more than once.</p>\n"
+        ));
     } else {
         let mut table = Table::new("The seeds with the longest chains of redirects")
             .number("Seed")

@@ -1,7 +1,10 @@
-//! Shortens the times and host names in a sentence. JSON and `rebound replay` keep them whole.
+//! Shortens the times, durations and host names in a sentence. JSON and `rebound replay` keep them
+//! whole.
 
-use rebound_engine::CompactSort;
+use rebound_engine::{CompactSort, Duration};
+use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::Plan;
+use rebound_view::short_span;
 
 /// Formats a virtual time for a sentence, such as `3.32s` or `70.7s`.
 pub fn short_time(at_ns: u64) -> String {
@@ -29,7 +32,23 @@ impl Abbreviations {
     }
 
     pub fn apply(&self, sentence: &str) -> String {
-        let mut text = with_short_times(sentence);
+        self.with_short_names(with_short_times(sentence))
+    }
+
+    /// Returns a finding's explanation, shortened unless its exact times are the evidence or are a
+    /// program's own words.
+    pub fn explanation(&self, finding: &Finding) -> String {
+        if matches!(
+            finding.check,
+            CheckId::Linearizability | CheckId::ProgramFailed
+        ) {
+            self.with_short_names(finding.why.clone())
+        } else {
+            self.apply(&finding.why)
+        }
+    }
+
+    fn with_short_names(&self, mut text: String) -> String {
         for (full, short) in &self.names {
             text = text.replace(full, short);
         }
@@ -37,14 +56,27 @@ impl Abbreviations {
     }
 }
 
-/// Replaces each time that has microseconds, such as `70.712345s`. Quoted data stay as they are.
+fn without_punctuation(word: &str) -> &str {
+    word.trim_matches(['(', ')', ',', '.', ':', ';', ' '])
+}
+
+/// Rounds each time, such as `70.712345s`, and each duration, such as `42.393ms`. Quoted data stay
+/// as they are.
 fn with_short_times(sentence: &str) -> String {
     let shorten = |word: &str| {
-        let (number, rest) = word.split_once('s')?;
-        let (seconds, micros) = number.split_once('.').filter(|(_, it)| it.len() == 6)?;
-        let micros: u64 = format!("{seconds}{micros}").parse().ok()?;
-        let is_whole_word = !rest.contains(char::is_alphanumeric);
-        is_whole_word.then(|| short_time(micros.saturating_mul(1_000)) + rest)
+        let exact = without_punctuation(word);
+        let (_, fraction) = exact.strip_suffix('s')?.split_once('.')?;
+        let nanos = Duration::parse(exact).ok()?.as_nanos();
+        let digits = exact.bytes().filter(u8::is_ascii_digit).count();
+        let short = match fraction.len() {
+            6 => short_time(nanos),
+            // A time that `short_time` has formatted stays as it is, such as `1.00s` or `120.5s`.
+            decimals if digits <= 3 || decimals == 1 => return None,
+            _ => short_span(nanos),
+        };
+        // A duration just above its limit must not read as "took 3s; 3s is allowed".
+        let equals_limit = sentence.contains(&format!(" {short} is allowed"));
+        (!equals_limit).then(|| word.replacen(exact, &short, 1))
     };
     let mut is_quoted = false;
     let words = sentence.split_inclusive(' ').map(|word| {
@@ -58,6 +90,21 @@ fn with_short_times(sentence: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn durations_get_three_digits_unless_that_hides_an_exceeded_limit() {
+        assert_eq!(
+            with_short_times("within 42.393ms; for 13.68s (8.000000s)."),
+            "within 42.4ms; for 13.7s (8.00s)."
+        );
+        for kept in [
+            "took 3.001s; 3s is allowed",
+            "from 1.00s to 120.5s",
+            "on db.1234s and 9.1.0",
+        ] {
+            assert_eq!(with_short_times(kept), kept);
+        }
+    }
 
     #[test]
     fn times_and_shared_suffixes_are_shortened() {

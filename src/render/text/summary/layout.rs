@@ -1,5 +1,6 @@
 //! Fits a text report on one screen by leaving out its least important parts.
 
+use itertools::Itertools;
 use textwrap::core::display_width;
 
 use rebound_engine::CompactSort;
@@ -20,6 +21,10 @@ pub fn paragraph(text: &str, indent: &str) -> String {
 pub struct OneScreenReport {
     /// An optional part has a rank. Parts with a low rank get room first.
     parts: Vec<(Option<u8>, String)>,
+    /// The index of the part that names the findings which are not printed.
+    index_of_omitted: Option<usize>,
+    /// The name of each further finding, and the index of its part if it has one.
+    findings: Vec<(String, Option<usize>)>,
 }
 
 impl OneScreenReport {
@@ -33,8 +38,37 @@ impl OneScreenReport {
         self.parts.push((Some(rank), text.into()));
     }
 
+    /// Adds findings, each with a name and perhaps a text. Each appears once: as its text if that
+    /// fits, or else by name in a closing sentence.
+    pub fn further_findings(
+        &mut self,
+        rank: u8,
+        findings: impl Iterator<Item = (String, Option<String>)>,
+    ) {
+        for (name, text) in findings {
+            self.findings
+                .push((name, text.is_some().then_some(self.parts.len())));
+            self.parts.extend(text.map(|text| (Some(rank), text)));
+        }
+        self.index_of_omitted = Some(self.parts.len());
+        // This reserves room for all names.
+        self.optional(0, self.name_omitted(|_| false));
+    }
+
+    fn name_omitted(&self, is_printed: impl Fn(usize) -> bool) -> String {
+        let omitted = self
+            .findings
+            .iter()
+            .filter(|(_, part)| !part.is_some_and(&is_printed));
+        let names = omitted.map(|(name, _)| name).join(", ");
+        if names.is_empty() {
+            return names;
+        }
+        format!("\n{}", paragraph(&format!("Also found: {names}."), ""))
+    }
+
     /// Returns the required parts, and as many optional ones as fit into `lines` lines.
-    pub fn fit(self, lines: usize) -> String {
+    pub fn fit(mut self, lines: usize) -> String {
         let mut by_rank: Vec<usize> = (0..self.parts.len()).collect();
         by_rank.compact_sort_by_key(|index| self.parts[*index].0);
         let mut kept = vec![false; self.parts.len()];
@@ -46,6 +80,9 @@ impl OneScreenReport {
                 kept[index] = true;
                 used += height;
             }
+        }
+        if let Some(index) = self.index_of_omitted {
+            self.parts[index].1 = self.name_omitted(|part| kept[part]);
         }
         let parts = self.parts.into_iter().zip(kept);
         parts
@@ -64,6 +101,17 @@ fn height_in_lines(text: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_further_finding_is_either_printed_or_named() {
+        for (lines, expected) in [(4, "A\nB\n"), (3, "A\n\nAlso found: b.\n")] {
+            let mut layout = OneScreenReport::default();
+            let findings =
+                ["a", "b"].map(|name| (name.to_owned(), Some(name.to_uppercase() + "\n")));
+            layout.further_findings(1, findings.into_iter());
+            assert_eq!(layout.fit(lines), expected);
+        }
+    }
 
     #[test]
     fn optional_parts_get_room_by_rank_and_keep_their_order() {

@@ -1,6 +1,7 @@
 //! The opening of every report: the impact on the application, with caveats and warnings.
 
 mod abbreviations;
+pub mod findings;
 mod layout;
 pub mod model_limits;
 mod opening;

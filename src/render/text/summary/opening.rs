@@ -16,7 +16,7 @@ use crate::render::text::format::{
     RunOrSweepMetrics, count, count_of_cause, counts, grouped, share, short_span,
 };
 use crate::render::text::programs;
-use crate::render::text::summary::{outages, traffic};
+use crate::render::text::summary::{Abbreviations, outages, traffic};
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
@@ -268,7 +268,7 @@ fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
 }
 
 fn step_name(index: usize, action: &str) -> String {
-    const LONGEST: usize = 60;
+    const LONGEST: usize = 80;
     match action.char_indices().nth(LONGEST) {
         Some((end, _)) => format!("Step timeline[{index}] ({}…)", &action[..end]),
         None => format!("Step timeline[{index}] ({action})"),
@@ -285,7 +285,8 @@ pub fn step_count(step: &StepSweepSummary) -> String {
         count(step.runs, "seed"),
         example.map_or(String::new(), |it| format!(
             " Seed {}: {}",
-            it.seed, it.reason
+            it.seed,
+            Abbreviations::default().apply(&it.reason)
         ))
     )
 }

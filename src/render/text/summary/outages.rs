@@ -2,8 +2,10 @@
 
 use std::cmp::Reverse;
 
+use itertools::Itertools;
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause, RunExplanation};
 use rebound_engine::CompactSort;
+use rebound_view::join_names;
 
 use crate::render::text::format::{count, short_span};
 use crate::render::text::summary::{Abbreviations, paragraph, short_time};
@@ -13,6 +15,13 @@ const MIN_EXPLAINED_NS: u64 = 20_000_000;
 
 /// The most explanations that are listed for one outage without `--verbose`.
 const MAX_PHASES: usize = 5;
+
+/// A phase matters if it takes at least this percentage of its outage.
+const MIN_PHASE_PERCENT: u64 = 1;
+
+/// Times that differ by at most this percentage of an outage count as equal, because each client
+/// notices the outage with its own next command.
+const TOLERANCE_PERCENT: u64 = 2;
 
 /// The indentation of an explanation, after its length.
 const INDENT: &str = "          ";
@@ -28,21 +37,133 @@ pub fn is_notable(outage: &ExplainedOutage) -> bool {
     outage.length_ns() >= MIN_EXPLAINED_NS
 }
 
+/// An outage that one or more client groups had for the same reasons.
+pub struct SharedOutage<'a> {
+    /// The longest one, whose phases stand for all.
+    pub longest: &'a ExplainedOutage,
+    others: Vec<&'a ExplainedOutage>,
+}
+
+/// Returns the [`notable`] outages, with each one that repeats a longer one joined to that.
+pub fn distinct(explanation: &RunExplanation) -> Vec<SharedOutage<'_>> {
+    let mut all: Vec<SharedOutage<'_>> = Vec::new();
+    for outage in notable(explanation) {
+        match all
+            .iter_mut()
+            .find(|shared| is_part_of(outage, shared.longest))
+        {
+            Some(shared) => shared.others.push(outage),
+            None => all.push(SharedOutage {
+                longest: outage,
+                others: Vec::new(),
+            }),
+        }
+    }
+    all
+}
+
+fn percent_of(outage: &ExplainedOutage, percent: u64) -> u64 {
+    outage.length_ns() / 100 * percent
+}
+
+/// Returns whether `part` lies within `whole`, whose phases explain it too.
+fn is_part_of(part: &ExplainedOutage, whole: &ExplainedOutage) -> bool {
+    let tolerance = percent_of(whole, TOLERANCE_PERCENT);
+    // A phase names the client's own group.
+    let is_same_reason = |own: &str, other: &str| {
+        let mut words = own.split(' ').zip_longest(other.split(' '));
+        words.all(|pair| {
+            pair.both().is_some_and(|(own, other)| {
+                own == other || (own == part.group && other == whole.group)
+            })
+        })
+    };
+    let known = whole.totals();
+    let unmatched = part.totals().into_iter().map(|(phase, nanos, _)| {
+        let same = known
+            .iter()
+            .find(|(other, ..)| is_same_reason(&phase.why, &other.why));
+        nanos.saturating_sub(same.map_or(0, |(_, nanos, _)| *nanos))
+    });
+    (&part.shard, part.ended) == (&whole.shard, whole.ended)
+        && whole.since_ns.saturating_sub(part.since_ns) <= tolerance
+        && part.until_ns.saturating_sub(whole.until_ns) <= tolerance
+        && unmatched.sum::<u64>() <= percent_of(part, TOLERANCE_PERCENT)
+}
+
+impl SharedOutage<'_> {
+    /// Returns the outages in sets that one sentence can describe. The first has the longest.
+    fn coinciding(&self) -> Vec<Vec<&ExplainedOutage>> {
+        let mut sets = vec![vec![self.longest]];
+        for outage in &self.others {
+            let coincides = |first: &ExplainedOutage| {
+                let offset = first
+                    .since_ns
+                    .abs_diff(outage.since_ns)
+                    .max(first.until_ns.abs_diff(outage.until_ns));
+                first.of_writes == outage.of_writes
+                    && offset <= percent_of(first, TOLERANCE_PERCENT)
+            };
+            match sets.iter_mut().find(|set| coincides(set[0])) {
+                Some(set) => set.push(outage),
+                None => sets.push(vec![outage]),
+            }
+        }
+        sets
+    }
+
+    /// Returns the sentence about the groups that had the whole outage.
+    pub fn headline(&self) -> String {
+        describe(&self.coinciding()[0], "")
+    }
+
+    /// Returns a sentence for the groups that had each part of it, or that had it for other commands.
+    pub fn parts(&self) -> Vec<String> {
+        self.coinciding()[1..]
+            .iter()
+            .map(|set| describe(set, " of that time"))
+            .collect()
+    }
+
+    /// Returns the headline, the phases and the parts, after a blank line.
+    pub fn text(&self, verbose: bool, names: &Abbreviations) -> String {
+        let mut text = text_below(&self.headline(), self.longest, verbose, names);
+        text.extend(
+            self.parts()
+                .iter()
+                .map(|part| paragraph(&names.apply(part), "")),
+        );
+        text
+    }
+}
+
 /// Returns the sentence that says whose commands failed, and for how long.
 pub fn headline(outage: &ExplainedOutage) -> String {
+    describe(&[outage], "")
+}
+
+/// Describes coinciding outages, of which the first is the longest. `scope` follows their length.
+fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
+    let outage = outages[0];
     let commands = if outage.of_writes { "Writes" } else { "Reads" };
     let shard = outage.shard.as_ref();
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));
+    let groups = join_names(
+        &outages
+            .iter()
+            .map(|outage| outage.group.clone())
+            .collect_vec(),
+    );
     let (since, length) = (short_time(outage.since_ns), short_span(outage.length_ns()));
-    let group = &outage.group;
-    if outage.ended {
-        format!("{commands} of {group}{shard} were unavailable for {length}, from {since}.")
-    } else {
-        format!(
-            "{commands} of {group}{shard} never recovered: the outage began at {since}, and never \
-             ended."
-        )
+    let subject = format!("{commands} of {groups}{shard}");
+    if !outage.ended {
+        return format!("{subject} never recovered from an outage that began at {since}.");
     }
+    let is_exact = outages
+        .iter()
+        .all(|other| short_span(other.length_ns()) == length);
+    let bound = if is_exact { "" } else { "up to " };
+    format!("{subject} were unavailable for {bound}{length}{scope}, from {since}.")
 }
 
 /// Returns one sentence about an outage that one explanation dominates, if that is long or a loop.
@@ -51,17 +172,21 @@ pub fn main_cause(outage: &ExplainedOutage) -> Option<String> {
     let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
     let (length, why) = (short_span(outage.length_ns()), &phase.why);
     let is_loop = phase.cause == OutagePhaseCause::RedirectLoop && is_notable(outage);
-    ((nanos >= MIN_NS || is_loop) && nanos > outage.length_ns() / 2)
+    let is_known = phase.cause != OutagePhaseCause::Unexplained;
+    (is_known && (nanos >= MIN_NS || is_loop) && nanos > outage.length_ns() / 2)
         .then(|| format!("For most of an outage of {length}, {why}."))
 }
 
 /// Returns the length and the explanation of each phase. Phases with one explanation share a row,
-/// and so do the shortest ones beyond `most`.
-pub fn rows(outage: &ExplainedOutage, most: usize) -> Vec<(u64, String)> {
+/// and so do the shortest ones beyond `most` and those too short to matter. Without `most`,
+/// every phase is listed.
+pub fn rows(outage: &ExplainedOutage, most: Option<usize>) -> Vec<(u64, String)> {
+    let min_ns = most.map_or(0, |_| percent_of(outage, MIN_PHASE_PERCENT));
     let totals = outage.totals();
     let mut longest: Vec<usize> = (0..totals.len()).collect();
     longest.compact_sort_by_key(|index| Reverse(totals[*index].1));
-    if totals.len() > most {
+    longest.retain(|index| totals[*index].1 >= min_ns);
+    if let Some(most) = most.filter(|most| longest.len() > *most) {
         longest.truncate(most - 1);
     }
     let (mut rows, mut rest) = (Vec::new(), (0, 0));
@@ -76,16 +201,11 @@ pub fn rows(outage: &ExplainedOutage, most: usize) -> Vec<(u64, String)> {
         text.extend(setting.map(|setting| format!(" ({setting})")));
         rows.push((nanos, text));
     }
-    rows.extend((rest.1 > 0).then(|| (rest.0, count(rest.1, "shorter phase"))));
+    rows.extend((rest.1 > 0 && rest.0 >= min_ns).then(|| (rest.0, count(rest.1, "shorter phase"))));
     rows
 }
 
-/// Returns an outage's headline and its phases, after a blank line.
-pub fn text(outage: &ExplainedOutage, verbose: bool, names: &Abbreviations) -> String {
-    text_below(&headline(outage), outage, verbose, names)
-}
-
-/// Like [`text`], with another headline.
+/// Returns a headline and an outage's phases, after a blank line.
 pub fn text_below(
     headline: &str,
     outage: &ExplainedOutage,
@@ -93,9 +213,67 @@ pub fn text_below(
     names: &Abbreviations,
 ) -> String {
     let mut text = format!("\n{}", paragraph(&names.apply(headline), ""));
-    for (nanos, why) in rows(outage, if verbose { usize::MAX } else { MAX_PHASES }) {
+    for (nanos, why) in rows(outage, (!verbose).then_some(MAX_PHASES)) {
         let length = format!("{:>1$}  ", short_span(nanos), INDENT.len() - 2);
         text += &paragraph(&names.apply(&why), INDENT).replacen(INDENT, &length, 1);
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Returns an outage of writes. Times are in milliseconds.
+    fn outage(group: &str, since: u64, phases: &[(u64, &str)]) -> ExplainedOutage {
+        const MS: u64 = 1_000_000;
+        let until = since + phases.iter().map(|(length, _)| length).sum::<u64>();
+        let phases = phases.iter().map(|(length, why)| json!({"since_ns": 0, "length_ns": length * MS, "cause": "no-primary", "why": why}));
+        let outage = json!({
+            "group": group, "client": group, "of_writes": true, "ended": true,
+            "since_ns": since * MS, "until_ns": until * MS, "phases": phases.collect_vec(),
+        });
+        serde_json::from_value(outage).unwrap()
+    }
+
+    #[test]
+    fn outages_are_joined_only_if_they_share_their_time_and_reasons() {
+        let mut explanation = RunExplanation::default();
+        explanation.outages = vec![
+            outage("a", 1_000, &[(500, "paused"), (500, "a waited")]),
+            outage("b", 1_005, &[(495, "paused"), (500, "b waited")]),
+            outage("other-reason", 1_000, &[(500, "paused"), (490, "cut off")]),
+            outage("part", 1_500, &[(500, "part waited")]),
+            outage("later", 5_000, &[(500, "paused")]),
+        ];
+        let all = distinct(&explanation);
+        assert_eq!(
+            all.iter().map(|shared| &shared.longest.group).join(" "),
+            "a other-reason later"
+        );
+        assert_eq!(
+            all[0].headline(),
+            "Writes of a and b were unavailable for up to 1s, from 1.00s."
+        );
+        assert_eq!(
+            all[0].parts(),
+            ["Writes of part were unavailable for 500ms of that time, from 1.50s."]
+        );
+    }
+
+    #[test]
+    fn short_phases_get_a_row_only_if_their_sum_matters() {
+        let listed = |short, most| {
+            let outage = outage("a", 0, &[(short, "x"), (1_000, "long"), (short, "y")]);
+            rows(&outage, most)
+                .into_iter()
+                .map(|(_, why)| why)
+                .join(", ")
+        };
+        assert_eq!(listed(1, Some(5)), "long");
+        assert_eq!(listed(8, Some(5)), "long, 2 shorter phases");
+        assert_eq!(listed(1, None), "x, long, y");
+    }
 }

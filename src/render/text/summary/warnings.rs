@@ -1,5 +1,7 @@
 //! Warnings about valid scenarios that probably do not simulate what their author meant.
 
+use std::collections::BTreeMap;
+
 use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_engine::{Duration, Time};
@@ -7,6 +9,7 @@ use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{Cause, CheckId, ClientGroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::{ClientGroup, Plan, TimelineAction};
 use rebound_sim::valkey::{Behaviour, Command, Config, Persistence};
+use rebound_view::join_names;
 use serde_json::Value;
 
 use crate::output::{Output, Style};
@@ -76,7 +79,7 @@ fn missing_save_points(plan: &Plan, report: &RunReport) -> Option<String> {
 pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     let mut warnings = Vec::from_iter(model_limits::warning(plan, versions.simulated));
     warnings.extend(ignored_sentinels(plan));
-    warnings.extend(plan.program_reports().iter().flat_map(programs::warnings));
+    warnings.extend(programs::warnings(&plan.program_reports()));
     // Real servers have their own versions, whatever the scenario names.
     if versions.simulated.iter().all(|it| it.binaries().is_some()) {
         return warnings;
@@ -149,17 +152,23 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
             .all(|it| plan.addresses.node(*it).is_some())
     };
     let groups = plan.groups.iter().enumerate();
-    groups.filter_map(move |(index, group)| {
+    let ignoring = groups.filter_map(move |(index, group)| {
         if plan.sentinel.is_none() || group.policy.sentinel.is_some() || !starts_at_node(group) {
             return None;
         }
-        let name = preset_of(plan, index)?.name;
+        Some((preset_of(plan, index)?.name, format!("\"{}\"", group.name)))
+    });
+    let mut by_preset: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (name, group) in ignoring {
+        by_preset.entry(name).or_default().push(group);
+    }
+    by_preset.into_iter().map(|(name, groups)| {
         let fix = preset(&format!("{name}-sentinel")).map_or("sentinel-aware", |it| it.name);
-        Some(format!(
-            "The clients \"{}\" use the preset \"{name}\", which never asks the Sentinels for the \
+        format!(
+            "The clients {} use the preset \"{name}\", which never asks the Sentinels for the \
              primary. If your application does, set \"policy\": \"{fix}\".",
-            group.name
-        ))
+            join_names(&groups)
+        )
     })
 }
 

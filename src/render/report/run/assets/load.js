@@ -97,7 +97,7 @@ class Load {
   summary(shown) {
     if (!shown.length) return "No command ends in view.";
     const took = Float64Array.from(shown, (i) => this.run.took[i]).sort();
-    const at = (percent) => lasting(took[Math.min(Math.floor((took.length * percent) / 100), took.length - 1)]);
+    const at = (percent) => lasting(Number(took[Math.min(Math.floor((took.length * percent) / 100), took.length - 1)].toPrecision(3)));
     const failed = shown.reduce((count, i) => count + (this.run.progress[i] === FAILED), 0);
     const commands = shown.length === 1 ? "1 command ends" : `${shown.length.toLocaleString("en")} commands end`;
     return `${commands} in view: half within ${at(50)}, 99% within ${at(99)}, the longest after ${at(100)}; ${failed ? failed.toLocaleString("en") : "none"} failed.`;

@@ -1,0 +1,41 @@
+//! The heading of a finding, which the terminal and the pages share.
+
+use rebound_sim::results::{CheckId, Finding};
+
+use crate::render::text::format::{affected, short_span};
+use crate::render::text::summary::short_time;
+
+/// Returns the start and the end of the state that a finding reports, in nanoseconds. Its own time
+/// is only that at which the check noticed.
+fn period(finding: &Finding) -> Option<(u64, u64)> {
+    if let [first, .., last] = &finding.chain[..] {
+        return Some((first.at_ns, last.at_ns));
+    }
+    // The periods of the other checks only select the events that led to the finding.
+    let is_state = matches!(
+        finding.check,
+        CheckId::NoPrimary
+            | CheckId::TwoPrimaries
+            | CheckId::StuckClient
+            | CheckId::OrphanedReplica
+    );
+    let (since, until) = finding.data.as_ref()?.period.filter(|_| is_state)?;
+    Some((since.nanos(), until.nanos()))
+}
+
+/// Says when a finding occurred: `at 1.61s`, or `from 1.32s for 2s` if it lasted.
+pub fn when(finding: &Finding) -> String {
+    match period(finding) {
+        Some((since, until)) => format!(
+            "from {} for {}",
+            short_time(since),
+            short_span(until.saturating_sub(since))
+        ),
+        None => format!("at {}", short_time(finding.at_ns)),
+    }
+}
+
+/// Returns the part of a heading after the check's name, such as `at 1.61s, app/3, GET #7`.
+pub fn circumstances(finding: &Finding) -> String {
+    affected(finding).fold(when(finding), |text, part| format!("{text}, {part}"))
+}

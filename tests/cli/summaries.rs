@@ -1,0 +1,67 @@
+//! Summaries say each thing once, and start with what matters.
+
+use serde_json::json;
+
+use crate::program::Lab;
+
+#[test]
+fn a_finding_that_lasted_is_dated_by_its_start() {
+    let text = Lab::empty()
+        .run(&["run", "target-crash-in-progress"])
+        .stdout;
+    assert!(
+        text.contains("\nno-primary from 1.32s for 13.7s\n"),
+        "{text}"
+    );
+    assert_eq!(text.matches("stuck-client").count(), 1, "{text}");
+}
+
+#[test]
+fn a_shard_is_not_said_to_lose_the_primary_of_another() {
+    let (_, report) = Lab::empty().json(&["run", "cluster-refused-after-restart"]);
+    let mut findings = report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|finding| finding["why"].as_str().unwrap());
+    let why = findings
+        .find(|why| why.starts_with("The shard of c "))
+        .unwrap();
+    assert!(why.contains("when c died"), "{why}");
+}
+
+#[test]
+fn a_diagram_has_one_row_for_the_lost_writes_of_a_client() {
+    let lab = Lab::empty();
+    let rows = |extent| {
+        let line = format!(
+            "rebound replay sentinel-classic --format mermaid --client app/1 --from 3s --until 4s {extent}"
+        );
+        lab.shell(&line).stdout.matches("lost-write").count()
+    };
+    assert_eq!(rows("--story"), 1);
+    assert!(rows("--all") > 1);
+}
+
+#[test]
+fn a_stored_run_is_drawn_after_its_built_in_scenario_was_reworded() {
+    let lab = Lab::empty();
+    for (field, value, is_drawn) in [
+        ("description", json!("Older words."), true),
+        ("network", json!({"latency": "3ms"}), false),
+    ] {
+        let (_, mut scenario) = lab.json(&["scenarios", "counter-sent-twice"]);
+        scenario[field] = value;
+        lab.write("old.json", &scenario.to_string());
+        lab.write("run.json", &lab.json(&["run", "old.json"]).1.to_string());
+        let draw = "rebound report run.json --out run.html";
+        assert_eq!(lab.shell(draw).code, 0);
+        assert_eq!(
+            lab.read("run.html").contains("What happened to"),
+            is_drawn,
+            "{field}"
+        );
+        let named = lab.shell(&format!("{draw} --scenario counter-sent-twice"));
+        assert_eq!(named.code, if is_drawn { 0 } else { 2 }, "{}", named.stderr);
+    }
+}
