@@ -154,6 +154,10 @@ fn add_torn_writes(script: &mut SetupScript<'_>) {
     // Other values, which a setup could draw, would leave no torn file to load.
     script.set_unmodelled("aof-load-truncated", "yes");
     script.set_unmodelled("appendfsync", "everysec");
+    // A tear is hardest to repair inside a transaction.
+    script.add_action(
+        json!({"exercise": {"families": ["transaction"], "every": "20ms", "lasts": "4s"}}),
+    );
     for _ in 0..8 {
         script.add_action(json!({"host_down": {"node": "a", "lasts": "20ms"}}));
         script.wait(400, 580);

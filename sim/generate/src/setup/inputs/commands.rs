@@ -83,9 +83,10 @@ fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&Drawable
         preparation.extend(key_expirations(tag));
     }
     preparation.push("CLIENT PAUSE 20 WRITE".to_owned());
-    let reads = commands
-        .iter()
-        .filter(|command| has_flag(command, "readonly") && !has_flag(command, "blocking"));
+    // `PFCOUNT` may replicate, which no flag shows. It would wait for the end of the pause.
+    let reads = commands.iter().filter(|command| {
+        has_flag(command, "readonly") && !has_flag(command, "blocking") && command.name != "PFCOUNT"
+    });
     let reads = reads
         .filter_map(|command| write_call(script, command, tag))
         .map(|call| to_step_entry(&call.words))

@@ -80,7 +80,7 @@ impl BuildInputs {
         for setting in available(&self.settings, with_new) {
             // With a stream for each name, a further setting leaves the others unchanged.
             *script.draw = Draw::of(number, &setting.name);
-            settings::maybe_add(script, setting);
+            settings::maybe_add(script, setting, number);
         }
         *script.draw = Draw::of(number, "commands");
         commands::add_steps(

@@ -4,6 +4,8 @@ use rebound_sim::real::catalog::ProbedSetting;
 use serde_json::json;
 
 use super::DrawableInput;
+use crate::draw::Draw;
+use crate::setup::DEPLOYMENT_KINDS;
 use crate::setup::script::SetupScript;
 
 /// The settings that can stop a deployment from working, or turn a check off. They are drawn rarely,
@@ -29,8 +31,21 @@ const DISRUPTIVE: [&str; 14] = [
 /// module `eviction` sets the memory limits.
 const NEVER_DRAWN: [&str; 4] = ["databases", "maxclients", "maxmemory", "maxmemory-clients"];
 
-/// Decides whether the setup has `setting`, and adds it to the configuration or the timeline.
-pub(super) fn maybe_add(script: &mut SetupScript<'_>, setting: &DrawableInput<ProbedSetting>) {
+/// Returns `true` for one random setup in each block of `once_in` setups of one kind. Independent
+/// draws would leave some settings out of a short audit.
+fn has_turn(name: &str, number: u64, once_in: u64) -> bool {
+    let kinds = DEPLOYMENT_KINDS.len() as u64;
+    let position = number / kinds % once_in;
+    let first_of_block = number - position * kinds;
+    Draw::of(first_of_block, &format!("turn of {name}")).between(0, once_in - 1) == position
+}
+
+/// Decides whether setup `number` has `setting`, and adds it to the configuration or the timeline.
+pub(super) fn maybe_add(
+    script: &mut SetupScript<'_>,
+    setting: &DrawableInput<ProbedSetting>,
+    number: u64,
+) {
     let (name, definition) = (setting.name.as_str(), &setting.definition);
     let is_disruptive = DISRUPTIVE.contains(&name);
     let is_number = definition.default.parse::<i64>().is_ok();
@@ -42,7 +57,7 @@ pub(super) fn maybe_add(script: &mut SetupScript<'_>, setting: &DrawableInput<Pr
         (false, true, _) => 40,
     };
     let is_idle = name.starts_with("cluster-") && !script.is_cluster();
-    if !script.draw.once_in(once_in) || is_idle || NEVER_DRAWN.contains(&name) {
+    if !has_turn(name, number, once_in) || is_idle || NEVER_DRAWN.contains(&name) {
         return;
     }
     let value = script.draw.entry(&definition.values);
@@ -72,7 +87,7 @@ pub(super) fn maybe_add(script: &mut SetupScript<'_>, setting: &DrawableInput<Pr
     } else if definition.is_mutable
         && script
             .draw
-            .once_in(if setting.is_preferred { 3 } else { 10 })
+            .once_in(if setting.is_preferred { 5 } else { 10 })
     {
         let node = script.random_node();
         script.jump_to_random_time();
