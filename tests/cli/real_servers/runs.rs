@@ -420,7 +420,9 @@ fn a_served_client_can_use_any_command_and_a_failed_assertion_is_a_finding() {
         (Some(1), ":821\r\n"),
         "{text}"
     );
-    let first_finding = text.lines().find(|line| line.contains(" at 0."));
+    let first_finding = text
+        .lines()
+        .find(|line| line.split(' ').nth(1) == Some("at"));
     assert!(first_finding.unwrap().starts_with("server-crash"), "{text}");
     assert!(text.contains("'1 == 2'"), "{text}");
 }
