@@ -18,7 +18,7 @@ pub fn assert_reports_match_logs(server: Option<&Path>) {
         .arg("-B")
         .arg(driver)
         .arg(env!("CARGO_BIN_EXE_rebound"));
-    command.args(["--cases", "0,2,6,9,10,11,14,15,18,71"]);
+    command.args(["--cases", "0,2,6,9,10,11,14,15,18,71,221"]);
     if let Some(server) = server {
         command.arg("--server").arg(server);
     }

@@ -19,6 +19,10 @@ pub(super) struct ChangeCountInterval {
 }
 
 impl ChangeCountInterval {
+    pub(super) fn has_count(&self) -> bool {
+        self.count.is_some()
+    }
+
     pub(super) fn has_undecided(&self) -> bool {
         !self.undecided.is_empty()
     }

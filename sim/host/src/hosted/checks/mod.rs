@@ -425,6 +425,11 @@ impl Checks {
         self.change_counts[index].has_undecided()
     }
 
+    /// Returns whether there is a change count with which the next one can be compared.
+    pub(super) fn has_change_count(&self, index: usize) -> bool {
+        self.change_counts[index].has_count()
+    }
+
     /// Forgets the last change count of the server at `index`, which is about to become stale.
     pub(super) fn forget_change_count(&mut self, index: usize) {
         self.change_counts[index] = ChangeCountInterval::default();

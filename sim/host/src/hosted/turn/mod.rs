@@ -210,6 +210,14 @@ impl Turn<'_> {
             if !has_query {
                 break;
             }
+            // A server that resumes from a stop could not be asked at the start of the turn, and
+            // reads its waiting clients only now.
+            if self.observer().is_primary()
+                && self.relay.has_ambiguous_writes(index)
+                && !self.checks.has_change_count(index)
+            {
+                self.request_change_count();
+            }
             self.run_iteration(false, deferred, context)?;
         }
         Ok(())
