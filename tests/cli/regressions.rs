@@ -171,7 +171,9 @@ fn a_broken_expectation_is_shown() {
     let ended = lab.run(&["check", "--scenarios", "kept", "--seeds-per-scenario", "2"]);
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
     let out = &ended.stdout;
-    assert!(out.starts_with("FAILED   kept/broken.json under 8.0.1, seeds 0..2: every run clean"));
+    assert!(out.starts_with(
+        "FAILED   kept/broken.json under 8.0.1, seeds 0..2: expected every run clean"
+    ));
     assert!(out.contains("2 of 2 runs flagged, longest chain "), "{out}");
     assert!(
         out.contains("rebound replay kept/broken.json --seed 0 --behaviour 8.0.1"),

@@ -44,6 +44,8 @@ pub mod server_log;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
+#[doc(hidden)]
+pub use program::find_server;
 pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
 
 /// Removes the private directories of all runs in progress. The process must exit next, because no

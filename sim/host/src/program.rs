@@ -33,8 +33,12 @@ pub(crate) fn find(given: &Path) -> Result<PathBuf, String> {
     }
 }
 
-/// Like [`find`], but says how to install a server if a bare name is nowhere to be found.
-pub(crate) fn find_server(given: &Path) -> Result<PathBuf, String> {
+/// Resolves the path of a server, or its bare name through `PATH`.
+///
+/// # Errors
+/// The end of a sentence about the program. For an unknown name, it says how to install a server.
+#[doc(hidden)]
+pub fn find_server(given: &Path) -> Result<PathBuf, String> {
     find(given).map_err(|why| {
         if given.parent() != Some(Path::new("")) || given.exists() {
             return why;

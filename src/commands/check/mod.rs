@@ -107,8 +107,8 @@ fn check_and_print(
     };
     for entry in &checks.blessed {
         print_message(&format!(
-            "blessed {} under {}, seed {}: was {}, is {}",
-            entry.scenario, entry.behaviour, entry.seeds, entry.expected, entry.found
+            "blessed {} under {}, seed {}: {} (before: {})",
+            entry.scenario, entry.behaviour, entry.seeds, entry.found, entry.expected
         ));
     }
     print_warnings(arguments, &checks);

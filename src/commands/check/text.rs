@@ -30,7 +30,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             ScenarioTestKind::Expectation => "seeds",
         };
         text.push_str(&format!(
-            "{}  {} under {}, {kind} {}: {}\n",
+            "{}  {} under {}, {kind} {}: expected {}\n",
             out.paint(style, word),
             escape(&item.scenario),
             item.behaviour,

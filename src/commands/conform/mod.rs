@@ -14,7 +14,7 @@ mod trial;
 pub use list::LiveSupportList;
 pub use report::ConformReport;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rebound_batch::Seeds;
@@ -142,7 +142,9 @@ fn run_servers(
         };
         std::fs::create_dir_all(folder).map_err(failed)?;
     }
-    let binaries = arguments.server.iter();
+    let paths = arguments.server.iter().map(|given| locate_server(given));
+    let paths = paths.collect::<Result<Vec<_>, _>>()?;
+    let binaries = paths.iter();
     let binaries = binaries.map(|path| ServerBinary::find(path, forced.first().copied()));
     let binaries = binaries.collect::<Result<Vec<_>, _>>()?;
     if !arguments.real_time && arguments.record.is_none() {
@@ -151,7 +153,7 @@ fn run_servers(
             || arguments.rotate
             || arguments.seeds.is_some()
             || forced.len() > 1;
-        match VirtualTimeServerBinaries::probe(&arguments.server, &binaries) {
+        match VirtualTimeServerBinaries::probe(&paths, &binaries) {
             Ok(servers) => return hosted::run(arguments, &servers, forced, out),
             Err(failure) if needs_virtual_time => return Err(failure),
             Err(failure) => print_message(&format!(
@@ -166,6 +168,15 @@ fn run_servers(
     })?;
     interrupts::delegate_first_signal();
     live::run(arguments, &binaries, out)
+}
+
+/// Looks up a bare name in `PATH`, unless this directory has such a file.
+fn locate_server(given: &Path) -> Result<PathBuf, Failure> {
+    if given.exists() {
+        return Ok(given.to_owned());
+    }
+    rebound_host::find_server(given)
+        .map_err(|why| Failure::usage(format!("--server {}: the program {why}", given.display())))
 }
 
 /// Returns the value of `--behaviour` where only one is possible.
