@@ -15,7 +15,7 @@ const TASKS: [(&str, &str); 4] = [
     ),
     (
         "Test your application in many failovers",
-        "sweep sentinel-classic-crash --server valkey-server -- ./my-app",
+        "sweep sentinel-classic-crash --seeds 0..100 --server valkey-server -- ./my-app",
     ),
     (
         "Rehearse a failover of your deployment",

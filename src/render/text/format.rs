@@ -67,7 +67,7 @@ pub fn rate(per_second: f64) -> String {
     let (scaled, unit) = match per_second {
         r if r >= 1e9 => (r / 1e9, "G"),
         r if r >= 1e6 => (r / 1e6, "M"),
-        r if r >= 1e4 => (r / 1e3, "k"),
+        r if r >= 1e3 => (r / 1e3, "k"),
         r => (r, ""),
     };
     match scaled {

@@ -192,7 +192,7 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["7.", "8.", "redis-"],
+        &["6.", "7.", "8.", "redis-"],
         (
             "its older replicas can still restart after they reject a newer snapshot",
             |plan| {
@@ -203,7 +203,7 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["redis-6.2"],
+        &["6.2"],
         (
             "its scripts obey min-replicas-to-write even before Redis 6.2.7",
             |plan| {
@@ -213,7 +213,7 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["redis-6.2"],
+        &["6.2"],
         (
             "it ignores hostname, with which Redis 6.2 does not start",
             |plan| {
@@ -399,7 +399,7 @@ mod tests {
         for name in [
             "split-pipeline-paused",
             "bug-slot-lost-while-paused",
-            "cluster-replica-cycle",
+            "cluster-setslot-in-transaction",
         ] {
             let plan = BuiltInScenario::find(name).unwrap().load().unwrap();
             assert!(warning(&plan, &[plan.behaviour]).is_some(), "{name}");
