@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use flate2::read::GzDecoder;
 use rebound_generate::Draw;
 
 use crate::mutation::mutate;
@@ -70,11 +71,16 @@ impl Inputs {
     }
 }
 
-/// Returns the name and contents of each file in a directory, sorted by name.
+/// Returns the name and decompressed contents of each file in a directory, sorted by name.
 fn files(folder: &Path) -> Vec<(String, String)> {
     let read = |path: PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        Ok((name.into_owned(), fs::read_to_string(&path)?))
+        let text = if path.extension().is_some_and(|extension| extension == "gz") {
+            std::io::read_to_string(GzDecoder::new(fs::File::open(&path)?))?
+        } else {
+            fs::read_to_string(&path)?
+        };
+        Ok((name.into_owned(), text))
     };
     let paths = fs::read_dir(folder).and_then(|entries| {
         let paths = entries.map(|entry| Ok(entry?.path()));

@@ -221,9 +221,7 @@ fn no_string_of_a_file_reaches_the_terminal_unescaped() {
 #[test]
 fn no_string_of_a_recording_reaches_the_terminal_unescaped() {
     let lab = Lab::new();
-    let recordings = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/conform/tests/recordings");
-    let text = std::fs::read_to_string(format!("{recordings}/8.0.1/S6-idle-2.jsonl"));
-    let text = text.expect("a recording");
+    let text = crate::program::recording();
     let lines: Vec<Value> = (text.lines())
         .map(|line| serde_json::from_str(line).expect("JSON"))
         .collect();

@@ -50,9 +50,7 @@ fn printing() -> Vec<(String, i32)> {
 
 fn lab() -> Lab {
     let lab = Lab::new();
-    let recordings = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/conform/tests/recordings");
-    let text = std::fs::read_to_string(format!("{recordings}/8.0.1/S6-idle-2.jsonl"));
-    lab.write("x.jsonl", &text.expect("a recording"));
+    lab.write("x.jsonl", &crate::program::recording());
     lab.write(
         "x.edn",
         "{:process 0, :type :invoke, :f :read, :value nil}\n\

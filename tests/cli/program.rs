@@ -5,6 +5,7 @@ use std::process::Output;
 use std::time::{Duration, Instant};
 
 use assert_cmd::Command;
+use flate2::read::GzDecoder;
 use serde_json::Value;
 
 /// A scenario without findings.
@@ -14,6 +15,12 @@ pub const SLOW: &str = "scenarios/handover-slow.json";
 
 /// A scenario in which clients bounce under every server that redirects.
 pub const CANARY: &str = "scenarios/canary.json";
+
+/// Returns the text of a short recording that agrees with the model.
+pub fn recording() -> String {
+    let compressed = include_bytes!("../../sim/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz");
+    std::io::read_to_string(GzDecoder::new(&compressed[..])).expect("a recording")
+}
 
 /// Returns whether a scenario sets its network's latency and the pace of every client group.
 fn is_lightened(text: &str) -> bool {

@@ -12,8 +12,8 @@ pub(super) const TARGET: Target = Target {
     body,
     is_valid: |text| parse(text).is_ok(),
     files: &[
-        ("sim/conform/tests/recordings/8.0.1", "", ".jsonl"),
-        ("sim/conform/tests/recordings/9.1.2", "S6", ".jsonl"),
+        ("sim/conform/tests/recordings/8.0.1", "", ".jsonl.gz"),
+        ("sim/conform/tests/recordings/9.1.2", "S6", ".jsonl.gz"),
     ],
     generate: Vec::new,
     cases: 120,

@@ -32,6 +32,7 @@ fn found(folder: &Path, files: &mut Vec<PathBuf>) {
     }
 }
 
+/// Reads a compressed recording.
 pub fn read(path: &Path) -> Vec<RecordingFileLine> {
     let mut text = String::new();
     let file = File::open(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rebound_conform::recording::RecordingFileLine;
-use rebound_conform::{ModelAgreement, compare_recording, parse};
+use rebound_conform::{ModelAgreement, compare_recording};
 use rebound_sim::valkey::Behaviour;
 
 pub struct Recorded {
@@ -46,8 +46,7 @@ pub fn all() -> &'static [Recorded] {
                 if script.starts_with("S7") {
                     continue;
                 }
-                let text = std::fs::read_to_string(&path).expect("a recording that can be read");
-                let lines = parse(&text).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
+                let lines = crate::folder::read(&path);
                 all.push(Recorded {
                     label: label.into_owned(),
                     script,

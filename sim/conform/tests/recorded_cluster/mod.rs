@@ -12,7 +12,7 @@ use rebound_conform::cluster::{
     compare_manual_failovers, fact_sets, facts, model_runs,
 };
 use rebound_conform::recording::RecordingFileLine;
-use rebound_conform::{ComparedAspect, ConformanceOutcome, compare_recording, parse};
+use rebound_conform::{ComparedAspect, ConformanceOutcome, compare_recording};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
 const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
@@ -37,8 +37,7 @@ fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordingFileLine>)> {
         name.is_some_and(|name| name.starts_with(&start))
     };
     let read = |path: PathBuf| {
-        let text = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
-        let lines = parse(&text).unwrap_or_else(|error| panic!("{path:?}: {error}"));
+        let lines = crate::folder::read(&path);
         (path, lines)
     };
     let paths = entries(&folder).into_iter().filter(|path| path.is_dir());

@@ -1,8 +1,9 @@
 //! Tests of reading cluster recordings, rejecting unsupported ones and detecting differences.
 
-use std::fs;
+use std::fs::File;
 use std::path::Path;
 
+use flate2::read::GzDecoder;
 use rebound_sim::valkey::{Behaviour, HashSlot};
 
 use super::script::RecordedClusterScenario;
@@ -13,8 +14,9 @@ use crate::{ModelAgreement, compare_recording, parse};
 fn recording() -> Vec<RecordingFileLine> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/recordings/8.1.8")
-        .join("S7-busdelay-1.jsonl");
-    let text = fs::read_to_string(path).expect("a recording of the project");
+        .join("S7-busdelay-1.jsonl.gz");
+    let file = File::open(path).expect("a recording of the project");
+    let text = std::io::read_to_string(GzDecoder::new(file)).expect("gzip");
     parse(&text).expect("a recording")
 }
 
