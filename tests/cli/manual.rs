@@ -1,26 +1,30 @@
 //! Runs the commands that the README and the manual show, and compares their output.
 //!
-//! Each page runs in its own empty folder, from top to bottom:
+//! Each page runs in its own folder, from top to bottom:
 //!
 //! - A block marked `file=NAME` is saved under that name.
+//! - A block marked `from=PATH` must be a part of that file of the repository.
 //! - In a `console` block, a line that starts with `$ ` is a command, and the lines after it are
-//!   its output. A line with only `…` stands for omitted lines.
+//!   its output. `…` stands for omitted lines if it is alone, and otherwise for any text.
+//! - A command that starts with `cd` or `source` also applies to the later ones.
 //! - A command of the README must not print a warning, even in its omitted lines.
-//! - Commands with `--server` run only if `REBOUND_SERVERS` is set.
+//! - A block with `--server` runs only in the tests of `real_servers::manual`.
 //!
 //! `REBOUND_BLESS=1` rewrites the output shown. Excerpts keep their position and length.
+//! `--nocapture` prints the whole output of each command.
 
 use std::path::Path;
 
 use crate::program::Lab;
 
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const GAP: &str = "…";
 
 macro_rules! pages {
     ($($name:ident: $path:literal,)*) => {$(
         #[test]
         fn $name() {
-            check_page($path);
+            Reader::new(Lab::empty(), None).check_page($path);
         }
     )*};
 }
@@ -34,74 +38,158 @@ pages! {
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
+    bounce: "docs/checks/bounce.md",
+    error_surfaced: "docs/checks/error-surfaced.md",
     unvoted_election: "docs/checks/unvoted-election.md",
 }
 
-fn check_page(page: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
-    let shown = std::fs::read_to_string(&path).expect("a page");
-    assert!(shown.contains("```console\n$ "), "{page} shows no command");
-    let (actual, warnings) = run_page(&shown);
-    assert!(
-        page != "README.md" || warnings.is_empty(),
-        "{page}: {warnings:#?}"
-    );
-    if std::env::var_os("REBOUND_BLESS").is_some() {
-        std::fs::write(&path, actual).expect("a writable page");
-        return;
-    }
-    for (index, (shown, actual)) in shown.lines().zip(actual.lines()).enumerate() {
-        let line = index + 1;
-        assert_eq!(shown, actual, "{page}:{line}; REBOUND_BLESS=1 rewrites it");
-    }
+/// A reader who types the commands of one page into a shell.
+pub struct Reader {
+    lab: Lab,
+    has_server: bool,
+    /// The commands that restore the shell's state, since each example gets a new shell.
+    prelude: String,
+    warnings: Vec<String>,
 }
 
-/// Returns the page with the real output in its `console` blocks, and the warnings printed.
-fn run_page(page: &str) -> (String, Vec<String>) {
-    let lab = Lab::empty();
-    let mut result = Vec::new();
-    let mut warnings = Vec::new();
-    let mut lines = page.lines();
-    while let Some(line) = lines.next() {
-        result.push(line.to_owned());
-        let Some(info) = line.strip_prefix("```") else {
-            continue;
-        };
-        let body: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
-        if let Some((_, file)) = info.split_once("file=") {
-            lab.write(file, &(body.join("\n") + "\n"));
+impl Reader {
+    /// `server_folder` is the folder of `lab` that has `valkey-server`.
+    pub fn new(lab: Lab, server_folder: Option<&str>) -> Reader {
+        let prelude = server_folder.map(|folder| format!("PATH=$PWD/{folder}:$PATH\n"));
+        Reader {
+            lab,
+            has_server: server_folder.is_some(),
+            prelude: prelude.unwrap_or_default(),
+            warnings: Vec::new(),
         }
-        if info == "console" {
-            for example in body.chunk_by(|_, next| !next.starts_with("$ ")) {
-                result.push(example[0].to_owned());
-                result.extend(run_example(&lab, example[0], &example[1..], &mut warnings));
+    }
+
+    /// Asserts that the page shows what its commands print, or rewrites it.
+    pub fn check_page(mut self, page: &str) {
+        let shown = read(page);
+        assert!(shown.contains("```console\n$ "), "{page} shows no command");
+        let actual = self.run_page(&shown);
+        // With real servers, a warning can concern the machine instead of the example.
+        if page == "README.md" && !self.has_server {
+            assert!(self.warnings.is_empty(), "{page}: {:#?}", self.warnings);
+        }
+        if std::env::var_os("REBOUND_BLESS").is_some() {
+            // Two tests can read one page, so an accurate one is left alone.
+            if actual != shown {
+                std::fs::write(Path::new(ROOT).join(page), actual).expect("a writable page");
             }
-        } else {
-            result.extend(body.into_iter().map(str::to_owned));
+            return;
         }
-        result.push("```".to_owned());
+        for (index, (shown, actual)) in shown.lines().zip(actual.lines()).enumerate() {
+            let line = index + 1;
+            assert_eq!(shown, actual, "{page}:{line}; REBOUND_BLESS=1 rewrites it");
+        }
     }
-    (result.join("\n") + "\n", warnings)
+
+    /// Returns the page with the real output in its `console` blocks.
+    fn run_page(&mut self, page: &str) -> String {
+        let mut result = Vec::new();
+        let mut lines = page.lines();
+        while let Some(line) = lines.next() {
+            result.push(line.to_owned());
+            let Some(info) = line.strip_prefix("```") else {
+                continue;
+            };
+            let body: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
+            let text = body.join("\n") + "\n";
+            if let Some((_, file)) = info.split_once("file=") {
+                self.lab.write(file, &text);
+            }
+            if let Some((_, file)) = info.split_once("from=") {
+                assert!(read(file).contains(&text), "{file} lacks:\n{text}");
+            }
+            let needs_server = |line: &&str| line.starts_with("$ ") && line.contains("--server");
+            if info == "console" && (self.has_server || !body.iter().any(needs_server)) {
+                for example in body.chunk_by(|_, next| !next.starts_with("$ ")) {
+                    result.push(example[0].to_owned());
+                    result.extend(self.run_example(example[0], &example[1..]));
+                }
+            } else {
+                result.extend(body.into_iter().map(str::to_owned));
+            }
+            result.push("```".to_owned());
+        }
+        result.join("\n") + "\n"
+    }
+
+    /// Runs a command, and returns the lines that the page should show for it.
+    fn run_example(&mut self, line: &str, shown: &[&str]) -> Vec<String> {
+        let command = line.strip_prefix("$ ").expect("a command after ```console");
+        let script = format!("{}{command}\n", self.prelude);
+        let ended = self.lab.shell(&script);
+        println!("{line}\n{}{}", ended.stdout, ended.stderr);
+        let is_flagged = ended.code == 1 && command.starts_with("rebound ");
+        assert!(
+            ended.code == 0 || is_flagged,
+            "{command}: exit code {}",
+            ended.code
+        );
+        if command.starts_with("cd ") || command.starts_with("source ") {
+            self.prelude = script;
+        }
+        let printed = ended.stdout.lines().chain(ended.stderr.lines());
+        let warnings = printed.filter(|line| line.contains("warning:"));
+        self.warnings.extend(warnings.map(str::to_owned));
+        let output = omit_hashes(&ended.stdout);
+        let output: Vec<&str> = output.lines().map(str::trim_end).collect();
+        let as_shown = |line| {
+            let pattern = shown
+                .iter()
+                .find(|pattern| **pattern != GAP && fits(pattern, line));
+            pattern.copied().unwrap_or(line).to_owned()
+        };
+        excerpt(&output, shown).into_iter().map(as_shown).collect()
+    }
 }
 
-/// Runs a command, and returns the lines that the page should show for it.
-fn run_example(lab: &Lab, line: &str, shown: &[&str], warnings: &mut Vec<String>) -> Vec<String> {
-    let command = line.strip_prefix("$ ").expect("a command after ```console");
-    if command.contains("--server") && std::env::var_os("REBOUND_SERVERS").is_none() {
-        eprintln!("skipped, because REBOUND_SERVERS is not set: {command}");
-        return shown.iter().map(|line| (*line).to_owned()).collect();
+fn read(path: &str) -> String {
+    std::fs::read_to_string(Path::new(ROOT).join(path))
+        .unwrap_or_else(|error| panic!("{path}: {error}"))
+}
+
+/// Replaces the hashes of servers and programs, which differ between installations.
+fn omit_hashes(output: &str) -> String {
+    let mut result = output.to_owned();
+    for marker in ["@", "--build ", "hash "] {
+        for rest in output.split(marker).skip(1) {
+            let length = rest.bytes().take_while(u8::is_ascii_hexdigit).count();
+            if length == 8 {
+                result = result.replace(&rest[..length], GAP);
+            }
+        }
     }
-    let ended = lab.shell(command);
-    assert!(ended.code <= 1, "{command}: {}", ended.stderr);
-    let printed = ended.stdout.lines().chain(ended.stderr.lines());
-    warnings.extend(
-        printed
-            .filter(|line| line.contains("warning:"))
-            .map(str::to_owned),
-    );
-    let output: Vec<&str> = ended.stdout.lines().map(str::trim_end).collect();
-    let lines = excerpt(&output, shown);
-    lines.into_iter().map(str::to_owned).collect()
+    result
+}
+
+/// Returns whether `line` equals `pattern` with some text in place of each gap.
+fn fits(pattern: &str, line: &str) -> bool {
+    let Some((start, pattern)) = pattern.split_once(GAP) else {
+        return pattern == line;
+    };
+    line.strip_prefix(start).is_some_and(|rest| {
+        let mut suffixes = (0..=rest.len()).filter_map(|index| rest.get(index..));
+        suffixes.any(|suffix| fits(pattern, suffix))
+    })
+}
+
+/// Returns the index of the first line that fits `shown`, or else of the most similar one, which
+/// still locates an excerpt whose figures or wording have changed.
+fn locate(lines: &[&str], shown: &str) -> usize {
+    let missing_words = |line: &str| {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        shown
+            .split_whitespace()
+            .filter(|word| !words.contains(word))
+            .count()
+    };
+    (0..lines.len())
+        .min_by_key(|&index| (!fits(shown, lines[index]), missing_words(lines[index])))
+        .unwrap_or_else(|| panic!("the output ends before {shown:?}"))
 }
 
 /// Cuts `output` down to the shape of `shown`, which equals the result if it is accurate.
@@ -115,11 +203,7 @@ fn excerpt<'a>(output: &[&'a str], shown: &[&str]) -> Vec<&'a str> {
     let mut result = head.to_vec();
     for part in middle {
         let first = part.first().expect("a line between two gaps");
-        // The first word still locates an excerpt whose figures have changed.
-        let word = first.split_whitespace().next();
-        let start = (rest.iter().position(|line| line == first))
-            .or_else(|| (rest.iter()).position(|line| line.split_whitespace().next() == word))
-            .unwrap_or_else(|| panic!("no line like {first:?} in:\n{}", output.join("\n")));
+        let start = locate(rest, first);
         let end = rest.len().min(start + part.len());
         result.push(GAP);
         result.extend(&rest[start..end]);
@@ -138,4 +222,12 @@ fn an_excerpt_equals_what_is_shown_only_if_that_is_accurate() {
     let stale = ["a 0", GAP, "c 0", "x", GAP, "y"];
     assert_eq!(excerpt(&output, &stale), accurate);
     assert_eq!(excerpt(&output, &["a 1"]), output);
+}
+
+#[test]
+fn a_gap_within_a_line_excuses_only_its_own_text() {
+    assert!(fits("1.3…s old crashes…", "1.359s old crashes"));
+    assert!(!fits("1.3…s old crashes", "1.459s old crashes"));
+    assert!(!fits("1.3…s old crashes", "1.359s old crashes again"));
+    assert_eq!(omit_hashes("a@bus on 9.1.0@2f5d9e43,"), "a@bus on 9.1.0@…,");
 }

@@ -19,6 +19,7 @@ mod identities;
 mod init;
 mod library;
 mod logs;
+mod manual;
 mod misbehaving;
 mod programs;
 mod runs;
