@@ -200,6 +200,17 @@ impl FindingCircumstances<'_> {
         })
     }
 
+    /// Returns whether any node started with I/O threads.
+    pub(super) fn has_io_threads(&self) -> bool {
+        (0..).take(self.plan.nodes.len()).map(NodeId).any(|node| {
+            let settings = self.plan.real.settings_of(InstanceId::Node(node));
+            let own = settings
+                .filter(|(name, _)| name.eq_ignore_ascii_case("io-threads"))
+                .last();
+            own.is_some_and(|(_, count)| count != "1")
+        })
+    }
+
     fn has_dual_channel(&self, node: NodeId) -> bool {
         let config = &self.plan.nodes[usize::from(node.0)].config;
         let settings = self.plan.real.settings_of(InstanceId::Node(node));

@@ -157,6 +157,17 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         needs: |run| run.causes.contains(&Cause::TornTransaction),
     },
     KnownHazard {
+        id: "io-threads-reply-before-aof",
+        title: "An I/O thread acknowledges a write that is not in the AOF",
+        releases: since(9, 1),
+        raises: &[
+            (Cause::ReplyBeforeWrite, None),
+            (Cause::ReplyBeforeSync, None),
+        ],
+        damages_data: false,
+        needs: |run| run.has_io_threads(),
+    },
+    KnownHazard {
         id: "sentinel-coordinated-primary-dies",
         title: "A coordinated failover crashes its Sentinel if the old primary dies",
         releases: (9, 0, 0)..(9, 1, 1),

@@ -18,6 +18,7 @@ struct ExampleFinding {
     /// Each command follows the name of its node.
     commands: Vec<&'static str>,
     dual_channel: &'static str,
+    io_threads: u8,
     /// The source of a full resync of `a3`.
     resync_from: Option<NodeId>,
     was_promoted: bool,
@@ -30,6 +31,7 @@ fn example(cause: Cause, details: &[FindingDetail], commands: &[&'static str]) -
         release: (9, 1, 0),
         commands: commands.to_vec(),
         dual_channel: "yes",
+        io_threads: 2,
         resync_from: Some(NodeId(1)),
         was_promoted: true,
     }
@@ -48,7 +50,7 @@ impl ExampleFinding {
         let scenario = json!({
             "name": "example",
             "allow_several_primaries": true,
-            "server_config": {"dual-channel-replication-enabled": self.dual_channel},
+            "server_config": {"dual-channel-replication-enabled": self.dual_channel, "io-threads": self.io_threads},
             "nodes": [{"name": "a"}, {"name": "a2", "replica_of": "a"}, {"name": "a3", "replica_of": "a"}, {"name": "b"}],
             "timeline": Vec::from_iter(self.commands.iter().map(step)),
         });
@@ -231,6 +233,11 @@ fn further_cases() -> Vec<HazardCase> {
 
 fn command_cases() -> Vec<HazardCase> {
     vec![
+        (
+            "io-threads-reply-before-aof",
+            example(Cause::ReplyBeforeWrite, &[], &[]),
+            |run| run.io_threads = 1,
+        ),
         (
             "cluster-msetex-unrouted",
             example(Cause::ReadonlyError, &[FailedCommand("msetex".into())], &[]),
