@@ -19,6 +19,13 @@ use crate::spin::{self, SpinProbe};
 /// The readings of the clock, without any other call, after which a thread is idle.
 const IDLE_READINGS: u32 = 256;
 
+/// The polls that other threads make for the main thread, after which a turn ends.
+const POLLS_PER_TURN: u32 = 100;
+
+/// The nanoseconds that such a turn takes. With less, a server that stays busy would need minutes
+/// of real time for each virtual second.
+const BUSY_TURN: u64 = 10_000_000;
+
 /// The seeded schedule of a server's threads.
 pub(super) struct Preemption {
     random: SeededEntropy,
@@ -26,6 +33,8 @@ pub(super) struct Preemption {
     longest_slice: u64,
     /// The readings that the running thread was given.
     slice: u32,
+    /// The polls that other threads have made for the main thread in this turn.
+    pub(super) delegated_polls: u32,
 }
 
 impl EmulatedKernel {
@@ -36,6 +45,7 @@ impl EmulatedKernel {
         self.preemption = Some(Preemption {
             longest_slice: 4 << random.below(5),
             slice: 0,
+            delegated_polls: 0,
             random,
         });
     }
@@ -50,6 +60,19 @@ impl EmulatedKernel {
         let (spinning, others): (Vec<_>, Vec<_>) = ready.partition(|slot| matches!(&self.threads[*slot], Some(thread) if thread.wait == ThreadWait::Spinning));
         let index = self.preemption.as_mut()?.random.below(others.len() as u64);
         others.get(index as usize).or(spinning.first()).copied()
+    }
+
+    /// Ends the turn of an event loop that always has work, and returns whether it did. Its main
+    /// thread leaves every poll to another thread, so it never reaches the usual end of a turn.
+    pub(super) fn end_turn_if_busy(&self) -> bool {
+        let is_busy = self
+            .preemption
+            .as_ref()
+            .is_some_and(|preemption| preemption.delegated_polls >= POLLS_PER_TURN);
+        if is_busy {
+            self.channel.now.fetch_add(BUSY_TURN, Relaxed);
+        }
+        is_busy
     }
 
     /// Gives the current thread a time slice.

@@ -139,8 +139,13 @@ impl EmulatedKernel {
         for thread in self.threads.iter_mut().flatten() {
             thread.yielded = false;
         }
+        if let Some(preemption) = &mut self.preemption {
+            preemption.delegated_polls = 0;
+        }
         let mut calls = 0;
-        while let Some(slot) = self.choose_thread() {
+        while !self.end_turn_if_busy()
+            && let Some(slot) = self.choose_thread()
+        {
             self.current_slot = slot;
             self.current_pid = self.thread().pid;
             let mut outcome = self.complete_call(delays)?;
@@ -167,6 +172,9 @@ impl EmulatedKernel {
         let polls_for_main = self.preemption.is_some()
             && self.current_slot != 0
             && matches!(wait, ThreadWait::Epoll(_));
+        if let Some(preemption) = &mut self.preemption {
+            preemption.delegated_polls += u32::from(polls_for_main);
+        }
         let thread = self.thread();
         // Virtual time passes only between turns, so a thread that polls or sleeps must not run twice
         // in one.
