@@ -92,8 +92,13 @@ fn add_slot_migration(script: &mut SetupScript<'_>) {
         return add_key_migration(script);
     }
     script.run("a", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE b");
-    script.wait(0, 3_000);
     let replica = script.draw.one_of(&["b2", "b2", "a2"]);
+    // A failover aborts the migration on any build, so most come after even a slow one has ended.
+    if script.draw.once_in(3) {
+        script.wait(0, 1_000);
+    } else {
+        script.wait(3_500, 4_500);
+    }
     script.run(replica, "CLUSTER FAILOVER");
 }
 

@@ -103,7 +103,7 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     *script.draw = draw("eviction");
     eviction::maybe_add(&mut script);
     *script.draw = draw("threads");
-    threads::maybe_add(&mut script);
+    threads::maybe_add(&mut script, name);
     inputs.add_to(&mut script, number);
     let builds_may_differ = script.builds_may_differ;
     if steps.is_some() {
