@@ -44,7 +44,7 @@ fn a_page_leads_with_the_answer() {
     lab.run(&["report", SLOW]);
     let page = lab.read(PAGE);
     let places: Vec<usize> = [
-        "The hand-over connection of a FAILOVER is held",
+        "The hand-over connection of a FAILOVER stalls",
         "<strong>bounce</strong> (app/7, GET #11): The command got 501 redirects in a row",
         "--client app/7</code>",
         "What happened to app/7",
