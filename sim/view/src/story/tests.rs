@@ -216,7 +216,7 @@ fn a_failover_says_what_each_node_is() {
 }
 
 #[test]
-fn a_redirect_names_its_gate_and_why() {
+fn a_redirect_names_its_reason() {
     let redirected = GateVerdict::Redirected(Gate::StandaloneRedirect, Addr(1));
     let mut events = roles_at_start().to_vec();
     events.extend([
@@ -233,10 +233,10 @@ fn a_redirect_names_its_gate_and_why() {
         lines[3..],
         [
             "app/0 issues SET #0".to_owned(),
-            format!("old handles SET #0 from app/0: {why}; the pause is checked only later"),
+            format!("old handles SET #0 from app/0 {why}; the pause is checked only later"),
             "app/0 issues GET #1".to_owned(),
             format!(
-                "old handles GET #1 from app/0: {why} and not READONLY; the pause is checked only \
+                "old handles GET #1 from app/0 {why} and not READONLY; the pause is checked only \
                  later"
             ),
         ]
