@@ -60,7 +60,7 @@ fn mistakes_get_one_message_each() {
     lab.write("list.json", "[1]");
     for (arguments, part) in [
         (&["run"][..], "required arguments"),
-        (&[], "Run scenarios:"),
+        (&[], "Main commands:"),
         (&["rum"], "'run'"),
         (
             &["run", "missing.json"],
