@@ -22,6 +22,9 @@ const IDLE_READINGS: u32 = 256;
 /// The polls that other threads make for the main thread, after which a turn ends.
 const POLLS_PER_TURN: u32 = 100;
 
+/// The same for a turn that follows one which ended in that way.
+const POLLS_WHILE_BUSY: u32 = 8;
+
 /// The nanoseconds that such a turn takes. With less, a server that stays busy would need minutes
 /// of real time for each virtual second.
 const BUSY_TURN: u64 = 10_000_000;
@@ -33,8 +36,22 @@ pub(super) struct Preemption {
     longest_slice: u64,
     /// The readings that the running thread was given.
     slice: u32,
-    /// The polls that other threads have made for the main thread in this turn.
-    pub(super) delegated_polls: u32,
+    /// The polls that other threads may still make for the main thread in this turn.
+    polls_left: u32,
+}
+
+impl Preemption {
+    pub(super) fn begin_turn(&mut self) {
+        self.polls_left = if self.polls_left == 0 {
+            POLLS_WHILE_BUSY
+        } else {
+            POLLS_PER_TURN
+        };
+    }
+
+    pub(super) fn count_poll(&mut self) {
+        self.polls_left = self.polls_left.saturating_sub(1);
+    }
 }
 
 impl EmulatedKernel {
@@ -45,7 +62,7 @@ impl EmulatedKernel {
         self.preemption = Some(Preemption {
             longest_slice: 4 << random.below(5),
             slice: 0,
-            delegated_polls: 0,
+            polls_left: POLLS_PER_TURN,
             random,
         });
     }
@@ -68,7 +85,7 @@ impl EmulatedKernel {
         let is_busy = self
             .preemption
             .as_ref()
-            .is_some_and(|preemption| preemption.delegated_polls >= POLLS_PER_TURN);
+            .is_some_and(|preemption| preemption.polls_left == 0);
         if is_busy {
             self.channel.now.fetch_add(BUSY_TURN, Relaxed);
         }

@@ -140,7 +140,7 @@ impl EmulatedKernel {
             thread.yielded = false;
         }
         if let Some(preemption) = &mut self.preemption {
-            preemption.delegated_polls = 0;
+            preemption.begin_turn();
         }
         let mut calls = 0;
         while !self.end_turn_if_busy()
@@ -172,8 +172,8 @@ impl EmulatedKernel {
         let polls_for_main = self.preemption.is_some()
             && self.current_slot != 0
             && matches!(wait, ThreadWait::Epoll(_));
-        if let Some(preemption) = &mut self.preemption {
-            preemption.delegated_polls += u32::from(polls_for_main);
+        if polls_for_main && let Some(preemption) = &mut self.preemption {
+            preemption.count_poll();
         }
         let thread = self.thread();
         // Virtual time passes only between turns, so a thread that polls or sleeps must not run twice
