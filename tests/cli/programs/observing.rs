@@ -25,7 +25,7 @@ pub fn assert_reports_match_logs(server: Option<&Path>) {
     let ended = command.output().unwrap();
     let text = String::from_utf8_lossy(&ended.stdout) + String::from_utf8_lossy(&ended.stderr);
     assert!(
-        ended.status.success() && text.contains("10 of 10"),
+        ended.status.success() && text.contains("11 of 11"),
         "{text}"
     );
 }
