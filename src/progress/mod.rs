@@ -1,6 +1,5 @@
 //! Wrappers that run the library's batch operations with a progress bar and Ctrl-C handling.
 
-use std::io::IsTerminal;
 use std::ops::ControlFlow;
 
 use indicatif::{HumanDuration, ProgressBar};
@@ -19,12 +18,13 @@ use rebound_batch::{
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
 use rebound_sim::scenario::escape;
 
+use self::minutely::MinutelyLines;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{Output, print_message};
 use crate::render::text::format::{count, rate};
 
-mod audit_status;
+mod minutely;
 mod title_bar;
 
 /// The progress bar of a sweep or a search.
@@ -54,13 +54,15 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
     interrupts::enable_graceful_stop()?;
     let seconds = options.max_time.map_or(0, |time| time.as_secs());
     let length = options.seeds.as_ref().map_or(seconds, Seeds::count);
-    let is_redirected = !out.quiet() && !std::io::stderr().is_terminal();
-    let lines = audit_status::MinutelyLines::default();
+    let lines = MinutelyLines::new(out);
     let show = |bar: &ProgressBar, progress: &AuditProgress| {
-        if is_redirected && let Some(line) = lines.due(progress) {
-            print_message(&line);
-        }
-        let status = audit_status::describe(progress);
+        let found = match progress.regressions.first() {
+            Some(symptom) => format!("worse: {symptom}"),
+            None => "nothing confirmed yet".to_owned(),
+        };
+        let status = format!("{}, {found}", count(progress.runs, "run"));
+        let seeds = count(progress.resumed + progress.seeds, "seed");
+        lines.update(progress.elapsed, &format!("{seeds} finished, {status}"));
         // There is no estimate before the first seed has finished.
         bar.set_message(if options.seeds.is_some() && progress.seeds == 0 {
             status
@@ -98,13 +100,17 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, 
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.
 pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Failure> {
     interrupts::enable_graceful_stop()?;
+    let lines = MinutelyLines::new(out);
     let show = |bar: &ProgressBar, progress: &ShrinkProgress| {
-        bar.set_message(format!(
+        let status = format!(
             "smallest so far: {}, {}, {}",
             count(progress.size.clients, "client"),
             count(progress.size.steps, "step"),
             count(progress.size.choices, "choice")
-        ));
+        );
+        let runs = count(progress.trials, "run");
+        lines.update(bar.elapsed(), &format!("{runs} tried, {status}"));
+        bar.set_message(status);
         (0, progress.trials)
     };
     let template = "{spinner} {pos} runs tried  {msg}";
