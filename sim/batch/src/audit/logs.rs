@@ -32,6 +32,23 @@ impl ServerLogs {
         }
     }
 
+    /// Returns the indices of the banners of servers that started successfully. A banner describes
+    /// the build, so it differs between most releases. The lines of a failed start are no banner.
+    fn banner_lines(&self) -> BTreeSet<usize> {
+        let mut starting = BTreeMap::<HostId, Vec<usize>>::new();
+        let mut banners = BTreeSet::new();
+        for (index, (_, host, text)) in self.0.iter().enumerate() {
+            if text.starts_with("oO0Oo") {
+                starting.insert(*host, Vec::new());
+            } else if text == "Server initialized" {
+                banners.extend(starting.remove(host).unwrap_or_default());
+            } else if let Some(lines) = starting.get_mut(host) {
+                lines.push(index);
+            }
+        }
+        banners
+    }
+
     /// Returns the index of the first line that `other` has less often. Mere timing changes the order
     /// of lines, so that does not count.
     fn first_extra_line(&self, other: &ServerLogs) -> Option<usize> {
@@ -39,10 +56,11 @@ impl ServerLogs {
         for line in &other.0 {
             *unmatched.entry(wording(line)).or_default() += 1;
         }
-        self.0.iter().position(|line| {
+        let banners = self.banner_lines();
+        self.0.iter().enumerate().position(|(index, line)| {
             let left = unmatched.entry(wording(line)).or_default();
             *left -= 1;
-            *left < 0
+            *left < 0 && !banners.contains(&index)
         })
     }
 
@@ -105,14 +123,30 @@ impl ServerLogs {
 mod tests {
     use super::*;
 
+    fn log(texts: &str) -> ServerLogs {
+        let lines = (0..).zip(texts.split('|'));
+        ServerLogs(Vec::from_iter(
+            lines.map(|(at, text)| (Time(at), HostId(0), text.to_owned())),
+        ))
+    }
+
+    #[test]
+    fn a_banner_is_a_divergence_only_if_the_start_fails() {
+        let theirs = log("oO0Oo|Server initialized|ready");
+        let time = |ours| log(ours).divergence_time(&theirs);
+        assert_eq!(time("oO0Oo|module|Server initialized|ready"), None);
+        assert_eq!(
+            time("oO0Oo|module|Server initialized|ready|resync"),
+            Some(Time(4))
+        );
+        assert_eq!(
+            time("oO0Oo|bad file|oO0Oo|Server initialized|ready"),
+            Some(Time(1))
+        );
+    }
+
     #[test]
     fn the_excerpt_starts_where_the_logs_diverge() {
-        let log = |texts: &str| {
-            let lines = (0..).zip(texts.split('|'));
-            ServerLogs(Vec::from_iter(
-                lines.map(|(at, text)| (Time(at), HostId(0), text.to_owned())),
-            ))
-        };
         let ours = log("a|offset 12|b|full resync|c|d|e|f|g|h|i");
         let excerpt = |other: &ServerLogs, until| {
             let lines = ours.excerpt(other, until).map(|(_, _, text)| text.as_str());
