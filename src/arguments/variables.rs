@@ -3,12 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
+use std::sync::Once;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use itertools::Itertools;
 use rebound_sim::text::{MIN_SECRET_BYTES, register_secret};
 
 use crate::exit::Failure;
+use crate::output::print_message;
 
 /// The ID of the group of options that run scripts.
 pub(super) const SCRIPT_OPTIONS: &str = "script_options";
@@ -102,7 +104,25 @@ impl ProgramVariables {
             }
             variables.plain.insert(name, value);
         }
+        variables.warn_of_short_secrets();
         Ok(variables)
+    }
+
+    fn warn_of_short_secrets(&self) {
+        // The options are parsed again for each scenario and each build.
+        static WARNING: Once = Once::new();
+        let names = (self.secret.iter())
+            .filter(|(_, value)| (1..MIN_SECRET_BYTES).contains(&value.len()))
+            .map(|(name, _)| name)
+            .join(", ");
+        if !names.is_empty() {
+            WARNING.call_once(|| {
+                print_message(&format!(
+                    "warning: --env {names}: a value of fewer than {MIN_SECRET_BYTES} bytes is not \
+                     masked; use a longer value, or --plain-env if it is no secret"
+                ));
+            });
+        }
     }
 
     /// Returns the placeholder and the value of each secret, longest first because one may contain

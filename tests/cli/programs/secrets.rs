@@ -84,6 +84,16 @@ fn a_printed_command_has_plain_values_and_replays_without_showing_secrets() {
 }
 
 #[test]
+fn a_secret_that_is_too_short_to_mask_gets_one_warning() {
+    let lab = lab_with(json!([]));
+    let ended = lab.shell("rebound run s.json --env PIN=1234 --env T=Zq7madeup -- false");
+    let warnings = ended
+        .stderr
+        .matches("--env PIN: a value of fewer than 6 bytes");
+    assert_eq!(warnings.count(), 1, "{}", ended.stderr);
+}
+
+#[test]
 fn errors_show_no_secret() {
     let lab = lab_with(json!([]));
     for (arguments, error) in [
