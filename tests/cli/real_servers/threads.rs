@@ -67,3 +67,29 @@ fn a_threaded_module_is_loaded_again_after_a_rewrite_and_a_restart() {
     let refused = workspace.run("run s.json --module module.c", &server("9.1.0"));
     assert!(String::from_utf8_lossy(&refused.stderr).contains("not an ELF file"));
 }
+
+/// Valkey's bug 4104: with I/O threads, a migration's stream of large values is corrupted.
+#[test]
+#[ignore = "needs real servers"]
+fn a_migration_of_large_values_fails_only_with_io_threads() {
+    let workspace = Workspace::new();
+    let workload = json!({"keys": 12, "pace": {"closed": {"workers": 1, "think": "80ms"}}});
+    let migration = "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE b";
+    let scenario = json!({
+        "name": "s",
+        "behaviour": "9.1",
+        "cluster": {},
+        "config": {"snapshot-save": "2s", "value-size": 102_400},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
+        "clients": [{"name": "app", "count": 2, "policy": "warm-cluster", "workload": workload}],
+        "timeline": [{"at": "800ms", "do": {"command": {"node": "a", "run": [migration]}}}],
+        "phases": {"faults_until": "3s", "load_until": "3s", "settle_within": "1s"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    let fails = [1, 2].map(|threads| {
+        let sweep = format!("sweep s.json --seeds 1..4 --set io-threads={threads}");
+        let text = workspace.text(&sweep, &server("9.1.0"));
+        text.contains("The migration failed")
+    });
+    assert_eq!(fails, [false, true]);
+}
