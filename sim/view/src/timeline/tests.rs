@@ -68,7 +68,7 @@ fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
             let gate = index - events.decided[index] as usize;
             assert_ne!(events.decided[index], 0);
             let sentence = &timeline.texts.sentences[events.sentence[gate] as usize];
-            assert!(sentence.contains("StandaloneRedirect"), "{sentence}");
+            assert!(sentence.contains("and redirects it"), "{sentence}");
             assert_eq!(events.lane[gate] + 1, events.other[index]);
         }
     }
@@ -238,16 +238,8 @@ fn runs_diverge_where_their_rules_differ() {
     let (one, other) = (parting.one.expect("more"), parting.other.expect("more"));
     assert_eq!((&*one.who, one.at), ("old", parting.at));
     assert_eq!((&*other.who, other.at), ("old", parting.at));
-    assert!(
-        one.what.contains("StandaloneRedirect redirects it"),
-        "{}",
-        one.what
-    );
-    assert!(
-        other.what.contains("StandaloneRedirect postpones it"),
-        "{}",
-        other.what
-    );
+    assert!(one.what.contains("and redirects it"), "{}", one.what);
+    assert!(other.what.contains("and postpones it"), "{}", other.what);
 }
 
 #[test]
