@@ -119,7 +119,7 @@ pub enum ProcessChange {
 
 /// A program's processes, threads and files. Dropping it kills the processes.
 ///
-/// All process and thread IDs are virtual. Only the [`Tracer`] deals in real ones.
+/// All process and thread IDs are virtual. Only the `Tracer` deals in real ones.
 pub struct TracedKernel {
     /// Comes first, so that the processes die before their files are removed.
     tracer: Tracer,
