@@ -235,7 +235,8 @@ mod tests {
 
     #[test]
     fn the_headline_names_an_unconfirmed_guarantee_unless_another_is_confirmed() {
-        let stored = include_str!("../../../tests/compat/releases/69a27bf/audit.json");
+        // The published package lacks this file, and its tests must still compile.
+        let stored = &std::fs::read_to_string("tests/compat/releases/69a27bf/audit.json").unwrap();
         let mut report: AuditReport = serde_json::from_str(stored).unwrap();
         let seeds = serde_json::json!({"tried": 18, "agree": 1, "disagree": 0});
         let evidence = serde_json::json!({
