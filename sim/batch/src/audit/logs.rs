@@ -1,6 +1,6 @@
 //! The servers' log lines of a run, and the place where those of two builds diverge.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -19,7 +19,15 @@ pub(super) struct ServerLogs(Vec<TimedLogLine>);
 
 /// Returns a line without IDs, offsets, times and versions, which differ between any two builds.
 fn wording((_, host, text): &TimedLogLine) -> (HostId, String) {
-    let words = text.split(' ');
+    // Releases add counters to a message, as in "Done loading RDB, keys loaded: 3, keys expired: 0".
+    let is_counter = |clause: &str| {
+        let value = clause.trim_end_matches('.').split_once(": ");
+        value.is_some_and(|(_, value)| value.parse::<u64>().is_ok())
+    };
+    let clauses = text.split(", ").enumerate();
+    let words = clauses
+        .filter(|(index, clause)| *index == 0 || !is_counter(clause))
+        .flat_map(|(_, clause)| clause.split(' '));
     let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
     (*host, words.collect())
 }
@@ -49,19 +57,23 @@ impl ServerLogs {
         banners
     }
 
-    /// Returns the index of the first line that `other` has less often. Mere timing changes the order
-    /// of lines, so that does not count.
-    fn first_extra_line(&self, other: &ServerLogs) -> Option<usize> {
-        let mut unmatched = BTreeMap::<_, i64>::new();
-        for line in &other.0 {
-            *unmatched.entry(wording(line)).or_default() += 1;
+    /// Returns the index in `other` of each line's counterpart, or `None` where `other` has the line
+    /// less often. Mere timing changes the order of lines, so the order does not count.
+    fn counterparts(&self, other: &ServerLogs) -> Vec<Option<usize>> {
+        let mut unmatched = BTreeMap::<_, VecDeque<usize>>::new();
+        for (index, line) in other.0.iter().enumerate() {
+            unmatched.entry(wording(line)).or_default().push_back(index);
         }
-        let banners = self.banner_lines();
-        self.0.iter().enumerate().position(|(index, line)| {
-            let left = unmatched.entry(wording(line)).or_default();
-            *left -= 1;
-            *left < 0 && !banners.contains(&index)
-        })
+        let lines = self.0.iter();
+        lines
+            .map(|line| unmatched.get_mut(&wording(line))?.pop_front())
+            .collect()
+    }
+
+    /// Returns the index of the first line that has no counterpart, apart from banners.
+    fn first_extra_line(&self, other: &ServerLogs) -> Option<usize> {
+        let (counterparts, banners) = (self.counterparts(other), self.banner_lines());
+        (0..self.0.len()).find(|index| counterparts[*index].is_none() && !banners.contains(index))
     }
 
     /// Returns the time of the first line that only one of the logs has.
@@ -77,19 +89,22 @@ impl ServerLogs {
         &'a self,
         other: &'a ServerLogs,
     ) -> Option<[&'a [TimedLogLine]; 2]> {
-        let sides = [(self, other), (other, self)]
-            .map(|(own, other)| (&own.0, own.first_extra_line(other)));
-        let extras = sides
-            .iter()
-            .filter_map(|(lines, extra)| extra.map(|index| (lines[index].0, index)));
-        let (time, position) = extras.min()?;
-        Some(sides.map(|(lines, _)| {
-            // Many lines share an instant, and the position chooses among those.
-            let first = lines.partition_point(|(at, ..)| *at < time);
-            let end = lines.partition_point(|(at, ..)| *at <= time);
-            let start = position.clamp(first, end).saturating_sub(1);
-            &lines[start..lines.len().min(start + STORY_LINES)]
-        }))
+        let starts_before_extra = |own: &ServerLogs, other: &ServerLogs| {
+            let extra = own.first_extra_line(other)?;
+            let counterparts = own.counterparts(other);
+            let last_shared = (0..extra)
+                .rev()
+                .find_map(|index| Some([index, counterparts[index]?]));
+            Some((own.0[extra].0, last_shared.unwrap_or_default()))
+        };
+        let by_other =
+            starts_before_extra(other, self).map(|(at, [theirs, ours])| (at, [ours, theirs]));
+        let (_, [ours, theirs]) = starts_before_extra(self, other)
+            .into_iter()
+            .chain(by_other)
+            .min()?;
+        let stories = [&self.0[ours..], &other.0[theirs..]];
+        Some(stories.map(|lines| &lines[..lines.len().min(STORY_LINES)]))
     }
 
     /// Selects the lines that best explain a symptom at `until`: the first ones that the other
@@ -109,9 +124,11 @@ impl ServerLogs {
         if let Some(start) = crash {
             lines = &lines[..lines.len().min(start + LOG_LINES / 2 + 1)];
         }
-        let is_own = |line: &TimedLogLine| !theirs.contains(&wording(line));
+        let banners = self.banner_lines();
+        let is_own =
+            |index: &usize| !banners.contains(index) && !theirs.contains(&wording(&lines[*index]));
         let first_own = (crash.is_none() && !other.0.is_empty())
-            .then(|| lines.iter().position(is_own))
+            .then(|| (0..lines.len()).find(is_own))
             .flatten();
         let last = lines.len().saturating_sub(LOG_LINES);
         let start = first_own.map_or(last, |index| index.saturating_sub(1).min(last));
@@ -143,6 +160,16 @@ mod tests {
             time("oO0Oo|bad file|oO0Oo|Server initialized|ready"),
             Some(Time(1))
         );
+    }
+
+    #[test]
+    fn both_stories_start_at_the_last_shared_line() {
+        let ours =
+            log("oO0Oo|clock|module|Server initialized|done, keys: 1, fields: 0.|sync|reuse");
+        let theirs = log("oO0Oo|Server initialized|done, keys: 1.|sync|rewrite");
+        let stories = ours.divergence(&theirs).unwrap();
+        let starts = stories.map(|lines| [lines[0].2.as_str(), lines[1].2.as_str()]);
+        assert_eq!(starts, [["sync", "reuse"], ["sync", "rewrite"]]);
     }
 
     #[test]
