@@ -142,7 +142,7 @@ impl EmulatedKernel {
             }
             request::THREAD_RETURNED => self.end_thread(),
             request::PREEMPTED => Ok(self.preempt()),
-            request::SPINNING => Ok(self.suspend(ThreadWait::Spinning, NEVER)),
+            request::SPINNING => self.suspend_spinning_thread(),
             number => (self.file_request(pid, call, delays))
                 .unwrap_or_else(|| unsupported(format!("number {number}"))),
         }

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use rebound_preload::traced::{Tracee, TraceeStatus};
 
 use super::EmulatedKernel;
-use super::scheduler::ThreadWait;
+use super::scheduler::{CHECKS_PER_SECOND, SPIN_SECONDS, ThreadWait};
 use crate::calls::time::NEVER;
 use crate::calls::{CallDisposition, CallResult, Caller, futex};
 use crate::entropy::SeededEntropy;
@@ -38,6 +38,8 @@ pub(super) struct Preemption {
     slice: u32,
     /// The polls that other threads may still make for the main thread in this turn.
     polls_left: u32,
+    /// The times that the main thread was found spinning since its last system call.
+    main_spins: u64,
 }
 
 impl Preemption {
@@ -63,6 +65,7 @@ impl EmulatedKernel {
             longest_slice: 4 << random.below(5),
             slice: 0,
             polls_left: POLLS_PER_TURN,
+            main_spins: 0,
             random,
         });
     }
@@ -113,8 +116,11 @@ impl EmulatedKernel {
 
     /// Makes the resting threads ready if the current one may have given them work.
     pub(super) fn end_slice(&mut self, has_made_call: bool) {
-        if self.preemption.is_none() {
+        let Some(preemption) = &mut self.preemption else {
             return;
+        };
+        if has_made_call && self.current_slot == 0 {
+            preemption.main_spins = 0;
         }
         let has_acted = has_made_call || self.current_slot == 0;
         if has_made_call {
@@ -138,6 +144,21 @@ impl EmulatedKernel {
         thread.polled_readings = thread.polled_readings.saturating_add(slice);
         let is_idle = thread.polled_readings >= IDLE_READINGS && self.current_slot != 0;
         self.suspend(ThreadWait::Preempted, if is_idle { NEVER } else { 0 })
+    }
+
+    /// Lets the other threads run in place of one that spins.
+    ///
+    /// # Errors
+    /// If the main thread keeps spinning whatever the others do, which is an endless loop.
+    pub(super) fn suspend_spinning_thread(&mut self) -> CallResult {
+        if let (0, Some(preemption)) = (self.current_slot, &mut self.preemption) {
+            preemption.main_spins += 1;
+            // Each spin lasted at least until the next check.
+            if preemption.main_spins > SPIN_SECONDS * CHECKS_PER_SECOND {
+                return Err(KernelError::Spinning(SPIN_SECONDS).into());
+            }
+        }
+        Ok(self.suspend(ThreadWait::Spinning, NEVER))
     }
 
     fn real_thread_id(&self) -> i32 {

@@ -17,9 +17,9 @@ use crate::files::{FileId, KernelOutput};
 use crate::procfs;
 
 /// The rate at which the simulator polls a thread that has not called back.
-const CHECKS_PER_SECOND: u64 = 50;
+pub(super) const CHECKS_PER_SECOND: u64 = 50;
 /// The processor time that a thread may use between two system calls.
-const SPIN_SECONDS: u64 = 10;
+pub(super) const SPIN_SECONDS: u64 = 10;
 /// The real time that a thread may take between two system calls, however loaded the machine is.
 const STALL_SECONDS: u64 = 60;
 /// The real time for which all threads of the running process may sleep.
