@@ -64,7 +64,8 @@ impl<'a> WholeAofPrefix<'a> {
 pub(super) fn is_whole(bytes: &[u8]) -> bool {
     let rest = &bytes[WholeAofPrefix::of(bytes).length..];
     let mut lines = rest.split_inclusive(|byte| *byte == b'\n');
-    lines.all(|line| line.starts_with(b"#") && line.ends_with(b"\n"))
+    // A torn timestamp is harmless: a restarted server first appends another, which ends the line.
+    lines.all(|line| line.starts_with(b"#"))
 }
 
 /// The keys that a file's commands leave deleted, or as a known string without an expiry.
@@ -133,6 +134,8 @@ mod tests {
             assert!(!is_whole(&[&all[..length], &all].concat()), "{length}");
         }
         assert!(is_whole(&[&b"#TS:1\r\n"[..], &all, b"#TS:2\r\n"].concat()));
+        assert!(is_whole(&[&all[..], b"#TS:2"].concat()));
+        assert!(!is_whole(&[&b"#TS:2"[..], &first].concat()));
     }
 
     #[test]

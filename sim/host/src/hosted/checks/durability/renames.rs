@@ -14,9 +14,11 @@ pub(super) fn must_be_durable(settings: &PersistenceSettings, file: &RenamedFile
     let name = file.to.rsplit('/').next().unwrap_or_default();
     if name == "nodes.conf" {
         let [old, new] = (file.versions.each_ref()).map(|bytes| SavedEpochs::parse(bytes));
-        return old
-            .zip(new)
-            .is_some_and(|(old, new)| new.commits_to_more_than(old));
+        // After a failed save, the new epoch reaches the disk with any later one, synced or not.
+        return !settings.may_skip_cluster_saves
+            && old
+                .zip(new)
+                .is_some_and(|(old, new)| new.commits_to_more_than(old));
     }
     !name.starts_with("temp-") && !settings.is_command_log(name)
 }
@@ -61,14 +63,14 @@ mod tests {
     use super::*;
     use rebound_kernel::DiskChangeId;
 
-    fn is_promised(to: &str, versions: [String; 2]) -> bool {
+    fn is_promised(to: &str, versions: [String; 2], settings: &str) -> bool {
         let file = RenamedFile {
             to: to.into(),
             change: DiskChangeId(0),
             was_synced: false,
             versions: versions.map(String::into_bytes),
         };
-        must_be_durable(&PersistenceSettings::parse(""), &file)
+        must_be_durable(&PersistenceSettings::parse(settings), &file)
     }
 
     #[test]
@@ -81,7 +83,7 @@ mod tests {
             ("appendonlydir/appendonly.aof.2.incr.aof", false),
             ("temp-rewriteaof-bg-7.aof", false),
         ] {
-            assert_eq!(is_promised(to, Default::default()), expected, "{to}");
+            assert_eq!(is_promised(to, Default::default(), ""), expected, "{to}");
         }
     }
 
@@ -100,7 +102,9 @@ mod tests {
             (conf("slave", 4, 4, 0), false),
         ] {
             let versions = [conf("master", 1, 3, 0), new.clone()];
-            assert_eq!(is_promised("nodes.conf", versions), expected, "{new}");
+            let waiver = "cluster-config-save-behavior best-effort";
+            assert!(!is_promised("nodes.conf", versions.clone(), waiver));
+            assert_eq!(is_promised("nodes.conf", versions, ""), expected, "{new}");
         }
     }
 }

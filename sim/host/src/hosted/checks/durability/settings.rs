@@ -17,6 +17,8 @@ pub(super) struct PersistenceSettings {
     pub(super) loads_truncated: bool,
     /// True if `maxmemory-policy` lets the server delete keys.
     pub(super) evicts: bool,
+    /// True if `cluster-config-save-behavior` lets the node go on after a failed save.
+    pub(super) may_skip_cluster_saves: bool,
     /// The path of the manifest within the directory, if there is an AOF.
     pub(super) manifest: Option<String>,
     /// `appendfilename`.
@@ -43,6 +45,7 @@ impl PersistenceSettings {
             policy: holds.then_some(policy),
             loads_truncated: is("aof-load-truncated", "yes", "yes"),
             evicts: !is("maxmemory-policy", "noeviction", "noeviction"),
+            may_skip_cluster_saves: is("cluster-config-save-behavior", "sync", "best-effort"),
             manifest: is("appendonly", "no", "yes").then(|| {
                 format!(
                     "{}/{aof_name}.manifest",
