@@ -10,6 +10,17 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, ServerEvent};
 
+/// The subcommands of `CLUSTER` that can reduce the number of voters.
+const VOTER_SUBCOMMANDS: [&str; 7] = [
+    "DELSLOTS",
+    "DELSLOTSRANGE",
+    "FLUSHSLOTS",
+    "FORGET",
+    "MIGRATESLOTS",
+    "RESET",
+    "SETSLOT",
+];
+
 pub(super) struct UnvotedElectionCheck {
     plan: Arc<Plan>,
     /// The number of voting shards. It is unknown if the scenario moves slots.
@@ -38,7 +49,9 @@ impl Check for UnvotedElectionCheck {
         };
         let votes = state.role_log.vote_count(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
-        if votes >= needed {
+        // A hard reset gives a node a random ID, and the trace has no votes for an unknown ID.
+        // `unsafe-election` counts those on the cluster bus.
+        if votes >= needed || (votes == 0 && sends_subcommand(&self.plan, "RESET")) {
             return;
         }
         let before = state.role_log.last_voted(node, epoch);
@@ -68,7 +81,20 @@ impl Check for UnvotedElectionCheck {
 /// Returns the number of shards that have slots and therefore vote, unless slots are moved.
 fn voting_shards(plan: &Plan) -> Option<usize> {
     let slots = &plan.cluster.as_ref()?.slots;
-    (!plan.moves_slots()).then(|| slots.iter().filter(|own| !own.is_empty()).count())
+    let changes_voters = VOTER_SUBCOMMANDS
+        .iter()
+        .any(|name| sends_subcommand(plan, name));
+    (!plan.moves_slots() && !changes_voters)
+        .then(|| slots.iter().filter(|own| !own.is_empty()).count())
+}
+
+/// Returns whether a `send` step has this subcommand of `CLUSTER`.
+fn sends_subcommand(plan: &Plan, name: &str) -> bool {
+    let commands = plan.real.commands.iter();
+    commands
+        .filter(|command| command.is("CLUSTER"))
+        .filter_map(|command| command.argument(1))
+        .any(|subcommand| subcommand.eq_ignore_ascii_case(name))
 }
 
 #[cfg(test)]
@@ -111,6 +137,17 @@ mod tests {
                 "a2 won the election of epoch 9 with 1 vote of that epoch; a majority of 3 shards is 2. In epoch 8 it had received 2 votes."
             ]
         );
+    }
+
+    #[test]
+    fn after_a_reset_the_voters_and_the_votes_are_unknown() {
+        let send = |command| {
+            format!(r#"[{{"at": "1s", "do": {{"send": {{"node": "a2", "run": ["{command}"]}}}}}}]"#)
+        };
+        for votes in [&[][..], &[(1, 9)]] {
+            assert_eq!(found(votes, &send("cluster reset hard")), [""; 0]);
+            assert_eq!(found(votes, &send("CLUSTER INFO")).len(), 1);
+        }
     }
 
     #[test]
