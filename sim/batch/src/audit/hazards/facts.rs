@@ -1,6 +1,6 @@
 //! The circumstances of a finding, from the resolved plan and from what happened in the run.
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, RawCommand, TimelineAction};
 use rebound_sim::sentinel::InstanceId;
@@ -198,6 +198,14 @@ impl FindingCircumstances<'_> {
                 && self.has_dual_channel(resync.source)
                 && self.has_dual_channel(resync.replica)
         })
+    }
+
+    /// Returns whether a Sentinel saw a promotion just before the finding.
+    pub(super) fn follows_sentinel_promotion(&self) -> bool {
+        // Writing a crash report reads the clock, which advances it.
+        const CRASH_REPORT_TIME: Duration = Duration::millis(10);
+        let mut promotions = self.history.sentinel_promotions.iter();
+        promotions.any(|at| (*at..=*at + CRASH_REPORT_TIME).contains(&self.at))
     }
 
     /// Returns whether any node started with I/O threads.

@@ -73,6 +73,11 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
                 Cause::ServerCrashed,
                 Some(StackFrame(Borrowed("entryGetExpiry"))),
             ),
+            // The frame in a build that does not inline this function.
+            (
+                Cause::ServerCrashed,
+                Some(StackFrame(Borrowed("entryHasExpiry"))),
+            ),
         ],
         damages_data: true,
         needs: |run| run.may_have_sent(CopyKey) && !run.is_about_uncopied_key(),
@@ -137,9 +142,15 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         id: "dual-channel-aof-gap",
         title: "A dual-channel resync leaves writes out of the AOF",
         releases: since(9, 1),
-        raises: &[(Cause::DifferentAfterReload, None)],
+        raises: &[
+            (Cause::DifferentAfterReload, None),
+            (Cause::ReplicatedCommandFailed, None),
+        ],
         damages_data: true,
-        needs: |run| run.dual_channel_resyncs().any(|resync| resync.succeeded),
+        needs: |run| {
+            run.causes.contains(&Cause::DifferentAfterReload)
+                && run.dual_channel_resyncs().any(|resync| resync.succeeded)
+        },
     },
     KnownHazard {
         id: "aof-torn-transaction",
@@ -173,7 +184,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         releases: (9, 0, 0)..(9, 1, 1),
         raises: &[(Cause::ServerCrashed, Some(NullDereference))],
         damages_data: false,
-        needs: |run| run.history.sentinel_promotions.contains(&run.at),
+        needs: |run| run.follows_sentinel_promotion(),
     },
     KnownHazard {
         id: "cluster-vote-before-save",
