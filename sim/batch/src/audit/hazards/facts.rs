@@ -2,7 +2,7 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{Cause, FindingDetail};
-use rebound_sim::scenario::{Plan, RawCommand, TimelineAction};
+use rebound_sim::scenario::{ActionKind, Plan, RawCommand, TimelineAction};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{ClusterFailover, Command, MembershipSubcommand, NodeId};
 
@@ -24,6 +24,7 @@ pub(super) enum HazardousCommand {
     /// `XCLAIM` or `XAUTOCLAIM`.
     Claim,
     Select,
+    FlushAll,
     EnableDualChannel,
 }
 
@@ -73,6 +74,7 @@ impl HazardousCommand {
                 ["cluster", "failover", ..] => Self::ForcedFailover,
                 ["cluster", "setslot", ..] => Self::SetSlot,
                 ["cluster", "migrateslots", ..] => Self::MigrateSlots,
+                ["flushall", ..] => Self::FlushAll,
                 ["multi"] => Self::Multi,
                 ["copy", ..] => Self::CopyKey,
                 ["xclaim" | "xautoclaim", ..] => Self::Claim,
@@ -206,6 +208,12 @@ impl FindingCircumstances<'_> {
         const CRASH_REPORT_TIME: Duration = Duration::millis(10);
         let mut promotions = self.history.sentinel_promotions.iter();
         promotions.any(|at| (*at..=*at + CRASH_REPORT_TIME).contains(&self.at))
+    }
+
+    /// Returns whether a process ended without a shutdown.
+    pub(super) fn has_crash(&self) -> bool {
+        self.actions()
+            .any(|action| matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown))
     }
 
     /// Returns whether any node started with I/O threads.

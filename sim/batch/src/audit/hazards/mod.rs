@@ -20,8 +20,8 @@ use super::history::RunHistory;
 use super::setups::valkey_release;
 use facts::FindingCircumstances;
 use facts::HazardousCommand::{
-    Claim, CopyKey, Detach, ForcedFailover, GracefulFailover, MigrateSlots, Multi, Replicate,
-    Select, SetSlot,
+    Claim, CopyKey, Detach, FlushAll, ForcedFailover, GracefulFailover, MigrateSlots, Multi,
+    Replicate, Select, SetSlot,
 };
 
 /// The major, minor and patch numbers of a release of Valkey.
@@ -306,6 +306,14 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         needs: |run| {
             run.has_two_failovers(|first, second| run.first_primary(first) == Some(second))
         },
+    },
+    KnownHazard {
+        id: "flushall-snapshot-offset",
+        title: "A replica keeps its keys after `FLUSHALL` and a crash of its primary",
+        releases: since(7, 0),
+        raises: &[(Cause::DifferentData, None)],
+        damages_data: true,
+        needs: |run| run.sent(FlushAll) && run.has_crash(),
     },
 ];
 

@@ -45,6 +45,9 @@ impl ExampleFinding {
     fn hazard(&self) -> Option<&'static str> {
         let step = |line: &&str| -> Value {
             let (node, command) = line.split_once(' ').unwrap();
+            if command == "crashes" {
+                return json!({"at": "2ms", "do": {"crash": {"node": node}}});
+            }
             json!({"at": "1ms", "do": {"send": {"node": node, "run": Vec::from_iter(command.split(';'))}}})
         };
         let scenario = json!({
@@ -108,6 +111,11 @@ fn failback() -> ExampleFinding {
 
 fn cases() -> Vec<HazardCase> {
     vec![
+        (
+            "flushall-snapshot-offset",
+            example(Cause::DifferentData, &[], &["a FLUSHALL", "a crashes"]),
+            |run| run.commands.truncate(1),
+        ),
         (
             "cluster-reset-keeps-aof",
             example(
