@@ -25,6 +25,10 @@ static int answer(void *context, void **arguments, int count) {
     return pthread_detach(thread);
 }
 
+static int loop(void *context, void **arguments, int count) {
+    for (;;) {}
+}
+
 /* A context begins with the function that looks up the others, so no header is needed. */
 int RedisModule_OnLoad(int (**context)(const char *, void *)) {
 #define IMPORT(name) (*context)("RedisModule_" #name, &name)
@@ -34,5 +38,6 @@ int RedisModule_OnLoad(int (**context)(const char *, void *)) {
     IMPORT(UnblockClient);
     IMPORT(ReplyWithSimpleString);
     SetModuleAttribs(context, "threaded", 1, 1);
+    CreateCommand(context, "threaded.loop", loop, "readonly", 0, 0, 0);
     return CreateCommand(context, "threaded.answer", answer, "readonly", 0, 0, 0);
 }

@@ -20,6 +20,15 @@ fn workspace_with(timeline: Value) -> Workspace {
     workspace
 }
 
+fn build_module(workspace: &Workspace) {
+    workspace.write("module.c", include_str!("module.c"));
+    let built = Command::new("cc")
+        .current_dir(workspace.path())
+        .args("-Wall -Werror -shared -fPIC -pthread module.c -o module.so".split(' '))
+        .status();
+    assert!(built.unwrap().success());
+}
+
 #[test]
 #[ignore = "needs real servers"]
 fn io_threads_serve_a_failover_and_repeat() {
@@ -49,12 +58,7 @@ fn a_threaded_module_is_loaded_again_after_a_rewrite_and_a_restart() {
         {"at": "200ms", "do": {"crash": {"node": "b", "restart_after": "100ms"}}},
         {"at": "1400ms", "do": {"send": {"node": "b", "run": ["threaded.answer"]}}},
     ]));
-    workspace.write("module.c", include_str!("module.c"));
-    let built = Command::new("cc")
-        .current_dir(workspace.path())
-        .args("-Wall -Werror -shared -fPIC -pthread module.c -o module.so".split(' '))
-        .status();
-    assert!(built.unwrap().success());
+    build_module(&workspace);
     for server in ["7.0.15", "9.1.0"].map(server) {
         let story = workspace.text("replay s.json --module module.so", &server);
         assert_eq!(story.matches("from a thread").count(), 2, "{story}");
@@ -66,6 +70,23 @@ fn a_threaded_module_is_loaded_again_after_a_rewrite_and_a_restart() {
     }
     let refused = workspace.run("run s.json --module module.c", &server("9.1.0"));
     assert!(String::from_utf8_lossy(&refused.stderr).contains("not an ELF file"));
+}
+
+#[test]
+#[ignore = "slow: waits until a loop counts as endless"]
+fn an_endless_loop_is_no_wait_for_another_thread() {
+    let workspace = workspace_with(json!([
+        {"at": "100ms", "do": {"send": {"node": "b", "run": ["threaded.loop"]}}},
+    ]));
+    build_module(&workspace);
+    for threads in [2, 1] {
+        let run = format!("run s.json --module module.so --set io-threads={threads}");
+        let report = workspace.json(&run, &server("9.1.0"));
+        assert!(
+            report["findings"].to_string().contains("endless loop"),
+            "{threads}: {report}"
+        );
+    }
 }
 
 /// Valkey's bug 4104: with I/O threads, a migration's stream of large values is corrupted.

@@ -158,7 +158,10 @@ impl EmulatedKernel {
                 return Err(KernelError::Spinning(SPIN_SECONDS).into());
             }
         }
-        Ok(self.suspend(ThreadWait::Spinning, NEVER))
+        // If no other thread will ever run, the main thread must go on until it reaches that limit.
+        let mut others = self.threads.iter().skip(1).flatten();
+        let is_alone = self.current_slot == 0 && others.all(|thread| thread.deadline == NEVER);
+        Ok(self.suspend(ThreadWait::Spinning, if is_alone { 0 } else { NEVER }))
     }
 
     fn real_thread_id(&self) -> i32 {
