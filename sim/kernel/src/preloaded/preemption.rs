@@ -160,7 +160,11 @@ impl EmulatedKernel {
         }
         // If no other thread will ever run, the main thread must go on until it reaches that limit.
         let mut others = self.threads.iter().skip(1).flatten();
-        let is_alone = self.current_slot == 0 && others.all(|thread| thread.deadline == NEVER);
+        let is_alone = self.current_slot == 0
+            && others.all(|thread| {
+                thread.deadline == NEVER
+                    && matches!(thread.wait, ThreadWait::WakeUp | ThreadWait::Preempted)
+            });
         Ok(self.suspend(ThreadWait::Spinning, if is_alone { 0 } else { NEVER }))
     }
 
