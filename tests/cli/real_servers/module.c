@@ -27,6 +27,7 @@ static int answer(void *context, void **arguments, int count) {
 
 static int loop(void *context, void **arguments, int count) {
     for (;;) {}
+    return 0;
 }
 
 /* A context begins with the function that looks up the others, so no header is needed. */
