@@ -3,6 +3,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::results::Cause;
+use rebound_sim::scenario::programs::ProgramReport;
 
 use super::configuration::ScriptedConfiguration;
 use super::process::{ScriptEnd, ScriptHost, ScriptPhase, ScriptProcess};
@@ -70,7 +71,10 @@ impl NodeScriptRunner {
         context: &mut Context<'_>,
     ) -> Result<Option<AfterScript>, ServerError> {
         for warning in script.machine.warnings() {
-            host.servers.binaries().warn_once_each(&warning);
+            // Every script on such a processor has that warning, whatever it does.
+            if !ProgramReport::is_rdrand_warning(&warning) {
+                host.servers.binaries().warn_once_each(&warning);
+            }
         }
         script.close_connections(host, context.effects);
         match end {

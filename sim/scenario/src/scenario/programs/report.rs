@@ -58,7 +58,13 @@ impl ProgramReport {
     pub fn rdrand_warning(&self) -> Option<&String> {
         self.warnings
             .iter()
-            .find(|warning| warning.ends_with("RDRAND instruction"))
+            .find(|warning| Self::is_rdrand_warning(warning))
+    }
+
+    /// Returns whether a warning of the kernel is the one about `RDRAND`.
+    #[doc(hidden)]
+    pub fn is_rdrand_warning(warning: &str) -> bool {
+        warning.ends_with("RDRAND instruction")
     }
 }
 
