@@ -23,6 +23,8 @@ pub enum FindingDetail {
     ExtraUnservedKey,
     /// Two hashes differ only in that the replica's or the file's has more expired fields.
     ExtraExpiredFields,
+    /// The replica or the file lacks a hash that has no fields.
+    EmptyHash,
     /// Two streams differ only in consumers that have no pending entries.
     IdleConsumers,
     /// The data differ at replication offset 0.

@@ -10,7 +10,7 @@ use std::ops::Range;
 use rebound_engine::Time;
 use rebound_sim::real::ServerBuild;
 use rebound_sim::results::FindingDetail::{
-    self, AssertionIn, AssertionOn, EarlierOdown, EndlessLoop, ExtraExpiredFields,
+    self, AssertionIn, AssertionOn, EarlierOdown, EmptyHash, EndlessLoop, ExtraExpiredFields,
     ExtraUnservedKey, FailedCommand, IdleConsumers, NullDereference, OffsetZero, StackFrame,
 };
 use rebound_sim::results::{Cause, Finding, RunReport};
@@ -57,6 +57,10 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         releases: ALL_RELEASES,
         raises: &[
             (Cause::DifferentAfterReload, Some(ExtraUnservedKey)),
+            (
+                Cause::ReplicatedCommandFailed,
+                Some(FailedCommand(Borrowed("cluster|reset"))),
+            ),
             (Cause::StrayKeys, None),
         ],
         damages_data: true,
@@ -69,6 +73,8 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         raises: &[
             (Cause::DifferentData, Some(ExtraExpiredFields)),
             (Cause::DifferentAfterReload, Some(ExtraExpiredFields)),
+            (Cause::DifferentData, Some(EmptyHash)),
+            (Cause::DifferentAfterReload, Some(EmptyHash)),
             (
                 Cause::ServerCrashed,
                 Some(StackFrame(Borrowed("entryGetExpiry"))),

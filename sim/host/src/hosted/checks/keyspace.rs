@@ -309,6 +309,7 @@ fn kind_of_difference(
 ) -> Option<FindingDetail> {
     match nodes.map(|node| node.keys.get(key)) {
         [None, Some(None)] => Some(FindingDetail::ExtraUnservedKey),
+        [Some(Some(hash)), None] if hash.hash_length() == Some(0) => Some(FindingDetail::EmptyHash),
         [Some(Some(one)), Some(Some(other))]
             if one.expiry == other.expiry && one.kind == "stream" =>
         {
