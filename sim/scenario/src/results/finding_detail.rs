@@ -23,7 +23,7 @@ pub enum FindingDetail {
     ExtraUnservedKey,
     /// Two hashes differ only in that the replica's or the file's has more expired fields.
     ExtraExpiredFields,
-    /// The replica or the file lacks a hash that has no fields.
+    /// A node has a hash with no fields, and its replica or its file lacks that key.
     EmptyHash,
     /// Two streams differ only in consumers that have no pending entries.
     IdleConsumers,

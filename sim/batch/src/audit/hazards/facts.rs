@@ -210,7 +210,7 @@ impl FindingCircumstances<'_> {
         promotions.any(|at| (*at..=*at + CRASH_REPORT_TIME).contains(&self.at))
     }
 
-    /// Returns whether a process ended without a shutdown.
+    /// Returns whether a step or a random fault can have crashed a process or its host.
     pub(super) fn has_crash(&self) -> bool {
         self.actions()
             .any(|action| matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown))

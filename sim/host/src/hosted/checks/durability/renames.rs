@@ -14,7 +14,7 @@ pub(super) fn must_be_durable(settings: &PersistenceSettings, file: &RenamedFile
     let name = file.to.rsplit('/').next().unwrap_or_default();
     if name == "nodes.conf" {
         let [old, new] = (file.versions.each_ref()).map(|bytes| SavedEpochs::parse(bytes));
-        // After a failed save, the new epoch reaches the disk with any later one, synced or not.
+        // After a failed save, the new epoch reaches the disk with the next save, synced or not.
         return !settings.may_skip_cluster_saves
             && old
                 .zip(new)
