@@ -147,3 +147,35 @@ fn a_node_with_a_new_id_has_a_shard_and_causes_no_warning() {
     let warnings = String::from_utf8_lossy(&output.stderr);
     assert!(!warnings.contains("without a log line"), "{warnings}");
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_node_is_known_by_its_name_after_a_hard_reset() {
+    let workspace = Workspace::new();
+    let command = |at: &str, node: &str, run: &str| json!({"at": at, "do": {"command": {"node": node, "run": [run]}}});
+    let scenario = json!({
+        "name": "s",
+        "cluster": {},
+        "config": {"repl-diskless-sync-delay": "0s"},
+        "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
+        "timeline": [
+            {"at": "100ms", "do": {"send": {"node": "a2", "run": ["CLUSTER RESET HARD"]}}},
+            command("200ms", "a", "CLUSTER FORGET a2"),
+            command("200ms", "b", "CLUSTER FORGET a2"),
+            command("200ms", "c", "CLUSTER FORGET a2"),
+            command("300ms", "a2", "CLUSTER MEET a 6379"),
+            command("3s", "a2", "CLUSTER REPLICATE a"),
+            command("7s", "a2", "CLUSTER FAILOVER"),
+            // This step needs the ID that `a2` has drawn.
+            command("9s", "a", "CLUSTER REPLICATE a2"),
+        ],
+        "phases": {"faults_until": "10s", "load_until": "11s"},
+    });
+    workspace.write("s.json", &scenario.to_string());
+    for server in servers() {
+        let report = workspace.json("run s.json", &server);
+        assert_eq!(report["verdict"], "clean", "{report}");
+        let story = workspace.text("replay s.json", &server);
+        assert!(story.contains("votes for a2"), "{story}");
+    }
+}

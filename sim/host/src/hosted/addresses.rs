@@ -170,8 +170,8 @@ pub(super) fn index_of_id(id: &str) -> Option<u16> {
     parse_id(id).map(|(index, _)| index)
 }
 
-/// Returns the cluster node that has or had this ID.
-pub(super) fn node_with_id(plan: &Plan, id: &str) -> Option<NodeId> {
+/// Returns the cluster node to which Rebound has given this ID.
+fn node_with_id(plan: &Plan, id: &str) -> Option<NodeId> {
     index_of_id(id)
         .filter(|index| usize::from(*index) < plan.nodes.len())
         .map(NodeId)

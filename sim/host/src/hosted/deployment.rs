@@ -356,7 +356,7 @@ impl RealServerDeployment {
     }
 
     fn run_operator_command(&mut self, index: usize, now: Time, mut command: OperatorCommand) {
-        command.update_node_ids(&self.plan, |node| {
+        command.update_node_ids(&self.servers.cluster_ids, |node| {
             self.servers[usize::from(node.0)].incarnation()
         });
         self.checks.on_operator_command(index, &command);

@@ -5,6 +5,7 @@
 //! | Module | Job |
 //! |---|---|
 //! | [`addresses`], [`command_names`], [`admin`] | IP addresses, and loopback connections to a server |
+//! | [`cluster_ids`] | Maps the IDs of cluster nodes to the scenario's nodes |
 //! | [`launch`] | Probes binaries, writes their configuration, and starts and kills processes |
 //! | [`observe`] | Derives each process's state and trace events from its log and from `INFO` |
 //! | [`relay`] | Carries bytes between the servers' kernels and the simulated network |
@@ -13,12 +14,14 @@
 //! | [`scripts`] | Runs the user's start and pre-stop scripts |
 //! | [`turn`] | Runs one event-loop iteration, and routes its output to the modules above |
 //! | [`deployment`] | Owns the modules above, and routes the world's inputs to them |
+//! | [`redials`] | Slows down a server that reconnects in a loop during the warm-up |
 //! | [`warm_up`], [`inspection`] | Drive a deployment before and after the scenario |
 //! | [`processes`] | Implements the world's interface |
 
 mod addresses;
 mod admin;
 mod checks;
+mod cluster_ids;
 mod command_names;
 mod deployment;
 mod exercise;

@@ -10,17 +10,6 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, ServerEvent};
 
-/// The subcommands of `CLUSTER` that can reduce the number of voters.
-const VOTER_SUBCOMMANDS: [&str; 7] = [
-    "DELSLOTS",
-    "DELSLOTSRANGE",
-    "FLUSHSLOTS",
-    "FORGET",
-    "MIGRATESLOTS",
-    "RESET",
-    "SETSLOT",
-];
-
 pub(super) struct UnvotedElectionCheck {
     plan: Arc<Plan>,
     /// The number of voting shards. It is unknown if the scenario moves slots.
@@ -49,9 +38,7 @@ impl Check for UnvotedElectionCheck {
         };
         let votes = state.role_log.vote_count(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
-        // A hard reset gives a node a random ID, and the trace has no votes for an unknown ID.
-        // `unsafe-election` counts those on the cluster bus.
-        if votes >= needed || (votes == 0 && sends_subcommand(&self.plan, "RESET")) {
+        if votes >= needed {
             return;
         }
         let before = state.role_log.last_voted(node, epoch);
@@ -81,20 +68,12 @@ impl Check for UnvotedElectionCheck {
 /// Returns the number of shards that have slots and therefore vote, unless slots are moved.
 fn voting_shards(plan: &Plan) -> Option<usize> {
     let slots = &plan.cluster.as_ref()?.slots;
-    let changes_voters = VOTER_SUBCOMMANDS
-        .iter()
-        .any(|name| sends_subcommand(plan, name));
-    (!plan.moves_slots() && !changes_voters)
-        .then(|| slots.iter().filter(|own| !own.is_empty()).count())
-}
-
-/// Returns whether a `send` step has this subcommand of `CLUSTER`.
-fn sends_subcommand(plan: &Plan, name: &str) -> bool {
-    let commands = plan.real.commands.iter();
-    commands
-        .filter(|command| command.is("CLUSTER"))
-        .filter_map(|command| command.argument(1))
-        .any(|subcommand| subcommand.eq_ignore_ascii_case(name))
+    let changes_voters = plan.moves_slots()
+        || plan.real.unassigns_slots()
+        || plan
+            .real
+            .sends_cluster_subcommand(&["MIGRATESLOTS", "SETSLOT"]);
+    (!changes_voters).then(|| slots.iter().filter(|own| !own.is_empty()).count())
 }
 
 #[cfg(test)]
@@ -140,14 +119,13 @@ mod tests {
     }
 
     #[test]
-    fn after_a_reset_the_voters_and_the_votes_are_unknown() {
+    fn after_a_reset_an_election_still_needs_one_vote() {
         let send = |command| {
             format!(r#"[{{"at": "1s", "do": {{"send": {{"node": "a2", "run": ["{command}"]}}}}}}]"#)
         };
-        for votes in [&[][..], &[(1, 9)]] {
-            assert_eq!(found(votes, &send("cluster reset hard")), [""; 0]);
-            assert_eq!(found(votes, &send("CLUSTER INFO")).len(), 1);
-        }
+        assert_eq!(found(&[(1, 9)], &send("CLUSTER INFO")).len(), 1);
+        assert_eq!(found(&[(1, 9)], &send("cluster reset hard")), [""; 0]);
+        assert_eq!(found(&[], &send("cluster reset hard")).len(), 1);
     }
 
     #[test]

@@ -32,6 +32,27 @@ pub struct RealServerPlan {
 }
 
 impl RealServerPlan {
+    /// Returns whether a `send` step has one of these subcommands of `CLUSTER`.
+    #[doc(hidden)]
+    pub fn sends_cluster_subcommand(&self, names: &[&str]) -> bool {
+        (self.commands.iter())
+            .filter(|command| command.is("CLUSTER"))
+            .filter_map(|command| command.argument(1))
+            .any(|sent| names.iter().any(|name| sent.eq_ignore_ascii_case(name)))
+    }
+
+    /// Returns whether a `send` step can leave slots without an owner.
+    #[doc(hidden)]
+    pub fn unassigns_slots(&self) -> bool {
+        self.sends_cluster_subcommand(&[
+            "DELSLOTS",
+            "DELSLOTSRANGE",
+            "FLUSHSLOTS",
+            "FORGET",
+            "RESET",
+        ])
+    }
+
     /// Returns the `server_config` of a process: the shared lines, and then its own.
     pub fn settings_of(&self, process: InstanceId) -> impl Iterator<Item = &ServerSetting> {
         let lists = match process {

@@ -38,7 +38,7 @@ pub(super) fn run(
     for (node, state) in (0..).map(NodeId).zip(&mut finals) {
         let mut inspected = InspectedNode::new(deployment, node, context);
         if plan.checks.inconsistent_slots.enabled && plan.cluster.is_some() {
-            state.inspection.slots = slots::read(&plan, &mut inspected)?;
+            state.inspection.slots = slots::read(&mut inspected)?;
         }
         if let Some(view) = &mut state.inspection.slots
             && let Some((reply, file)) = inspected.read_node_tables()?

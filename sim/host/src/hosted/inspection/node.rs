@@ -4,6 +4,7 @@ use rebound_sim::real::{Context, ServerError};
 use rebound_sim::valkey::NodeId;
 
 use crate::hosted::checks::keyspace::{KeyspaceSnapshot, Query, to_query};
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::hosted::deployment::RealServerDeployment;
 use crate::hosted::observe::status::{self, NodeStatus};
 use crate::reply::Resp;
@@ -29,6 +30,10 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
             node,
             context,
         }
+    }
+
+    pub(super) fn cluster_ids(&self) -> &ClusterIds {
+        &self.deployment.servers().cluster_ids
     }
 
     pub(super) fn ask(&mut self, queries: &[Query]) -> Answer<Vec<Resp>> {
@@ -58,7 +63,8 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
             return Ok(None);
         };
         let text: String = replies.iter().filter_map(Resp::text).collect();
-        let status = NodeStatus::parse(self.deployment.plan(), self.node, &text);
+        let status =
+            NodeStatus::parse(self.deployment.plan(), self.cluster_ids(), self.node, &text);
         Ok(status.filter(|status| !status.loading))
     }
 

@@ -61,19 +61,13 @@ pub(super) fn compare_with_file(
 
 /// Returns whether the operator can leave keys without their slot, as by abandoning an import.
 pub(super) fn may_strand_keys(plan: &Plan) -> bool {
-    const SUBCOMMANDS: [&str; 5] = ["DELSLOTS", "DELSLOTSRANGE", "FLUSHSLOTS", "FORGET", "RESET"];
-    let has = |command: &RawCommand, index, word: &str| {
-        command
-            .argument(index)
-            .is_some_and(|own| own.eq_ignore_ascii_case(word))
-    };
-    let strands = |command: &RawCommand| {
-        command.is("CLUSTER")
-            && (has(command, 3, "IMPORTING")
-                || SUBCOMMANDS.iter().any(|word| has(command, 1, word)))
+    let imports = |command: &RawCommand| {
+        let state = command.argument(3).unwrap_or_default();
+        command.is("CLUSTER") && state.eq_ignore_ascii_case("IMPORTING")
     };
     plan.visit.is_some()
-        || plan.real.commands.iter().any(strands)
+        || plan.real.unassigns_slots()
+        || plan.real.commands.iter().any(imports)
         || plan
             .operators_commands()
             .any(|command| command.kind() == CommandKind::ClusterSetSlot)

@@ -1,15 +1,14 @@
 //! Reads a cluster node's slot map in each of the three forms in which it reports it.
 
 use rebound_sim::inspection::{NodeSlotMapView, SlotListing};
-use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{CommandKind, HashSlot, NodeId, SlotRange};
 
 use super::node::{Answer, InspectedNode};
-use crate::hosted::addresses::node_with_id;
 use crate::hosted::checks::keyspace::to_query;
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::reply::{Resp, field, field_items};
 
-pub(super) fn read(plan: &Plan, node: &mut InspectedNode<'_, '_>) -> Answer<NodeSlotMapView> {
+pub(super) fn read(node: &mut InspectedNode<'_, '_>) -> Answer<NodeSlotMapView> {
     let Some(cluster) = node.read_status()?.and_then(|status| status.cluster) else {
         return Ok(None);
     };
@@ -29,14 +28,15 @@ pub(super) fn read(plan: &Plan, node: &mut InspectedNode<'_, '_>) -> Answer<Node
     else {
         return Ok(None);
     };
+    let ids = node.cluster_ids();
     // A version without `CLUSTER SHARDS` answers with an error.
     if let Some(ranges) = replies[0].items() {
-        let listing = ranges.iter().filter_map(|range| slots_entry(plan, range));
+        let listing = ranges.iter().filter_map(|range| slots_entry(ids, range));
         view.listings
             .push((CommandKind::ClusterSlots, listing.collect()));
     }
     if let Some(shards) = replies[1].items() {
-        let listing = shards.iter().filter_map(|shard| shards_entry(plan, shard));
+        let listing = shards.iter().filter_map(|shard| shards_entry(ids, shard));
         view.listings
             .push((CommandKind::ClusterShards, listing.flatten().collect()));
     }
@@ -55,19 +55,19 @@ fn slot_range(first: &Resp, last: &Resp) -> Option<SlotRange> {
 }
 
 /// Parses an entry of `CLUSTER SLOTS` into its range and its primary.
-fn slots_entry(plan: &Plan, entry: &Resp) -> Option<(SlotRange, NodeId)> {
+fn slots_entry(ids: &ClusterIds, entry: &Resp) -> Option<(SlotRange, NodeId)> {
     let [first, last, primary] = entry.items()?.first_chunk()?;
     let id = primary.items()?.get(2)?.text()?;
-    Some((slot_range(first, last)?, node_with_id(plan, &id)?))
+    Some((slot_range(first, last)?, ids.node(&id)?))
 }
 
 /// Parses an entry of `CLUSTER SHARDS` into each of its ranges with each of its nodes.
-fn shards_entry(plan: &Plan, entry: &Resp) -> Option<SlotListing> {
+fn shards_entry(ids: &ClusterIds, entry: &Resp) -> Option<SlotListing> {
     let list = |name: &str| field_items(entry.items()?, name);
     let ranges = list("slots")?.chunks_exact(2);
     let ranges = ranges.filter_map(|ends| slot_range(&ends[0], &ends[1]));
     let nodes = list("nodes")?.iter();
-    let nodes = nodes.filter_map(|node| node_with_id(plan, &field(node.items()?, "id")?));
+    let nodes = nodes.filter_map(|node| ids.node(&field(node.items()?, "id")?));
     Some(
         ranges
             .flat_map(|range| nodes.clone().map(move |node| (range, node)))

@@ -42,6 +42,7 @@ pub(super) use self::server::{
     RealServerInstance, StartMethod, StartedProcess, is_script_socket, owning_server,
 };
 use super::addresses;
+use super::cluster_ids::ClusterIds;
 use crate::{DebuggerAttachPoint, NodeScript, NodeScriptKind};
 
 /// The operating system resources of one run.
@@ -59,6 +60,7 @@ pub(super) struct RealServers {
     plan: Arc<Plan>,
     binaries: VerifiedBinarySet,
     servers: Vec<RealServerInstance>,
+    pub(super) cluster_ids: ClusterIds,
     clock: RunClock,
     breakpoint: Option<DebuggerAttachPoint>,
     /// True once the user has had the chance to attach a debugger.
@@ -86,6 +88,7 @@ impl RealServers {
             servers: servers.collect(),
             plan: Arc::clone(plan),
             binaries,
+            cluster_ids: ClusterIds::new(plan),
             clock: RunClock::new(EPOCH),
             breakpoint: None,
             may_be_debugged: false,
@@ -161,6 +164,7 @@ impl RealServers {
         self.end_run()?;
         self.check_plan()?;
         self.servers.iter_mut().for_each(RealServerInstance::reset);
+        self.cluster_ids = ClusterIds::new(&self.plan);
         self.breakpoint = self.binaries.take_breakpoint();
         // A server that does not answer `COMMAND` fails with a better message when it starts.
         if let Some(external) = &mut context.external

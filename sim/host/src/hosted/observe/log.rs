@@ -7,6 +7,7 @@ use rebound_sim::valkey::{
 };
 
 use crate::hosted::addresses;
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::server_log::{
     ClusterLogEvent, NodeLogEvent, NodeMention, ReplicationLogEvent, SentinelLogEvent,
     SentinelLogSubject,
@@ -33,12 +34,17 @@ pub(super) enum LogOnlyEvent {
 }
 
 /// Interprets a line of node `me`.
-pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<LogOnlyEvent> {
+pub(super) fn node_event(
+    plan: &Plan,
+    ids: &ClusterIds,
+    me: NodeId,
+    text: &str,
+) -> Option<LogOnlyEvent> {
     match NodeLogEvent::parse(text)? {
         NodeLogEvent::Replication(event) => replication_event(plan, event),
         NodeLogEvent::Cluster(event) => {
             plan.cluster.as_ref()?;
-            cluster_event(plan, me, event).map(LogOnlyEvent::Cluster)
+            cluster_event(ids, me, event).map(LogOnlyEvent::Cluster)
         }
     }
 }
@@ -75,9 +81,9 @@ fn replication_event(plan: &Plan, event: ReplicationLogEvent<'_>) -> Option<LogO
     })
 }
 
-fn cluster_event(plan: &Plan, me: NodeId, event: ClusterLogEvent<'_>) -> Option<ClusterEvent> {
+fn cluster_event(ids: &ClusterIds, me: NodeId, event: ClusterLogEvent<'_>) -> Option<ClusterEvent> {
     use ClusterLogEvent as Logged;
-    let node = |peer: NodeMention<'_>| peer.resolve(|id| addresses::node_with_id(plan, id));
+    let node = |peer: NodeMention<'_>| peer.resolve(|id| ids.node(id));
     Some(match event {
         Logged::ElectionPlanned {
             delay,
@@ -168,7 +174,7 @@ mod tests {
     #[test]
     fn votes_are_read_in_the_wording_of_both_products() {
         let (plan, id) = (plan(r#""cluster": {}"#), cluster_id(NodeId(1)));
-        let parse = |text: String| node_event(&plan, NodeId(0), &text);
+        let parse = |text: String| node_event(&plan, &ClusterIds::new(&plan), NodeId(0), &text);
         let vote = Some(LogOnlyEvent::Cluster(ClusterEvent::Voted {
             to: NodeId(1),
             epoch: 7,
@@ -196,7 +202,14 @@ mod tests {
         let job = format!(
             "Slot migration {{name: 74, operation: export, target_node_id: {id}, slots: 5-20}}"
         );
-        let parse = |rest: &str| node_event(&plan, NodeId(0), &format!("{job} {rest}"));
+        let parse = |rest: &str| {
+            node_event(
+                &plan,
+                &ClusterIds::new(&plan),
+                NodeId(0),
+                &format!("{job} {rest}"),
+            )
+        };
         let event = ClusterEvent::SlotMigration {
             slots: SlotRange {
                 first: HashSlot(5),
@@ -220,7 +233,7 @@ mod tests {
             ("Wrong signature trying to load DB from file", 80),
         ] {
             assert_eq!(
-                node_event(&plan, NodeId(1), text),
+                node_event(&plan, &ClusterIds::new(&plan), NodeId(1), text),
                 Some(LogOnlyEvent::SnapshotRejected(version))
             );
         }

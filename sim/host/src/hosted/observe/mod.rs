@@ -15,6 +15,7 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 pub(super) use self::node_state::ReplIdAndShardMap;
 pub(super) use self::process::{ObserverQuery, ProcessObserver};
 use self::status::NodeStatus;
+use super::cluster_ids::ClusterIds;
 use super::launch::padding::{LOAD_STEP, LOAD_STEP_SETTING};
 use super::launch::{RealServers, StartedProcess};
 use crate::reply::Resp;
@@ -87,13 +88,14 @@ impl Observers {
     /// lead to that status and returns it.
     pub(super) fn receive_status(
         &mut self,
+        cluster_ids: &ClusterIds,
         node: NodeId,
         reply: &Resp,
         last: bool,
         effects: &mut Vec<Effect>,
     ) -> Option<NodeStatus> {
         let process = &mut self.processes[usize::from(node.0)];
-        let status = process.add_status_part(&self.plan, node, reply, last)?;
+        let status = process.add_status_part(&self.plan, cluster_ids, node, reply, last)?;
         let events = process.update(&self.plan, node, status.clone(), &mut self.ids);
         effects.extend(events.map(Effect::Record));
         Some(status)

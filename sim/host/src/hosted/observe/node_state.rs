@@ -355,6 +355,7 @@ fn member_events(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::hosted::cluster_ids::ClusterIds;
     use crate::hosted::observe::log::node_event;
 
     #[test]
@@ -365,11 +366,11 @@ mod tests {
         let full = "Full resync requested by replica 192.0.2.2:6379";
         let offset = "Sending to replica 192.0.2.2:6379 RDB end offset 0 and client-id 6";
         let partial = "Partial resynchronization request from 192.0.2.2:6379 accepted.";
-        let mut tracker = NodeStateTracker::default();
+        let (mut tracker, ids) = (NodeStateTracker::default(), ClusterIds::new(&plan));
         let mut events = |lines: &[&str]| -> Vec<ServerEvent> {
             (lines.iter())
                 .filter_map(|line| {
-                    tracker.read_log_event(&plan, node_event(&plan, NodeId(0), line)?)
+                    tracker.read_log_event(&plan, node_event(&plan, &ids, NodeId(0), line)?)
                 })
                 .collect()
         };

@@ -10,6 +10,7 @@ use super::log;
 use super::node_state::{NodeStateTracker, ReplIdAndShardMap};
 use super::status::{self, NodeStatus};
 use crate::hosted::admin::AdminConnection;
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::hosted::launch::log_wording::LogTopic;
 use crate::hosted::launch::{RealServerInstance, RealServers};
 use crate::reply::Resp;
@@ -191,13 +192,14 @@ impl ProcessObserver {
     pub(super) fn add_status_part(
         &mut self,
         plan: &Plan,
+        ids: &ClusterIds,
         node: NodeId,
         reply: &Resp,
         last: bool,
     ) -> Option<NodeStatus> {
         self.status_text += &reply.text().unwrap_or_default();
         let text = last.then(|| std::mem::take(&mut self.status_text))?;
-        NodeStatus::parse(plan, node, &text)
+        NodeStatus::parse(plan, ids, node, &text)
     }
 
     /// Adopts a status of `node`, and returns the events that lead to it from the last.
@@ -231,9 +233,8 @@ impl ProcessObserver {
     ) -> Option<Event> {
         match self.id {
             InstanceId::Node(node) => {
-                let event = self
-                    .state
-                    .read_log_event(plan, log::node_event(plan, node, text)?)?;
+                let logged = log::node_event(plan, &servers.cluster_ids, node, text)?;
+                let event = self.state.read_log_event(plan, logged)?;
                 Some(Event::Node(node, event))
             }
             InstanceId::Sentinel(by) => {

@@ -9,6 +9,7 @@ use rebound_sim::valkey::{
 
 use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::addresses;
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::info;
 use crate::reply::Resp;
 
@@ -75,21 +76,19 @@ pub(crate) struct ClusterMember {
 }
 
 impl ClusterMember {
-    fn parse(plan: &Plan, line: &ClusterNodesLine<'_>) -> Option<(NodeId, ClusterMember)> {
+    fn parse(ids: &ClusterIds, line: &ClusterNodesLine<'_>) -> Option<(NodeId, ClusterMember)> {
         let ranges = line.slot_ranges().flatten();
         let member = ClusterMember {
             possibly_failing: line.has_flag("fail?"),
             failed: line.has_flag("fail"),
-            primary: line
-                .primary
-                .and_then(|id| addresses::node_with_id(plan, id)),
+            primary: line.primary.and_then(|id| ids.node(id)),
             epoch: line.epoch()?,
             slots: ranges
                 .map(|(first, last)| (first.into(), last.into()))
                 .collect(),
             is_importing: line.is_importing(),
         };
-        Some((addresses::node_with_id(plan, line.id)?, member))
+        Some((ids.node(line.id)?, member))
     }
 
     pub(crate) fn slot_count(&self) -> u32 {
@@ -115,12 +114,17 @@ impl ClusterMember {
 
 impl NodeStatus {
     /// Parses the concatenated replies of node `me` to the [`status_queries`].
-    pub(crate) fn parse(plan: &Plan, me: NodeId, text: &str) -> Option<NodeStatus> {
+    pub(crate) fn parse(
+        plan: &Plan,
+        ids: &ClusterIds,
+        me: NodeId,
+        text: &str,
+    ) -> Option<NodeStatus> {
         let fields = info::fields(text);
         let field = |name: &str| fields.get(name).copied();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
         let mut lines: Vec<_> = text.lines().filter_map(ClusterNodesLine::parse).collect();
-        // A node that has lost its volume can be listed under several IDs, and the last line counts.
+        // A node with a new ID can also be listed under its old ones, and the last line counts.
         lines.sort_by_key(|line| {
             (
                 line.has_flag("myself"),
@@ -130,7 +134,7 @@ impl NodeStatus {
         });
         let members: BTreeMap<NodeId, ClusterMember> = lines
             .iter()
-            .filter_map(|line| ClusterMember::parse(plan, line))
+            .filter_map(|line| ClusterMember::parse(ids, line))
             .collect();
         // A restarted cluster replica calls itself a primary in `INFO` until its first cron.
         let in_cluster = members.get(&me).and_then(|myself| myself.primary);
@@ -191,7 +195,8 @@ mod tests {
              {a} 192.0.2.1:6379@16379 master,fail? - 0 0 1 connected 0-9 20 [5->-{b}]\n\
              {b} 192.0.2.2:6379@16379 myself,slave {a} 0 0 1 connected\n"
         );
-        let status = NodeStatus::parse(&plan, NodeId(1), &replies).unwrap();
+        let status =
+            NodeStatus::parse(&plan, &ClusterIds::new(&plan), NodeId(1), &replies).unwrap();
         assert_eq!(
             (status.replication.role, status.replication.link),
             (Role::Replica, LinkState::Down)

@@ -12,6 +12,7 @@ use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
 use super::translation::translate;
 use crate::hosted::addresses;
 use crate::hosted::admin::AdminConnection;
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::hosted::launch::RealServerInstance;
 use crate::hosted::observe::ProcessObserver;
 use crate::reply::Resp;
@@ -73,19 +74,23 @@ impl OperatorCommand {
             .map(move |words| OperatorCommand::new(source, words))
     }
 
-    /// Updates the IDs of cluster nodes that have lost their volumes. `CLUSTER FORGET` gets a node's
-    /// previous ID, and any other command its current one.
-    pub(crate) fn update_node_ids(&mut self, plan: &Plan, incarnation_of: impl Fn(NodeId) -> u32) {
+    /// Updates the IDs of cluster nodes that have lost their volumes or were reset.
+    /// `CLUSTER FORGET` gets a node's previous ID, and any other command its current one.
+    pub(crate) fn update_node_ids(
+        &mut self,
+        ids: &ClusterIds,
+        incarnation_of: impl Fn(NodeId) -> u32,
+    ) {
         let forgets = self
             .words
             .get(1)
             .is_some_and(|word| word.eq_ignore_ascii_case("FORGET"));
         for word in &mut self.words {
-            if let Some(node) = addresses::node_with_id(plan, word) {
-                *word = addresses::process_id(
-                    node.0,
-                    incarnation_of(node).saturating_sub(forgets.into()),
-                );
+            if let Some(node) = ids.node(word)
+                && let history = ids.history(node, incarnation_of(node))
+                && let Some(id) = history.take(1 + usize::from(forgets)).last()
+            {
+                *word = id;
             }
         }
     }

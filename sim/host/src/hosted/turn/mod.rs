@@ -423,9 +423,15 @@ impl Turn<'_> {
                 }
             }
             ObserverQuery::Status { last } => {
+                if last && self.plan.cluster.is_some() {
+                    let incarnation = self.servers[self.index].incarnation();
+                    let table = reply.text().unwrap_or_default();
+                    self.servers.cluster_ids.learn(node, incarnation, &table);
+                }
+                let ids = &self.servers.cluster_ids;
                 if let Some(status) =
                     self.observers
-                        .receive_status(node, &reply, last, context.effects)
+                        .receive_status(ids, node, &reply, last, context.effects)
                 {
                     self.checks
                         .on_status(self.servers, self.observers, node, &status);

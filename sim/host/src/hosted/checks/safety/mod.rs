@@ -589,7 +589,7 @@ impl SafetyRuleMonitor {
         };
         let mut record = |event| effects.push(Effect::Record(Event::Node(node, event)));
         if let Some(rules) = &mut watched.cluster {
-            for event in rules.unlogged.take(&self.plan) {
+            for event in rules.unlogged.take(&servers.cluster_ids) {
                 observer.on_cluster_event(event);
                 record(ServerEvent::Cluster(event));
             }

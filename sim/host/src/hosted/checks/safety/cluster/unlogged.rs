@@ -4,11 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{ClusterEvent, ManualFailoverOutcome};
 
 use super::bus::ClusterNodeName;
-use crate::hosted::addresses;
+use crate::hosted::cluster_ids::ClusterIds;
 use crate::server_log::ClusterLogEvent;
 
 /// An action of the node that Rebound has seen from outside.
@@ -66,9 +65,9 @@ impl UnloggedClusterEvents {
 
     pub(in crate::hosted::checks::safety) fn take(
         &mut self,
-        plan: &Plan,
+        ids: &ClusterIds,
     ) -> impl Iterator<Item = ClusterEvent> {
-        let node = |name: ClusterNodeName| addresses::node_with_id(plan, &name.to_string());
+        let node = |name: ClusterNodeName| ids.node(&name.to_string());
         self.missing.drain(..).filter_map(move |action| {
             Some(match action {
                 WitnessedAction::Vote(to, epoch) => ClusterEvent::Voted {
