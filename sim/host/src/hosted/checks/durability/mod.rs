@@ -137,7 +137,9 @@ impl DurabilityChecks {
         context: &mut Context<'_>,
     ) {
         let now = servers.clock().kernel_time(context.now);
-        for claim in self.servers[index].monitor.observe(now, output) {
+        let monitor = &mut self.servers[index].monitor;
+        monitor.has_failed_write = servers[index].disk().has_refused_write;
+        for claim in monitor.observe(now, output) {
             if let DurabilityClaim::Synced {
                 write,
                 locally,

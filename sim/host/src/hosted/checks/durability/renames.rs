@@ -10,12 +10,17 @@ use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
 /// That holds for each file that a restart reads (9.1.2: `rdbSaveInternal`, `writeAofManifestFile`,
 /// `rewriteAppendOnlyFile` and `rewriteConfigOverwriteFile`), with two exceptions. A command log
 /// follows `appendfsync`. `clusterSaveConfig` syncs only what an election depends on.
-pub(super) fn must_be_durable(settings: &PersistenceSettings, file: &RenamedFile) -> bool {
+pub(super) fn must_be_durable(
+    settings: &PersistenceSettings,
+    file: &RenamedFile,
+    has_failed_write: bool,
+) -> bool {
     let name = file.to.rsplit('/').next().unwrap_or_default();
     if name == "nodes.conf" {
         let [old, new] = (file.versions.each_ref()).map(|bytes| SavedEpochs::parse(bytes));
         // After a failed save, the new epoch reaches the disk with the next save, synced or not.
-        return !settings.may_skip_cluster_saves
+        let may_be_late = settings.may_skip_cluster_saves && has_failed_write;
+        return !may_be_late
             && old
                 .zip(new)
                 .is_some_and(|(old, new)| new.commits_to_more_than(old));
@@ -63,14 +68,23 @@ mod tests {
     use super::*;
     use rebound_kernel::DiskChangeId;
 
-    fn is_promised(to: &str, versions: [String; 2], settings: &str) -> bool {
+    fn is_promised(
+        to: &str,
+        versions: [String; 2],
+        settings: &str,
+        has_failed_write: bool,
+    ) -> bool {
         let file = RenamedFile {
             to: to.into(),
             change: DiskChangeId(0),
             was_synced: false,
             versions: versions.map(String::into_bytes),
         };
-        must_be_durable(&PersistenceSettings::parse(settings), &file)
+        must_be_durable(
+            &PersistenceSettings::parse(settings),
+            &file,
+            has_failed_write,
+        )
     }
 
     #[test]
@@ -83,7 +97,11 @@ mod tests {
             ("appendonlydir/appendonly.aof.2.incr.aof", false),
             ("temp-rewriteaof-bg-7.aof", false),
         ] {
-            assert_eq!(is_promised(to, Default::default(), ""), expected, "{to}");
+            assert_eq!(
+                is_promised(to, Default::default(), "", false),
+                expected,
+                "{to}"
+            );
         }
     }
 
@@ -103,8 +121,15 @@ mod tests {
         ] {
             let versions = [conf("master", 1, 3, 0), new.clone()];
             let waiver = "cluster-config-save-behavior best-effort";
-            assert!(!is_promised("nodes.conf", versions.clone(), waiver));
-            assert_eq!(is_promised("nodes.conf", versions, ""), expected, "{new}");
+            let promised = |settings, has_failed_write| {
+                is_promised("nodes.conf", versions.clone(), settings, has_failed_write)
+            };
+            assert!(!promised(waiver, true), "{new}");
+            assert_eq!(
+                [promised(waiver, false), promised("", true)],
+                [expected; 2],
+                "{new}"
+            );
         }
     }
 }
