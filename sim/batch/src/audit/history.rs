@@ -1,11 +1,11 @@
-//! The facts of a run that its report lacks: its steps, roles, full resyncs, replies and logs.
+//! The facts of a run that its report lacks: its steps, roles, crashes, resyncs, replies and logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::sentinel::SentinelEvent;
-use rebound_sim::trace::{CommandExchange, Event, Record, ServerCoverage, Sink};
+use rebound_sim::trace::{CommandExchange, Event, FaultKind, Record, ServerCoverage, Sink};
 use rebound_sim::valkey::{LinkState, NodeId, Resync, Role, ServerEvent};
 
 use super::diagram::ProcessStateLog;
@@ -23,11 +23,22 @@ pub(super) struct FullResyncAttempt {
     pub(super) succeeded: bool,
 }
 
+/// A partial resync that `source` has granted.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct PartialResync {
+    pub(super) at: Time,
+    pub(super) source: NodeId,
+    pub(super) replica: NodeId,
+}
+
 /// A sink that keeps the facts by which an audit recognizes hazards and compares builds.
 #[derive(Default)]
 pub(super) struct RunHistory {
-    /// The indices of the timeline's steps that ran.
-    pub(super) steps: Vec<usize>,
+    /// The times and the indices of the timeline's steps that ran.
+    pub(super) steps: Vec<(Time, usize)>,
+    /// The times at which a node's process or its host died.
+    pub(super) crashes: Vec<(Time, HostId)>,
+    pub(super) partial_resyncs: Vec<PartialResync>,
     pub(super) full_resyncs: Vec<FullResyncAttempt>,
     pub(super) promoted: BTreeSet<NodeId>,
     pub(super) logs: ServerLogs,
@@ -61,17 +72,31 @@ impl Sink for RunHistory {
             if let Some(latest) = resyncs.rfind(|resync| resync.replica == node) {
                 latest.succeeded |= link == LinkState::Up;
             }
-        } else if let Event::Node(source, ServerEvent::Resync { peer, how }) = record.event
-            && how != Resync::Partial
+        } else if let Event::Node(source, ServerEvent::Resync { peer, how }) = record.event {
+            // The nodes are the first hosts.
+            let (at, replica) = (record.at, NodeId(peer.0 as u16));
+            if how == Resync::Partial {
+                self.partial_resyncs.push(PartialResync {
+                    at,
+                    source,
+                    replica,
+                });
+            } else {
+                self.full_resyncs.push(FullResyncAttempt {
+                    at,
+                    source,
+                    replica,
+                    is_chained: self.roles.get(&source) == Some(&Role::Replica),
+                    succeeded: false,
+                });
+            }
+        } else if let Event::Fault {
+            kind: FaultKind::Crash | FaultKind::HostDown,
+            from,
+            ..
+        } = record.event
         {
-            self.full_resyncs.push(FullResyncAttempt {
-                at: record.at,
-                source,
-                // The nodes are the first hosts.
-                replica: NodeId(peer.0 as u16),
-                is_chained: self.roles.get(&source) == Some(&Role::Replica),
-                succeeded: false,
-            });
+            self.crashes.push((record.at, from));
         }
     }
 
@@ -83,7 +108,7 @@ impl Sink for RunHistory {
         self.exchanges.clone_from(&coverage.exchanges);
     }
 
-    fn step(&mut self, _: Time, index: usize) {
-        self.steps.push(index);
+    fn step(&mut self, at: Time, index: usize) {
+        self.steps.push((at, index));
     }
 }

@@ -299,7 +299,7 @@ impl RunOutcome {
             let step = &plan.timeline[*index];
             step.may_fail && matches!(step.action, TimelineAction::Send(..))
         };
-        let steps = history.steps.iter().copied();
+        let steps = history.steps.iter().map(|(_, index)| *index);
         RunOutcome {
             report,
             findings,

@@ -2,11 +2,11 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{Cause, FindingDetail};
-use rebound_sim::scenario::{ActionKind, Plan, RawCommand, TimelineAction};
+use rebound_sim::scenario::{Plan, RawCommand, TimelineAction};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{ClusterFailover, Command, MembershipSubcommand, NodeId};
 
-use crate::audit::history::{FullResyncAttempt, RunHistory};
+use crate::audit::history::{FullResyncAttempt, PartialResync, RunHistory};
 
 /// A command that some hazard needs, whether a `command` or a `send` step has it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -21,8 +21,8 @@ pub(super) enum HazardousCommand {
     MigrateSlots,
     Multi,
     CopyKey,
-    /// `XCLAIM` or `XAUTOCLAIM`.
-    Claim,
+    /// `XCLAIM`, `XAUTOCLAIM` or `XREADGROUP`, each of which creates its consumer.
+    NameConsumer,
     Select,
     FlushAll,
     EnableDualChannel,
@@ -77,7 +77,7 @@ impl HazardousCommand {
                 ["flushall", ..] => Self::FlushAll,
                 ["multi"] => Self::Multi,
                 ["copy", ..] => Self::CopyKey,
-                ["xclaim" | "xautoclaim", ..] => Self::Claim,
+                ["xclaim" | "xautoclaim" | "xreadgroup", ..] => Self::NameConsumer,
                 ["select", database] if *database != "0" => Self::Select,
                 ["config", "set", pairs @ ..]
                     if pairs.chunks(2).any(|pair| pair == [DUAL_CHANNEL, "yes"]) =>
@@ -102,32 +102,37 @@ pub(super) struct FindingCircumstances<'a> {
 }
 
 impl FindingCircumstances<'_> {
-    /// Returns the actions of the steps that ran, and those that random faults can take.
-    fn actions(&self) -> impl Iterator<Item = &TimelineAction> {
-        let steps = self
-            .history
-            .steps
-            .iter()
-            .map(|index| &self.plan.timeline[*index].action);
-        steps.chain(self.plan.faults.specs.iter().map(|fault| &fault.action))
+    /// Returns the actions of the steps that ran, and those that random faults can take, each with
+    /// its earliest time.
+    fn actions(&self) -> impl Iterator<Item = (Time, &TimelineAction)> {
+        let steps = (self.history.steps.iter())
+            .map(|(at, index)| (*at, &self.plan.timeline[*index].action));
+        let faults = self.plan.faults.specs.iter();
+        steps.chain(faults.map(|fault| (Time::ZERO, &fault.action)))
     }
 
-    /// Returns the nodes that were sent `wanted`, once for each time.
-    fn receivers(&self, wanted: HazardousCommand) -> Vec<NodeId> {
-        let mut nodes = Vec::new();
-        for action in self.actions() {
+    /// Returns the time and the node of each sending of `wanted`.
+    fn sendings(&self, wanted: HazardousCommand) -> Vec<(Time, NodeId)> {
+        let mut sendings = Vec::new();
+        for (at, action) in self.actions() {
             if let TimelineAction::Operator(node, commands) = action {
                 let kinds = commands.iter().filter_map(HazardousCommand::of_modelled);
-                nodes.extend(kinds.filter(|kind| *kind == wanted).map(|_| *node));
+                sendings.extend(kinds.filter(|kind| *kind == wanted).map(|_| (at, *node)));
             } else if let TimelineAction::Send(InstanceId::Node(node), numbers) = action {
                 let commands = numbers
                     .clone()
                     .map(|number| &self.plan.real.commands[number as usize]);
                 let kinds = commands.filter_map(HazardousCommand::of_raw);
-                nodes.extend(kinds.filter(|kind| *kind == wanted).map(|_| *node));
+                sendings.extend(kinds.filter(|kind| *kind == wanted).map(|_| (at, *node)));
             }
         }
-        nodes
+        sendings
+    }
+
+    /// Returns the nodes that were sent `wanted`, once for each time.
+    fn receivers(&self, wanted: HazardousCommand) -> Vec<NodeId> {
+        let sendings = self.sendings(wanted).into_iter();
+        sendings.map(|(_, node)| node).collect()
     }
 
     pub(super) fn sent(&self, command: HazardousCommand) -> bool {
@@ -139,7 +144,7 @@ impl FindingCircumstances<'_> {
         self.sent(command)
             || self
                 .actions()
-                .any(|action| matches!(action, TimelineAction::Exercise(_)))
+                .any(|(_, action)| matches!(action, TimelineAction::Exercise(_)))
     }
 
     /// Returns whether the finding is about a key that is the destination of no `COPY`.
@@ -210,10 +215,29 @@ impl FindingCircumstances<'_> {
         promotions.any(|at| (*at..=*at + CRASH_REPORT_TIME).contains(&self.at))
     }
 
-    /// Returns whether a step or a random fault can have crashed a process or its host.
-    pub(super) fn has_crash(&self) -> bool {
-        self.actions()
-            .any(|action| matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown))
+    /// Returns whether wrong data on `replica` can explain the finding. Once promoted, it passes
+    /// its data on to other nodes.
+    pub(super) fn may_stem_from(&self, replica: NodeId) -> bool {
+        self.node.is_none_or(|node| node == replica) || self.history.promoted.contains(&replica)
+    }
+
+    /// Returns the replicas that got a partial resync, before the finding, from a node that was
+    /// sent `command` and then crashed.
+    pub(super) fn resumed_after_crash(
+        &self,
+        command: HazardousCommand,
+    ) -> impl Iterator<Item = NodeId> {
+        let sendings = self.sendings(command);
+        let follows_crash = move |resync: &&PartialResync| {
+            self.history.crashes.iter().any(|(crashed_at, host)| {
+                *host == self.plan.node_host(resync.source)
+                    && (*crashed_at..=self.at).contains(&resync.at)
+                    && (sendings.iter())
+                        .any(|(sent_at, node)| *node == resync.source && sent_at <= crashed_at)
+            })
+        };
+        let resyncs = self.history.partial_resyncs.iter();
+        resyncs.filter(follows_crash).map(|resync| resync.replica)
     }
 
     /// Returns whether any node started with I/O threads.

@@ -20,7 +20,7 @@ use super::history::RunHistory;
 use super::setups::valkey_release;
 use facts::FindingCircumstances;
 use facts::HazardousCommand::{
-    Claim, CopyKey, Detach, FlushAll, ForcedFailover, GracefulFailover, MigrateSlots, Multi,
+    CopyKey, Detach, FlushAll, ForcedFailover, GracefulFailover, MigrateSlots, Multi, NameConsumer,
     Replicate, Select, SetSlot,
 };
 
@@ -111,7 +111,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
             (Cause::DifferentAfterReload, Some(IdleConsumers)),
         ],
         damages_data: false,
-        needs: |run| run.sent(Claim),
+        needs: |run| run.sent(NameConsumer),
     },
     KnownHazard {
         id: "dual-channel-chained-database",
@@ -126,11 +126,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
             let mut chained = run
                 .dual_channel_resyncs()
                 .filter(|resync| resync.is_chained);
-            run.may_have_sent(Select)
-                && chained.any(|resync| {
-                    run.node.is_none_or(|node| node == resync.replica)
-                        || run.history.promoted.contains(&resync.replica)
-                })
+            run.may_have_sent(Select) && chained.any(|resync| run.may_stem_from(resync.replica))
         },
     },
     KnownHazard {
@@ -319,7 +315,10 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         releases: since(7, 0),
         raises: &[(Cause::DifferentData, None)],
         damages_data: true,
-        needs: |run| run.sent(FlushAll) && run.has_crash(),
+        needs: |run| {
+            run.resumed_after_crash(FlushAll)
+                .any(|replica| run.may_stem_from(replica))
+        },
     },
 ];
 

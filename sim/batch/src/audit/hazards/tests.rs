@@ -6,7 +6,7 @@ use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::audit::history::FullResyncAttempt;
+use crate::audit::history::{FullResyncAttempt, PartialResync};
 use crate::audit::setups::load;
 
 /// A finding about the node `a3`, one second into a run.
@@ -15,7 +15,7 @@ struct ExampleFinding {
     cause: Cause,
     details: Vec<FindingDetail>,
     release: PatchRelease,
-    /// Each command follows the name of its node.
+    /// Each command follows the name of its node. `crashes` and `resumes a3` stand for those events.
     commands: Vec<&'static str>,
     dual_channel: &'static str,
     io_threads: u8,
@@ -45,9 +45,6 @@ impl ExampleFinding {
     fn hazard(&self) -> Option<&'static str> {
         let step = |line: &&str| -> Value {
             let (node, command) = line.split_once(' ').unwrap();
-            if command == "crashes" {
-                return json!({"at": "2ms", "do": {"crash": {"node": node}}});
-            }
             json!({"at": "1ms", "do": {"send": {"node": node, "run": Vec::from_iter(command.split(';'))}}})
         };
         let scenario = json!({
@@ -59,7 +56,20 @@ impl ExampleFinding {
         });
         let (plan, node) = (load(&scenario, "example.json").unwrap(), NodeId(2));
         let mut history = RunHistory::default();
-        history.steps.extend(0..self.commands.len());
+        for (index, line) in self.commands.iter().enumerate() {
+            let (at, (name, command)) = (Time(index as u64), line.split_once(' ').unwrap());
+            let mut nodes = (0..4).map(NodeId);
+            let source = nodes.find(|node| plan.node_name(*node) == name).unwrap();
+            match command {
+                "crashes" => history.crashes.push((at, plan.node_host(source))),
+                "resumes a3" => history.partial_resyncs.push(PartialResync {
+                    at,
+                    source,
+                    replica: node,
+                }),
+                _ => history.steps.push((at, index)),
+            }
+        }
         history.promoted.extend(self.was_promoted.then_some(node));
         let at = Time(1_000_000_000);
         history
@@ -111,11 +121,6 @@ fn failback() -> ExampleFinding {
 
 fn cases() -> Vec<HazardCase> {
     vec![
-        (
-            "flushall-snapshot-offset",
-            example(Cause::DifferentData, &[], &["a FLUSHALL", "a crashes"]),
-            |run| run.commands.truncate(1),
-        ),
         (
             "cluster-reset-keeps-aof",
             example(
@@ -239,8 +244,37 @@ fn further_cases() -> Vec<HazardCase> {
     ]
 }
 
+fn flushed() -> ExampleFinding {
+    example(
+        Cause::DifferentData,
+        &[],
+        &["a FLUSHALL", "a crashes", "a resumes a3"],
+    )
+}
+
 fn command_cases() -> Vec<HazardCase> {
     vec![
+        ("flushall-snapshot-offset", flushed(), |run| {
+            run.commands.swap(0, 1)
+        }),
+        ("flushall-snapshot-offset", flushed(), |run| {
+            run.commands.swap(1, 2)
+        }),
+        ("flushall-snapshot-offset", flushed(), |run| {
+            run.commands[0] = "b FLUSHALL"
+        }),
+        ("flushall-snapshot-offset", flushed(), |run| {
+            run.commands[1] = "b crashes"
+        }),
+        (
+            "claim-unreplicated-consumer",
+            example(
+                Cause::DifferentData,
+                &[IdleConsumers],
+                &["a XREADGROUP GROUP g c STREAMS s >"],
+            ),
+            |run| run.commands[0] = "a XREAD STREAMS s 0",
+        ),
         (
             "io-threads-reply-before-aof",
             example(Cause::ReplyBeforeWrite, &[], &[]),
