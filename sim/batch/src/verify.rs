@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::thread;
 
 use rebound_engine::{RecordedChoice, ReplayFallback, Schedule};
+use rebound_sim::real::{ServerLauncher, launcher_for};
 use rebound_sim::results::{CheckId, RecordedRandomChoices, RunExtensions, RunReport};
-use rebound_sim::scenario::programs::RunChoices;
+use rebound_sim::scenario::programs::{ProgramReport, RunChoices};
 use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
@@ -211,7 +212,7 @@ impl RunSpec {
             "seed {} is not deterministic: a program sent or printed something else when run \
              again. It may read a file that has changed. The run's findings are not reported.{}",
             self.seed,
-            rdrand_note(&self.plan)
+            rdrand_note(&self.plan, self.behaviour)
         )))
     }
 
@@ -259,8 +260,9 @@ impl RunSpec {
         }
         let index = self.first_difference(&traces[0], &traces[1]);
         Err(Error::Nondeterminism(format!(
-            "{}{index} This is a bug in Rebound; the run's findings are not reported.",
-            mismatch(self.seed, &first.trace_hash, &again.trace_hash)
+            "{}{index} This is a bug in Rebound; the run's findings are not reported.{}",
+            mismatch(self.seed, &first.trace_hash, &again.trace_hash),
+            rdrand_note(&self.plan, self.behaviour)
         )))
     }
 
@@ -311,16 +313,32 @@ impl RunSpec {
 }
 
 /// Checks that a repetition of `seed` gave the same trace hash as its `first` run.
-pub(crate) fn check_trace(plan: &Plan, seed: u64, first: &str, again: &str) -> Result<(), Error> {
-    let error = || Error::Nondeterminism(mismatch(seed, first, again) + &rdrand_note(plan));
+pub(crate) fn check_trace(
+    plan: &Plan,
+    behaviour: &Behaviour,
+    seed: u64,
+    first: &str,
+    again: &str,
+) -> Result<(), Error> {
+    let error =
+        || Error::Nondeterminism(mismatch(seed, first, again) + &rdrand_note(plan, behaviour));
     (first == again).then_some(()).ok_or_else(error)
 }
 
-/// Returns a sentence, after a space, if the processor may be why a program's runs differ.
-pub(crate) fn rdrand_note(plan: &Plan) -> String {
-    let programs = plan.program_reports();
-    let warning = programs.iter().find_map(|program| program.rdrand_warning());
-    warning.map_or_else(String::new, |warning| format!(" Note that {warning}."))
+/// Returns a sentence, after a space, if the processor may be why two runs of a program or of a
+/// script differ.
+pub(crate) fn rdrand_note(plan: &Plan, behaviour: &Behaviour) -> String {
+    let launcher = launcher_for(behaviour).ok().flatten();
+    let is_exposed = launcher.is_some_and(ServerLauncher::scripts_expose_rdrand)
+        || plan
+            .program_reports()
+            .iter()
+            .any(ProgramReport::exposes_rdrand);
+    if is_exposed {
+        format!(" Note that {}.", ProgramReport::RDRAND_WARNING)
+    } else {
+        String::new()
+    }
 }
 
 /// Returns the message for a seed that gave two different results.

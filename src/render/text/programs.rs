@@ -86,8 +86,11 @@ pub fn approximations_row(programs: &[ProgramReport]) -> String {
 
 /// Returns a row with the limit of this machine's processor, if it has one.
 pub fn processor_row(programs: &[ProgramReport]) -> String {
-    let warning = programs.iter().find_map(ProgramReport::rdrand_warning);
-    warning.map_or_else(String::new, |warning| wrapped_row("machine", warning))
+    if programs.iter().any(ProgramReport::exposes_rdrand) {
+        wrapped_row("machine", ProgramReport::RDRAND_WARNING)
+    } else {
+        String::new()
+    }
 }
 
 /// Returns a sentence for each limit of the simulation that a program has met.
@@ -97,7 +100,7 @@ pub fn warnings(programs: &[ProgramReport]) -> Vec<String> {
         let own = program
             .warnings
             .iter()
-            .filter(|warning| Some(*warning) != program.rdrand_warning());
+            .filter(|warning| *warning != ProgramReport::RDRAND_WARNING);
         let name = name(program, programs);
         sentences.extend(own.map(|warning| format!("In the run of {name}: {warning}.")));
     }
@@ -112,7 +115,7 @@ mod tests {
     fn the_limit_of_the_processor_is_a_row_and_no_warning() {
         let mut program = ProgramReport::default();
         program.group = "app".to_owned();
-        program.warnings = ["it may use the RDRAND instruction", "it spins"]
+        program.warnings = [ProgramReport::RDRAND_WARNING, "it spins"]
             .map(String::from)
             .into();
         let programs = [program];

@@ -43,8 +43,8 @@ impl RegressionTask {
         };
         let (first, again) = (run()?, run()?);
         if again != first {
-            let text =
-                mismatch(seed, &first.trace_hash, &again.trace_hash) + &rdrand_note(&self.plan);
+            let text = mismatch(seed, &first.trace_hash, &again.trace_hash)
+                + &rdrand_note(&self.plan, self.behaviour);
             return Err(Error::Nondeterminism(format!("{}: {text}", self.plan.path)));
         }
         Ok(first)

@@ -85,7 +85,7 @@ pub(super) fn measure_run(
         (report, measures, again)
     })?;
     if let Some(again) = again {
-        check_trace(plan, seed, &report.trace_hash, &again)?;
+        check_trace(plan, behaviour, seed, &report.trace_hash, &again)?;
     }
     Ok((report, measures))
 }

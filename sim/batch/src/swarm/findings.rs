@@ -224,6 +224,7 @@ impl FaultSearchFindings {
             let again = fuzzer.report(&executed.trial)?.trace_hash;
             check_trace(
                 &executed.plan,
+                fuzzer.behaviour,
                 executed.trial.seed,
                 &executed.report.trace_hash,
                 &again,

@@ -55,7 +55,7 @@ pub(super) fn finding_signatures(report: &RunReport) -> BTreeSet<FindingSignatur
 /// The state of a fault search.
 pub(crate) struct Fuzzer {
     plan: Arc<Plan>,
-    behaviour: &'static Behaviour,
+    pub(super) behaviour: &'static Behaviour,
     strategy: FaultSearchStrategy,
     generator: FaultInjectionGenerator,
     /// `true` on real servers. In the model, an injected pause may outlast the fault phase.

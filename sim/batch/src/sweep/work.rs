@@ -85,7 +85,7 @@ impl SweepJobs<'_> {
             let again = try_run(plan, behaviour, runner, seed)?;
             if again != report {
                 let text = mismatch(seed, &report.trace_hash, &again.trace_hash);
-                return Err(Error::Nondeterminism(text + &rdrand_note(plan)));
+                return Err(Error::Nondeterminism(text + &rdrand_note(plan, behaviour)));
             }
         }
         tally.add(seed, &report);
@@ -104,6 +104,12 @@ impl SweepJobs<'_> {
     /// If they differ.
     pub fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
         let again = try_run(&self.0.plan, self.0.behaviour, &mut self.runner(), seed)?;
-        check_trace(&self.0.plan, seed, trace_hash, &again.trace_hash)
+        check_trace(
+            &self.0.plan,
+            self.0.behaviour,
+            seed,
+            trace_hash,
+            &again.trace_hash,
+        )
     }
 }

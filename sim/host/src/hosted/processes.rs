@@ -1,6 +1,7 @@
 //! The world's interface to real servers.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_kernel::FileId;
@@ -20,6 +21,10 @@ use super::{inspection, warm_up};
 impl ServerLauncher for VerifiedBinarySet {
     fn query_catalog(&self) -> Result<BuildCatalog, ServerError> {
         self.default.query_catalog()
+    }
+
+    fn scripts_expose_rdrand(&self) -> bool {
+        self.scripts_expose_rdrand.load(Relaxed)
     }
 
     fn prepare(

@@ -472,7 +472,13 @@ impl ProgramMachine {
             .collect()
     }
 
-    /// Returns the properties of this system that may make a seed irreproducible.
+    /// Returns whether the program can take random numbers from the processor, and not the seed.
+    #[doc(hidden)]
+    pub fn exposes_rdrand(&self) -> bool {
+        self.kernel.exposes_rdrand
+    }
+
+    /// Returns the other properties of this system that may make a seed irreproducible.
     pub fn warnings(&self) -> Vec<String> {
         self.kernel
             .warnings

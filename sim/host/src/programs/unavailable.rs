@@ -53,6 +53,7 @@ impl ProgramMachine {
         export_files(&Path) -> Vec<(PathBuf, std::io::Error)>;
         unsupported_calls() -> Vec<String>;
         approximations() -> Vec<String>;
+        exposes_rdrand() -> bool;
         warnings() -> Vec<String>;
     }
 }

@@ -253,15 +253,9 @@ impl TracedKernel {
             [SHARED_ADDRESS, SHARED_BYTES, ALL_ACCESS, SHARED_FIXED, fd],
         )?;
         self.inject(entry, Sysno::close, [fd])?;
-        if self
+        self.exposes_rdrand |= self
             .inject(entry, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])
-            .is_err()
-        {
-            self.warnings.insert(
-                "this processor cannot trap cpuid, so a seed does not reproduce a program that \
-                 takes random numbers from the RDRAND instruction",
-            );
-        }
+            .is_err();
         self.memory().write(entry.rip, &original)?;
         tracee.set_registers(&entry)?;
         self.process_mut().auxiliary_vector = self.patch_auxiliary_vector(entry.rsp)?;

@@ -158,6 +158,8 @@ pub struct TracedKernel {
     pub approximations: BTreeSet<&'static str>,
     pub call_log: Option<CallLog>,
     pub warnings: BTreeSet<&'static str>,
+    /// True if the processor cannot trap `cpuid`, so the program can discover and use `RDRAND`.
+    pub exposes_rdrand: bool,
     _pin: Option<CpuPin>,
 }
 
@@ -217,6 +219,7 @@ impl TracedKernel {
             approximations: BTreeSet::new(),
             call_log: None,
             warnings: BTreeSet::new(),
+            exposes_rdrand: false,
             _pin: pin,
         };
         if let Some(container) = options.container {

@@ -55,6 +55,12 @@ pub trait ServerLauncher: OpaqueServerBinaries {
     fn query_catalog(&self) -> Result<catalog::BuildCatalog, ServerError> {
         Ok(catalog::BuildCatalog::default())
     }
+
+    /// Returns whether a node's script has run on a processor that cannot hide `RDRAND`.
+    #[doc(hidden)]
+    fn scripts_expose_rdrand(&self) -> bool {
+        false
+    }
 }
 
 /// The concrete type by which [`launcher_for`] recognizes binaries that can be started.

@@ -11,7 +11,7 @@ use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
 use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::sockets::{EndpointAction, ProgramEndpoint};
-use rebound_sim::scenario::programs::{EXIT_GRACE, NO_SCENARIO, ProgramEvent};
+use rebound_sim::scenario::programs::{EXIT_GRACE, NO_SCENARIO, ProgramEvent, ProgramReport};
 
 use super::connections::ProgramConnectionTable;
 use super::routes::{ProgramRoute, ProgramRoutes};
@@ -310,6 +310,9 @@ impl Drop for ProgramInstance<'_> {
             .extend(self.machine.approximations());
         let name = self.config.plan.program_name(self.index);
         let not_kept = self.program.ended.add(name, &mut self.machine);
+        if self.machine.exposes_rdrand() {
+            self.warn(ProgramReport::RDRAND_WARNING.to_owned());
+        }
         for warning in self.machine.warnings().into_iter().chain(not_kept) {
             self.warn(warning);
         }

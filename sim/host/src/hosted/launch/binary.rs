@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::SystemTime;
 
@@ -273,6 +274,8 @@ pub(crate) struct VerifiedBinarySet {
     warn: fn(&str),
     warned: Arc<Once>,
     shown_warnings: Arc<Mutex<BTreeSet<String>>>,
+    /// True once a script has run on a processor that cannot hide `RDRAND`.
+    pub(crate) scripts_expose_rdrand: Arc<AtomicBool>,
     pub(super) scripts: Vec<NodeScript>,
     pub(crate) script_folder: Option<Arc<ScriptFolder>>,
     script_variable_options: Vec<String>,
@@ -314,6 +317,7 @@ impl VerifiedBinarySet {
             warn: selection.warn,
             warned: Arc::new(Once::new()),
             shown_warnings: Arc::default(),
+            scripts_expose_rdrand: Arc::default(),
             scripts: selection.scripts,
             script_folder: selection.script_folder,
             script_variable_options: selection.script_variable_options,

@@ -1,9 +1,10 @@
 //! The consequences of a script's end: a server, another attempt, a finding or an error.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::results::Cause;
-use rebound_sim::scenario::programs::ProgramReport;
 
 use super::configuration::ScriptedConfiguration;
 use super::process::{ScriptEnd, ScriptHost, ScriptPhase, ScriptProcess};
@@ -71,10 +72,13 @@ impl NodeScriptRunner {
         context: &mut Context<'_>,
     ) -> Result<Option<AfterScript>, ServerError> {
         for warning in script.machine.warnings() {
-            // Every script on such a processor has that warning, whatever it does.
-            if !ProgramReport::is_rdrand_warning(&warning) {
-                host.servers.binaries().warn_once_each(&warning);
-            }
+            host.servers.binaries().warn_once_each(&warning);
+        }
+        if script.machine.exposes_rdrand() {
+            host.servers
+                .binaries()
+                .scripts_expose_rdrand
+                .store(true, Relaxed);
         }
         script.close_connections(host, context.effects);
         match end {

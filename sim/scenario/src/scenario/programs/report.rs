@@ -47,24 +47,21 @@ pub struct ProgramReport {
 }
 
 impl ProgramReport {
+    /// The warning that every program has on a processor that cannot hide `RDRAND`. It matters only
+    /// if a repeated run differs. Stored results have this text, so it must not change.
+    #[doc(hidden)]
+    pub const RDRAND_WARNING: &'static str = "this processor cannot trap cpuid, so a seed does not \
+        reproduce a program that takes random numbers from the RDRAND instruction";
+
     /// Returns the first eight digits of the hash.
     pub fn short_hash(&self) -> &str {
         self.hash.get(..8).unwrap_or(&self.hash)
     }
 
-    /// Returns the warning that the processor cannot hide `RDRAND`. Every program on such a machine
-    /// has it, but it matters only if a repeated run differs.
+    /// Returns whether it ran on a processor that cannot hide `RDRAND`.
     #[doc(hidden)]
-    pub fn rdrand_warning(&self) -> Option<&String> {
-        self.warnings
-            .iter()
-            .find(|warning| Self::is_rdrand_warning(warning))
-    }
-
-    /// Returns whether a warning of the kernel is the one about `RDRAND`.
-    #[doc(hidden)]
-    pub fn is_rdrand_warning(warning: &str) -> bool {
-        warning.ends_with("RDRAND instruction")
+    pub fn exposes_rdrand(&self) -> bool {
+        self.warnings.contains(Self::RDRAND_WARNING)
     }
 }
 
