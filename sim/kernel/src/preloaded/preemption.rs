@@ -43,8 +43,24 @@ pub(super) struct Preemption {
 }
 
 impl Preemption {
+    fn new(seed: u64) -> Preemption {
+        let mut random = SeededEntropy::new(seed);
+        Preemption {
+            longest_slice: 4 << random.below(5),
+            slice: 0,
+            polls_left: POLLS_PER_TURN,
+            main_spins: 0,
+            random,
+        }
+    }
+
+    /// Returns whether the event loop has used up the polls of this turn.
+    fn is_busy(&self) -> bool {
+        self.polls_left == 0
+    }
+
     pub(super) fn begin_turn(&mut self) {
-        self.polls_left = if self.polls_left == 0 {
+        self.polls_left = if self.is_busy() {
             POLLS_WHILE_BUSY
         } else {
             POLLS_PER_TURN
@@ -60,14 +76,7 @@ impl EmulatedKernel {
     /// Lets the seed interleave the server's threads. Otherwise each runs until it blocks, which is
     /// faster, and enough for threads that wait on condition variables.
     pub fn enable_preemption(&mut self) {
-        let mut random = SeededEntropy::new(self.entropy.next_u64());
-        self.preemption = Some(Preemption {
-            longest_slice: 4 << random.below(5),
-            slice: 0,
-            polls_left: POLLS_PER_TURN,
-            main_spins: 0,
-            random,
-        });
+        self.preemption = Some(Preemption::new(self.entropy.next_u64()));
     }
 
     /// Returns the slot of the thread that runs next.
@@ -85,10 +94,7 @@ impl EmulatedKernel {
     /// Ends the turn of an event loop that always has work, and returns whether it did. Its main
     /// thread leaves every poll to another thread, so it never reaches the usual end of a turn.
     pub(super) fn end_turn_if_busy(&self) -> bool {
-        let is_busy = self
-            .preemption
-            .as_ref()
-            .is_some_and(|preemption| preemption.polls_left == 0);
+        let is_busy = self.preemption.as_ref().is_some_and(Preemption::is_busy);
         if is_busy {
             self.channel.now.fetch_add(BUSY_TURN, Relaxed);
         }
@@ -218,5 +224,29 @@ impl EmulatedKernel {
         self.threads[self.current_slot] = None;
         futex::wake_matching(self, |waiter| waiter.pid == pid && waiter.is_shared)?;
         Ok(CallDisposition::Reschedule)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs a turn that has work for this many polls, and returns the number that it may make.
+    fn polls_in_turn(preemption: &mut Preemption, wanted: u32) -> u32 {
+        preemption.begin_turn();
+        let mut polls = 0;
+        while polls < wanted && !preemption.is_busy() {
+            preemption.count_poll();
+            polls += 1;
+        }
+        polls
+    }
+
+    #[test]
+    fn a_busy_event_loop_gets_short_turns_until_it_runs_out_of_work() {
+        let mut preemption = Preemption::new(0);
+        let polls =
+            [99, 500, 500, 500, 3, 500].map(|wanted| polls_in_turn(&mut preemption, wanted));
+        assert_eq!(polls, [99, 100, 8, 8, 3, 100]);
     }
 }
