@@ -478,3 +478,27 @@ fn flagged_and_clean_runs_are_contrasted() {
     assert!(!html.contains("<th scope=\"row\">longest chain</th>"));
     assert!(html.contains("rebound cause scenarios/clean-failover.json --seed 25"));
 }
+
+#[test]
+fn a_sweep_page_claims_short_chains_only_for_the_commands_that_ran() {
+    let lab = Lab::new();
+    let mut stopped: Value = serde_json::from_str(&lab.read(CLEAN)).unwrap();
+    stopped["budget"] = serde_json::json!({"max_events": 2000});
+    lab.write("stopped.json", &stopped.to_string());
+    for (arguments, expected) in [
+        (
+            &[CLEAN][..],
+            "No command was redirected more than once in any run.",
+        ),
+        (&["stopped.json"], "some runs were not judged in full"),
+        (&["cluster-takeovers-at-once"], "Rebound saw no commands"),
+    ] {
+        written(
+            &lab,
+            "sweep.json",
+            &[&["sweep", "--seeds", "0..2"], arguments].concat(),
+        );
+        lab.run(&["report", "sweep.json", "--out", "page.html"]);
+        assert!(lab.read("page.html").contains(expected), "{arguments:?}");
+    }
+}

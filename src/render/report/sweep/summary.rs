@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_engine::CompactSort;
-use rebound_sim::results::{SweepReport, TruncatedSeedList, Verdict};
+use rebound_sim::results::{CheckId, SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -136,12 +136,8 @@ pub fn findings(report: &SweepReport) -> Markup {
 /// Renders the seeds with the longest chains, and the lowest flagged and inconclusive seeds.
 pub fn worst(report: &SweepReport) -> Markup {
     let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
-    if report.worst_seeds.is_empty() {
-        section.push(markup!("<p>No command was redirected in any run.</p>\n"));
-    } else if report.hops.max_chain <= 1 {
-        section.push(markup!(
-            "<p>No command was redirected more than once.</p>\n"
-        ));
+    if report.worst_seeds.is_empty() || report.hops.max_chain <= 1 {
+        section.push(markup!("<p>{}</p>\n", describe_short_chains(report)));
     } else {
         let mut table = Table::new("The seeds with the longest chains of redirects")
             .number("Seed")
@@ -163,6 +159,33 @@ pub fn worst(report: &SweepReport) -> Markup {
     section.push(seed_list("inconclusive", &report.inconclusive_seeds));
     section.push(markup!("</section>\n"));
     section
+}
+
+/// Describes the redirects of a sweep in which no command was seen to get two.
+fn describe_short_chains(report: &SweepReport) -> String {
+    if report.commands.issued == 0 {
+        return "Rebound saw no commands, so it cannot judge redirects.".to_owned();
+    }
+    let extent = if report.worst_seeds.is_empty() {
+        ""
+    } else {
+        " more than once"
+    };
+    // A flagged run can be incomplete too, so the count of inconclusive verdicts is not enough.
+    let has_gaps = CheckId::ALL.iter().any(|check| {
+        check.is_inconclusive()
+            && report
+                .findings
+                .get(check.name())
+                .is_some_and(|count| *count > 0)
+    });
+    if has_gaps {
+        format!(
+            "No command that Rebound saw was redirected{extent}, but some runs were not judged in full."
+        )
+    } else {
+        format!("No command was redirected{extent} in any run.")
+    }
 }
 
 fn seed_list(what: &str, seeds: &TruncatedSeedList) -> Markup {
