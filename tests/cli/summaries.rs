@@ -65,3 +65,34 @@ fn a_stored_run_is_drawn_after_its_built_in_scenario_was_reworded() {
         assert_eq!(named.code, if is_drawn { 0 } else { 2 }, "{}", named.stderr);
     }
 }
+
+#[test]
+fn the_steps_of_a_finding_are_those_of_its_own_shard() {
+    let text = Lab::empty()
+        .run(&["run", "cluster-refused-after-restart"])
+        .stdout;
+    assert!(text.contains("The shard of c had no primary"), "{text}");
+    let steps = text.lines().find(|line| line.contains("It depends on"));
+    assert!(steps.unwrap().contains("crash c"), "{text}");
+}
+
+#[test]
+fn a_heading_covers_the_longest_outage_that_its_finding_names() {
+    let text = Lab::empty().run(&["run", "cluster-forgotten-alive"]).stdout;
+    assert!(text.contains("no-primary from 1.00s for 10.1s"), "{text}");
+    assert!(text.contains("no commands for up to 10.1s"), "{text}");
+}
+
+#[test]
+fn only_a_client_that_kept_trying_has_never_recovered() {
+    for (scenario, kept_trying) in [
+        ("cluster-blocked-clients", false),
+        ("target-crash-in-progress", true),
+        ("name-moves", true),
+    ] {
+        let (_, report) = Lab::empty().json(&["run", scenario]);
+        let text = Lab::empty().run(&["run", scenario]).stdout;
+        assert_eq!(text.contains("never recovered"), kept_trying, "{text}");
+        assert_eq!(report.to_string().contains("not_retried"), !kept_trying);
+    }
+}

@@ -98,6 +98,8 @@ impl<'a> ClientView<'a> {
         let next = next.filter(is_current).filter(|next| {
             next.at <= now + self.latency || last.is_some_and(|last| last.failure == next.failure)
         });
+        // `UNBLOCKED` ends a wait that had already begun, so a new attempt would not get it.
+        let last = last.filter(|last| !matches!(last.failure, AttemptFailure::Rejected(_, error) if error_code(error) == "UNBLOCKED"));
         Some(&last.filter(is_current).or(next)?.failure)
     }
 

@@ -48,6 +48,28 @@ fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Optio
     Some(commands.find(|it| it.kind == outage.kind)?.shard)
 }
 
+/// Returns whether a modelled client had a command of the outage's kind for `shard` that was still
+/// open at the end, or that made an attempt after `since`.
+fn has_retried(
+    changes: &[(Time, ClientChange)],
+    outage: &ClientOutage,
+    shard: NodeId,
+    since: Time,
+) -> bool {
+    let mut states = changes.iter().rev().filter_map(|(_, change)| match change {
+        ClientChange::Open(open) => Some(
+            open.iter()
+                .find(|command| (command.kind, command.shard) == (outage.kind, shard)),
+        ),
+        ClientChange::Traffic(_) | ClientChange::Lookup(..) => None,
+    });
+    // A real client reports no open commands, and its silence may well be the failure.
+    states.next().is_none_or(|last| last.is_some())
+        || states
+            .flatten()
+            .any(|command| command.waiting_since > since)
+}
+
 /// Splits `outage` into phases. Its start moves back to the time at which service was lost.
 pub(super) fn explain(
     case: &RunSpec,
@@ -92,6 +114,15 @@ pub(super) fn explain(
             }),
         }
     }
+    let unserved = phases
+        .iter()
+        .rfind(|phase| phase.cause == OutagePhaseCause::NoPrimary);
+    let able_since = unserved.map_or(outage.since, |phase| {
+        Time(phase.since_ns + phase.length_ns).max(outage.since)
+    });
+    let not_retried = !outage.has_ended
+        && able_since < outage.until
+        && !has_retried(changes, outage, shard, able_since);
     ExplainedOutage {
         group: group.name.clone(),
         client: plan.client_name(outage.client),
@@ -100,6 +131,7 @@ pub(super) fn explain(
         since_ns: segments.first().map_or(outage.since, |it| it.since).nanos(),
         until_ns: outage.until.nanos(),
         ended: outage.has_ended,
+        not_retried,
         phases,
     }
 }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, Finding, RunReport};
-use rebound_sim::scenario::parse;
+use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
+use rebound_sim::valkey::NodeId;
 use serde_json::Value;
 
 use super::report::RequiredSteps;
@@ -64,6 +65,12 @@ fn length_ns(finding: &Finding) -> u64 {
     period.map_or(0, |(since, until)| until.since(since).as_nanos())
 }
 
+/// Returns the first primary of the shard that has had no primary, if that is the finding.
+fn unserved_shard(plan: &Plan, finding: &Finding) -> Option<NodeId> {
+    let node = finding.data.as_ref()?.node?;
+    (finding.check == CheckId::NoPrimary).then(|| plan.root_of(node))
+}
+
 /// Returns the steps of the most harmful findings, as far as the budget allows.
 ///
 /// # Errors
@@ -98,10 +105,11 @@ pub(super) fn required_steps(
         if count == 0 || may_cost > affordable || finding.check.is_inconclusive() {
             break;
         }
-        // A much shorter outage is another finding.
+        // A much shorter outage is another finding, and so is one of another shard.
         let is_same = |other: &Finding| {
             (other.check, &other.cause) == (finding.check, &finding.cause)
                 && length_ns(other) >= length_ns(finding) / 2
+                && unserved_shard(&case.plan, other) == unserved_shard(&case.plan, finding)
         };
         // Steps go one after another, so that of two which are each enough, one stays.
         let mut steps: Vec<usize> = (0..count).collect();

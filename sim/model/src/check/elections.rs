@@ -25,8 +25,9 @@ impl ShardElections<'_> {
     pub(super) fn describe(&self) -> String {
         let role_log = &self.state.role_log;
         let shards = self.state.primaries.shards();
-        let demoted = role_log
-            .primary_lost_at(self.since)
+        let demoted = self
+            .state
+            .primary_lost_at(self.since, self.shard)
             .filter(|entry| entry.became == RoleTransition::Replica)
             .map(|entry| entry.node);
         let mut replicas = shards

@@ -408,6 +408,13 @@ impl CheckState {
         EventKind::Ended,
     ]);
 
+    /// Returns the change by which `shard` lost its primary at exactly `at`. The primaries of several
+    /// shards can die at the same instant.
+    fn primary_lost_at(&self, at: Time, shard: usize) -> Option<&role_log::RoleLogEntry> {
+        let is_member = |node| self.primaries.shards().shard_before(at, node) == shard;
+        self.role_log.primary_lost_among(at, &is_member)
+    }
+
     fn new(plan: &Plan) -> CheckState {
         CheckState {
             primaries: PrimaryTracker::new(plan),

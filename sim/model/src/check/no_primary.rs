@@ -124,7 +124,7 @@ impl NoPrimaryCheck {
 
     /// Classifies an outage by how it began.
     fn classify_outage(&self, outage: &PrimaryOutage, state: &CheckState) -> Cause {
-        let resigned = state.role_log.primary_lost_at(outage.since);
+        let resigned = state.primary_lost_at(outage.since, outage.shard);
         match resigned.map(|entry| entry.became) {
             Some(RoleTransition::Dead) => Cause::PrimaryDied,
             Some(RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced) => {
@@ -176,7 +176,7 @@ impl NoPrimaryCheck {
                 " Meanwhile {names} also served no commands, because {pronoun} considered the cluster down."
             );
         }
-        let resigned = state.role_log.primary_lost_at(since);
+        let resigned = state.primary_lost_at(since, shard);
         let node = resigned.map_or(NodeId(shard as u16), |entry| entry.node);
         RawFinding::of_nodes(cause, since + allowed, why)
             .about_node(node)
@@ -188,17 +188,20 @@ impl NoPrimaryCheck {
     fn all_idle(&self, outages: &[&PrimaryOutage]) -> RawFinding {
         let since = outages[0].since;
         let (names, pronoun) = self.idle_nodes(outages);
+        let lengths = outages
+            .iter()
+            .map(|outage| outage.until.since(outage.since));
+        let longest = lengths.max().unwrap_or_default();
         let why = format!(
-            "{names} served no commands for up to {}, from {since} on, because {pronoun} considered the cluster down.",
-            outages
-                .iter()
-                .map(|outage| outage.until.since(outage.since))
-                .max()
-                .unwrap_or_default()
+            "{names} served no commands for up to {longest}, from {since} on, because {pronoun} considered the cluster down."
         );
+        let until = outages
+            .iter()
+            .map(|outage| outage.until)
+            .fold(since, Time::max);
         RawFinding::of_nodes(Cause::ClusterDown, since + self.allowed_duration, why)
             .about_node(outages[0].idle_primary)
-            .during(since, outages[0].until)
+            .during(since, until)
     }
 
     /// Returns the names of the idle primaries, and the pronoun for them.
@@ -216,9 +219,7 @@ impl NoPrimaryCheck {
     /// Describes the length of an outage and the events at its two ends.
     fn describe_period(&self, outage: &PrimaryOutage, state: &CheckState) -> String {
         let PrimaryOutage { since, until, .. } = *outage;
-        // The primaries of several shards can die at the same instant.
-        let is_member = |node| state.primaries.shards().shard_before(since, node) == outage.shard;
-        let lost = state.role_log.primary_lost_among(since, &is_member);
+        let lost = state.primary_lost_at(since, outage.shard);
         let from = lost.map(|entry| {
             let name = self.plan.node_name(entry.node);
             match entry.became {

@@ -106,13 +106,8 @@ impl RoleLog {
         last.is_some_and(|last| last.became == RoleTransition::Primary)
     }
 
-    /// Returns the change by which a node stopped being a primary at exactly `at`. Unless that is
-    /// the start of the run, the node may have been promoted in the same instant.
-    pub(super) fn primary_lost_at(&self, at: Time) -> Option<&RoleLogEntry> {
-        self.primary_lost_among(at, &|_| true)
-    }
-
-    /// Like [`primary_lost_at`](Self::primary_lost_at), for the nodes that `is_member` accepts.
+    /// Returns the change by which a node that `is_member` accepts stopped being a primary at exactly
+    /// `at`. Unless that is the start of the run, the node may have been promoted in the same instant.
     pub(super) fn primary_lost_among(
         &self,
         at: Time,

@@ -1,5 +1,7 @@
 //! Shortens the times, durations and host names in a sentence. JSON and `rebound replay` keep them
 //! whole.
+//!
+//! This works on finished sentences, because a stored result has no other form of an explanation.
 
 use rebound_engine::{CompactSort, Duration};
 use rebound_sim::results::{CheckId, Finding};

@@ -69,7 +69,7 @@ fn percent_of(outage: &ExplainedOutage, percent: u64) -> u64 {
 /// Returns whether `part` lies within `whole`, whose phases explain it too.
 fn is_part_of(part: &ExplainedOutage, whole: &ExplainedOutage) -> bool {
     let tolerance = percent_of(whole, TOLERANCE_PERCENT);
-    // A phase names the client's own group.
+    // A stored result has a phase's reason only as a sentence, which names the client's own group.
     let is_same_reason = |own: &str, other: &str| {
         let mut words = own.split(' ').zip_longest(other.split(' '));
         words.all(|pair| {
@@ -85,7 +85,7 @@ fn is_part_of(part: &ExplainedOutage, whole: &ExplainedOutage) -> bool {
             .find(|(other, ..)| is_same_reason(&phase.why, &other.why));
         nanos.saturating_sub(same.map_or(0, |(_, nanos, _)| *nanos))
     });
-    (&part.shard, part.ended) == (&whole.shard, whole.ended)
+    (&part.shard, part.ended, part.not_retried) == (&whole.shard, whole.ended, whole.not_retried)
         && whole.since_ns.saturating_sub(part.since_ns) <= tolerance
         && part.until_ns.saturating_sub(whole.until_ns) <= tolerance
         && unmatched.sum::<u64>() <= percent_of(part, TOLERANCE_PERCENT)
@@ -156,6 +156,12 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
     );
     let (since, length) = (short_time(outage.since_ns), short_span(outage.length_ns()));
     let subject = format!("{commands} of {groups}{shard}");
+    if outage.not_retried {
+        return format!(
+            "{subject} became unavailable at {since}. {} did not try again before the run ended, so the length of this outage is unknown.",
+            outage.client
+        );
+    }
     if !outage.ended {
         return format!("{subject} never recovered from an outage that began at {since}.");
     }
@@ -172,7 +178,7 @@ pub fn main_cause(outage: &ExplainedOutage) -> Option<String> {
     let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
     let (length, why) = (short_span(outage.length_ns()), &phase.why);
     let is_loop = phase.cause == OutagePhaseCause::RedirectLoop && is_notable(outage);
-    let is_known = phase.cause != OutagePhaseCause::Unexplained;
+    let is_known = phase.cause != OutagePhaseCause::Unexplained && !outage.not_retried;
     (is_known && (nanos >= MIN_NS || is_loop) && nanos > outage.length_ns() / 2)
         .then(|| format!("For most of an outage of {length}, {why}."))
 }
