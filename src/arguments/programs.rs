@@ -39,7 +39,7 @@ pub struct ProgramArguments {
     plain_variables: Vec<OsString>,
     #[command(flatten)]
     for_scripts: ScriptVariableArguments,
-    /// Lead an address in the programs' own configuration to a node, a name or a Sentinel
+    /// Forward an address from the programs' own configuration to a node, a name or a Sentinel
     #[arg(long = "map", value_name = "HOST:PORT=TARGET", help_heading = HEADING)]
     address_map: Vec<String>,
     /// Warn unless the programs have these hashes; printed replay commands include this

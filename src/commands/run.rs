@@ -225,7 +225,10 @@ fn add_body(
     if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
         layout.optional(
             1,
-            paragraph("Fix the step, or allow this with \"may_fail\": true.", ""),
+            paragraph(
+                "Fix the step that failed, or give it \"may_fail\": true.",
+                "",
+            ),
         );
     }
     if out.verbose() {

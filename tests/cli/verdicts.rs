@@ -419,7 +419,7 @@ fn a_run_names_the_causes_of_its_outage() {
         (case("no-good-replica"), "no replica that it could promote"),
         (case("stays-at-old-primary"), "kept writing to a, which answered READONLY"),
         (crashed, "had not yet marked it as failed"),
-        (no_quorum, "1 of 3 Sentinels were running, fewer than the quorum of 2"),
+        (no_quorum, "1 of 3 Sentinels was running, fewer than the quorum of 2"),
     ];
     for (scenario, part) in cases {
         assert_says(&report(&scenario)["outages"].to_string(), 1, &[part]);

@@ -42,7 +42,7 @@ pub struct Arguments {
     /// flagged seeds, and the seeds of scenarios that an audit has saved
     #[arg(long, conflicts_with = "overrides")]
     bless: bool,
-    /// Make --bless add this seed for each scenario that it flags, instead of searching; repeatable
+    /// With --bless, keep this seed wherever its run is flagged, and search no others; repeatable
     #[arg(long = "seed", value_name = "N", requires = "bless")]
     seeds_to_keep: Vec<u64>,
     #[command(flatten)]

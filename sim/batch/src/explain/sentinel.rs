@@ -285,7 +285,8 @@ impl DeploymentState<'_> {
             return Obstacle::describe_no_primary(why).governed_by("quorum");
         }
         if count < needed {
-            let why = format!("only {count} of {all} Sentinels were running");
+            let verb = if count == 1 { "was" } else { "were" };
+            let why = format!("only {count} of {all} Sentinels {verb} running");
             return if count < quorum {
                 Obstacle::describe_no_primary(format!("{why}, fewer than the quorum of {quorum}"))
                     .governed_by("quorum")

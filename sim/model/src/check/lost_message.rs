@@ -206,11 +206,11 @@ impl LostMessageCheck {
         // A node ends a subscription to a shard channel without closing the connection.
         let lost = shard_channel_key(subscriber.channel).map_or("connection", |_| "subscription");
         let then = match subscriber.server_at(first.at) {
-            Some((_, Some(at))) => format!("it was subscribed at {} then", host(*at)),
-            Some((since, None)) => format!(
-                "its library had lost the {lost} at {since} and was not subscribed again then"
-            ),
-            None => "it was not subscribed anywhere then".to_owned(),
+            Some((_, Some(at))) => format!("the client was subscribed at {}", host(*at)),
+            Some((since, None)) => {
+                format!("the client had lost its {lost} at {since} and had not subscribed again")
+            }
+            None => "the client was not subscribed anywhere".to_owned(),
         };
         let until = match subscriber.until {
             Some(until) => format!("until {until}"),
@@ -218,7 +218,7 @@ impl LostMessageCheck {
         };
         format!(
             "The client believed it was subscribed to channel {} from {} {until}, and missed {} of \
-             {} messages. {} accepted the first of them; {then}.",
+             {} messages. When {} accepted the first of them, {then}.",
             self.plan.names().channel(subscriber.channel),
             subscriber.since,
             grouped(missed as u64),
@@ -354,8 +354,8 @@ mod tests {
         assert_eq!(
             found[0].why,
             "The client believed it was subscribed to channel 3 from 0.002000s to the end, and missed \
-             1 of 3 messages. old accepted the first of them; its library had lost the connection at \
-             0.005000s and was not subscribed again then."
+             1 of 3 messages. When old accepted the first of them, the client had lost its connection \
+             at 0.005000s and had not subscribed again."
         );
     }
 }

@@ -108,7 +108,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostMessage],
-        r"{a} accepted the first of them; it was subscribed at {b} then\.",
+        r"When {a} accepted the first of them, the client was subscribed at {b}\.",
         |c| {
             let (at, name) = c.subscribed_before()?;
             let lost = c.connection_lost_before();
@@ -119,7 +119,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostMessage],
-        r"{a} accepted the first of them; its library had lost the (?:connection|subscription) at {t} and was not subscribed again then\.",
+        r"When {a} accepted the first of them, the client had lost its (?:connection|subscription) at {t} and had not subscribed again\.",
         |c| {
             let (subscribed, _) = c.subscribed_before()?;
             let lost = c.connection_lost_before()?;

@@ -240,7 +240,7 @@ impl<'a> SubscriptionJudge<'a> {
             (
                 Cause::ConnectionLost,
                 format!(
-                    "its subscription had ended at {} and was not renewed yet",
+                    "the subscription had ended at {} and had not been renewed",
                     current.until
                 ),
             )
@@ -248,14 +248,14 @@ impl<'a> SubscriptionJudge<'a> {
             (
                 Cause::ConnectionLost,
                 format!(
-                    "its connection to {} ended before the message arrived",
+                    "the client was subscribed at {}, but that connection ended before the message arrived",
                     name(own)
                 ),
             )
         } else {
             (
                 Cause::OtherNode,
-                format!("it was subscribed at {} then", name(own)),
+                format!("the client was subscribed at {}", name(own)),
             )
         };
         let (kind, target) = &current.target;
@@ -265,7 +265,7 @@ impl<'a> SubscriptionJudge<'a> {
             "channel"
         };
         let why = format!(
-            "The client subscribed to {noun} {target} at {}, and missed {} of {} messages. {} accepted the first of them; {state}.",
+            "The client subscribed to {noun} {target} at {}, and missed {} of {} messages. When {} accepted the first of them, {state}.",
             parts[0].since,
             grouped(lost as u64),
             grouped(owed as u64),
