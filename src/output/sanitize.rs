@@ -5,14 +5,7 @@ use std::borrow::Cow;
 use std::fmt::Write;
 
 use rebound_sim::scenario::{escape, is_unprintable};
-
-/// Returns whether `text` has only printable ASCII, newlines and tabs. This is the fast path: the
-/// fold has no branch, and is many times faster than decoding characters.
-fn is_plain_ascii(text: &str) -> bool {
-    let is_printable = |byte: u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
-    text.bytes()
-        .fold(true, |all, byte| all & is_printable(byte))
-}
+use rebound_sim::text::is_plain_ascii;
 
 /// Escapes invisible characters, except newlines, tabs and the sequences in `codes`. Callers escape
 /// names themselves, including newlines; this is the safety net.

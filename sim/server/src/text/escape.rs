@@ -27,6 +27,17 @@ pub fn is_unprintable(char: char) -> bool {
         || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
+/// Returns whether `text` has only printable ASCII, newlines and tabs. This is a fast path: the
+/// fold has no branch, and is many times faster than decoding characters.
+#[doc(hidden)]
+// The command line calls this for all of its output, and is not optimised.
+#[inline(never)]
+pub fn is_plain_ascii(text: &str) -> bool {
+    let is_printable = |byte: u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
+    text.bytes()
+        .fold(true, |all, byte| all & is_printable(byte))
+}
+
 /// Truncates `text` to `most` characters, and appends an ellipsis if it was longer.
 pub fn truncate(text: &str, most: usize) -> String {
     // A secret is harder to recognise once it is cut.

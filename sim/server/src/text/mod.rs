@@ -7,6 +7,8 @@ mod secrets;
 mod shell;
 mod suggest;
 
+#[doc(hidden)]
+pub use escape::is_plain_ascii;
 pub use escape::{escape, is_unprintable, truncate};
 pub use file_name::portable_file_name;
 #[doc(hidden)]
