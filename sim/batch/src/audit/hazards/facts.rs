@@ -21,8 +21,8 @@ pub(super) enum HazardousCommand {
     MigrateSlots,
     Multi,
     CopyKey,
-    /// `XCLAIM`, `XAUTOCLAIM` or `XREADGROUP`, each of which creates its consumer.
-    NameConsumer,
+    /// `XCLAIM` or `XAUTOCLAIM`.
+    Claim,
     Select,
     FlushAll,
     EnableDualChannel,
@@ -77,7 +77,7 @@ impl HazardousCommand {
                 ["flushall", ..] => Self::FlushAll,
                 ["multi"] => Self::Multi,
                 ["copy", ..] => Self::CopyKey,
-                ["xclaim" | "xautoclaim" | "xreadgroup", ..] => Self::NameConsumer,
+                ["xclaim" | "xautoclaim", ..] => Self::Claim,
                 ["select", database] if *database != "0" => Self::Select,
                 ["config", "set", pairs @ ..]
                     if pairs.chunks(2).any(|pair| pair == [DUAL_CHANNEL, "yes"]) =>

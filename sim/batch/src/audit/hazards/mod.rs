@@ -20,7 +20,7 @@ use super::history::RunHistory;
 use super::setups::valkey_release;
 use facts::FindingCircumstances;
 use facts::HazardousCommand::{
-    CopyKey, Detach, FlushAll, ForcedFailover, GracefulFailover, MigrateSlots, Multi, NameConsumer,
+    Claim, CopyKey, Detach, FlushAll, ForcedFailover, GracefulFailover, MigrateSlots, Multi,
     Replicate, Select, SetSlot,
 };
 
@@ -111,7 +111,7 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
             (Cause::DifferentAfterReload, Some(IdleConsumers)),
         ],
         damages_data: false,
-        needs: |run| run.sent(NameConsumer),
+        needs: |run| run.sent(Claim),
     },
     KnownHazard {
         id: "dual-channel-chained-database",

@@ -267,15 +267,6 @@ fn command_cases() -> Vec<HazardCase> {
             run.commands[1] = "b crashes"
         }),
         (
-            "claim-unreplicated-consumer",
-            example(
-                Cause::DifferentData,
-                &[IdleConsumers],
-                &["a XREADGROUP GROUP g c STREAMS s >"],
-            ),
-            |run| run.commands[0] = "a XREAD STREAMS s 0",
-        ),
-        (
             "io-threads-reply-before-aof",
             example(Cause::ReplyBeforeWrite, &[], &[]),
             |run| run.io_threads = 1,
