@@ -35,6 +35,11 @@ pub(super) fn error_code(error: ErrorKind) -> &'static str {
 }
 
 impl AttemptFailure {
+    /// Returns whether it is an error reply with this code.
+    fn is_error(&self, code: &str) -> bool {
+        matches!(self, AttemptFailure::Rejected(_, error) if error_code(*error) == code)
+    }
+
     /// Returns the nodes whose state caused it.
     fn nodes(&self, plan: &Plan) -> Vec<NodeId> {
         match self {
@@ -99,7 +104,7 @@ impl<'a> ClientView<'a> {
             next.at <= now + self.latency || last.is_some_and(|last| last.failure == next.failure)
         });
         // `UNBLOCKED` ends a wait that had already begun, so a new attempt would not get it.
-        let last = last.filter(|last| !matches!(last.failure, AttemptFailure::Rejected(_, error) if error_code(error) == "UNBLOCKED"));
+        let last = last.filter(|attempt| !attempt.failure.is_error("UNBLOCKED"));
         Some(&last.filter(is_current).or(next)?.failure)
     }
 
@@ -205,8 +210,7 @@ impl<'a> ClientView<'a> {
         node.primary
             .filter(|_| self.requests.kind == ReadOrWrite::Read)?;
         let habit = format!("{} read from the replica {name}", self.name);
-        if matches!(failure, AttemptFailure::Rejected(_, error) if error_code(*error) == "MASTERDOWN")
-        {
+        if failure.is_error("MASTERDOWN") {
             let times = times(self.attempts.counts[failure].all);
             let why =
                 format!("{habit}, which answered MASTERDOWN {times}, because it was not in sync");

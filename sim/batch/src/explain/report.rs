@@ -160,8 +160,8 @@ pub struct ExplainedOutage {
     pub until_ns: u64,
     /// False if the outage lasted until the end of the run.
     pub ended: bool,
-    /// True if it never ended only because the client sent no such command once a node could have
-    /// served it. The run then does not show whether the client would have recovered.
+    /// True if a node could serve the client again, but the client sent no further command of this
+    /// kind to the shard. The run does not show whether such a client would have recovered.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_retried: bool,

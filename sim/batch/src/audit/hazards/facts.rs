@@ -111,28 +111,28 @@ impl FindingCircumstances<'_> {
         steps.chain(faults.map(|fault| (Time::ZERO, &fault.action)))
     }
 
-    /// Returns the time and the node of each sending of `wanted`.
-    fn sendings(&self, wanted: HazardousCommand) -> Vec<(Time, NodeId)> {
-        let mut sendings = Vec::new();
+    /// Returns the time and the node of each `wanted` command that was sent.
+    fn deliveries(&self, wanted: HazardousCommand) -> Vec<(Time, NodeId)> {
+        let mut deliveries = Vec::new();
         for (at, action) in self.actions() {
             if let TimelineAction::Operator(node, commands) = action {
                 let kinds = commands.iter().filter_map(HazardousCommand::of_modelled);
-                sendings.extend(kinds.filter(|kind| *kind == wanted).map(|_| (at, *node)));
+                deliveries.extend(kinds.filter(|kind| *kind == wanted).map(|_| (at, *node)));
             } else if let TimelineAction::Send(InstanceId::Node(node), numbers) = action {
                 let commands = numbers
                     .clone()
                     .map(|number| &self.plan.real.commands[number as usize]);
                 let kinds = commands.filter_map(HazardousCommand::of_raw);
-                sendings.extend(kinds.filter(|kind| *kind == wanted).map(|_| (at, *node)));
+                deliveries.extend(kinds.filter(|kind| *kind == wanted).map(|_| (at, *node)));
             }
         }
-        sendings
+        deliveries
     }
 
     /// Returns the nodes that were sent `wanted`, once for each time.
     fn receivers(&self, wanted: HazardousCommand) -> Vec<NodeId> {
-        let sendings = self.sendings(wanted).into_iter();
-        sendings.map(|(_, node)| node).collect()
+        let deliveries = self.deliveries(wanted).into_iter();
+        deliveries.map(|(_, node)| node).collect()
     }
 
     pub(super) fn sent(&self, command: HazardousCommand) -> bool {
@@ -227,12 +227,12 @@ impl FindingCircumstances<'_> {
         &self,
         command: HazardousCommand,
     ) -> impl Iterator<Item = NodeId> {
-        let sendings = self.sendings(command);
+        let deliveries = self.deliveries(command);
         let follows_crash = move |resync: &&PartialResync| {
             self.history.crashes.iter().any(|(crashed_at, host)| {
                 *host == self.plan.node_host(resync.source)
                     && (*crashed_at..=self.at).contains(&resync.at)
-                    && (sendings.iter())
+                    && (deliveries.iter())
                         .any(|(sent_at, node)| *node == resync.source && sent_at <= crashed_at)
             })
         };

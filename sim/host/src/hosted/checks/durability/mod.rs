@@ -138,7 +138,7 @@ impl DurabilityChecks {
     ) {
         let now = servers.clock().kernel_time(context.now);
         let monitor = &mut self.servers[index].monitor;
-        monitor.has_failed_write = servers[index].disk().has_refused_write;
+        monitor.has_refused_write = servers[index].disk().has_refused_write;
         for claim in monitor.observe(now, output) {
             if let DurabilityClaim::Synced {
                 write,

@@ -46,7 +46,7 @@ pub(super) struct DurabilityMonitor {
     /// True if the wall clock, by which the server times its `fsync`s, has been set back.
     pub(super) clock_went_back: bool,
     /// True if the disk has refused a write of this process.
-    pub(super) has_failed_write: bool,
+    pub(super) has_refused_write: bool,
     /// `None` until the first append. After a full resync or `CONFIG SET appendonly yes`, a server
     /// has no usable AOF until a rewrite ends.
     log: Option<OpenCommandLog>,
@@ -184,7 +184,7 @@ impl DurabilityMonitor {
     }
 
     fn judge_rename(&mut self, file: &RenamedFile) {
-        if !must_be_durable(&self.settings, file, self.has_failed_write) {
+        if !must_be_durable(&self.settings, file, self.has_refused_write) {
             return;
         }
         if !file.was_synced {

@@ -13,13 +13,13 @@ use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
 pub(super) fn must_be_durable(
     settings: &PersistenceSettings,
     file: &RenamedFile,
-    has_failed_write: bool,
+    has_refused_write: bool,
 ) -> bool {
     let name = file.to.rsplit('/').next().unwrap_or_default();
     if name == "nodes.conf" {
         let [old, new] = (file.versions.each_ref()).map(|bytes| SavedEpochs::parse(bytes));
         // After a failed save, the new epoch reaches the disk with the next save, synced or not.
-        let may_be_late = settings.may_skip_cluster_saves && has_failed_write;
+        let may_be_late = settings.may_skip_cluster_saves && has_refused_write;
         return !may_be_late
             && old
                 .zip(new)
@@ -72,7 +72,7 @@ mod tests {
         to: &str,
         versions: [String; 2],
         settings: &str,
-        has_failed_write: bool,
+        has_refused_write: bool,
     ) -> bool {
         let file = RenamedFile {
             to: to.into(),
@@ -83,7 +83,7 @@ mod tests {
         must_be_durable(
             &PersistenceSettings::parse(settings),
             &file,
-            has_failed_write,
+            has_refused_write,
         )
     }
 
@@ -121,8 +121,8 @@ mod tests {
         ] {
             let versions = [conf("master", 1, 3, 0), new.clone()];
             let waiver = "cluster-config-save-behavior best-effort";
-            let promised = |settings, has_failed_write| {
-                is_promised("nodes.conf", versions.clone(), settings, has_failed_write)
+            let promised = |settings, has_refused_write| {
+                is_promised("nodes.conf", versions.clone(), settings, has_refused_write)
             };
             assert!(!promised(waiver, true), "{new}");
             assert_eq!(
