@@ -4,6 +4,19 @@
 //!
 //! The cluster has one replica per shard and the default node timeout. All figures are in virtual
 //! time.
+//!
+//! These results are for one crashed primary of an idle cluster. Each shard has one replica, and
+//! the node timeout is 15 s.
+//!
+//! | Nodes | Servers | Seeds | Bus messages per node and second | First `FAIL` after the crash |
+//! |---|---|---|---|---|
+//! | 30 | Valkey 9.1.0 | 5 | 5.0 to 5.2 | 19.7 to 22.7 s |
+//! | 30 | Model | 20 | 4.9 to 5.2 | 18.7 to 23.6 s |
+//! | 100 | Valkey 9.1.0 | 2 | 11.2 to 11.6 | 23.2 to 24.2 s |
+//! | 100 | Model | 20 | 9.7 to 10.2 | 20.6 to 23.6 s |
+//!
+//! Every run recovers within 20 ms of the first `FAIL`. The model picks nodes uniformly, whereas
+//! Valkey samples a hash table. Larger clusters have not been compared.
 
 use std::env;
 use std::error::Error;

@@ -1,4 +1,17 @@
 //! The metrics on which real-server runs and model runs are compared, and their tolerances.
+//!
+//! | Subject | Metrics |
+//! |---|---|
+//! | Nodes | Each change of role, link or failover state; the time in each state; the final state and primary |
+//! | Replication | Partial and full resyncs by reason; `PSYNC FAILOVER`; the end of each `FAILOVER` |
+//! | Cluster | `FAIL` marks, `cluster_state`, elections with their rank and delay, votes, epochs taken without a vote |
+//! | Sentinels | Each logged event |
+//! | Clients | Reads and writes by outcome and node; the longest outage; the longest redirect chain |
+//! | Scenario | Replies to the operator; the outcome of each step; findings by check |
+//!
+//! An event has two rows: its count, and the time of its first occurrence. Events at servers are
+//! measured until `load_until`. The model's replicas connect at time zero, so both sides start the
+//! scenario at least 300 ms later.
 
 use std::collections::BTreeMap;
 

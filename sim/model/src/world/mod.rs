@@ -3,6 +3,14 @@
 //! Servers and clients are state machines that know neither the scheduler nor each other. This
 //! module hands them their inputs and carries out their effects. `process` defines the interface
 //! that modelled servers, modelled Sentinels and real processes share.
+//!
+//! With hundreds of clients, a run is limited by instructions; with thousands, by cache misses. The
+//! design keeps both low:
+//!
+//! - Events are two words, queued in a hierarchical timing wheel.
+//! - Messages and records are small `Copy` values, and lists share arenas.
+//! - A world reuses its memory between seeds, so events do not allocate.
+//! - From 1,000 clients, the world prefetches the memory of upcoming events.
 
 mod blocking_pops;
 mod budget;

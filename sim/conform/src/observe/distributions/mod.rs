@@ -3,6 +3,9 @@
 //! A single run can only be checked against the model's range. If a phase always lasts 640 ms on
 //! real servers and 0 to 1,000 ms in the model, each real run is plausible alone, but ten of them
 //! are not.
+//!
+//! The test needs 5 runs to tell a fixed delay from one that varies by 1 s, 10 runs if it varies by
+//! 200 ms, and 20 runs if by 110 ms.
 
 mod describe;
 mod measurements;
