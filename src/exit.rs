@@ -23,7 +23,7 @@ pub enum Exit {
     Inconclusive = 3,
     /// There was nothing to run, or a client did nothing that could be judged.
     NothingRan = 4,
-    /// The same run gave two different results, which is a bug in Rebound.
+    /// The same run gave two different results. On the model, this is a bug in Rebound.
     Nondeterminism = 5,
     /// A regression seed has the expected result, but a different trace hash.
     Drifted = 6,

@@ -259,10 +259,15 @@ impl RunSpec {
             self.run(trace)?;
         }
         let index = self.first_difference(&traces[0], &traces[1]);
+        let note = rdrand_note(&self.plan, self.behaviour);
+        let cause = if note.is_empty() {
+            " This is a bug in Rebound."
+        } else {
+            &note
+        };
         Err(Error::Nondeterminism(format!(
-            "{}{index} This is a bug in Rebound; the run's findings are not reported.{}",
-            mismatch(self.seed, &first.trace_hash, &again.trace_hash),
-            rdrand_note(&self.plan, self.behaviour)
+            "{}{index} The run's findings are not reported.{cause}",
+            mismatch(self.seed, &first.trace_hash, &again.trace_hash)
         )))
     }
 
