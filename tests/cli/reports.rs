@@ -502,3 +502,31 @@ fn a_sweep_page_claims_short_chains_only_for_the_commands_that_ran() {
         assert!(lab.read("page.html").contains(expected), "{arguments:?}");
     }
 }
+
+#[test]
+fn a_sweep_page_counts_zero_redirects_only_in_complete_runs() {
+    let lab = Lab::new();
+    let mut scenario = serde_json::json!({
+        "name": "calm",
+        "nodes": [{"name": "old"}],
+        "clients": [{"name": "app", "count": 10, "start": "old", "policy": "warm"}]
+    });
+    let page_of = |scenario: &Value| {
+        lab.write("calm.json", &scenario.to_string());
+        written(
+            &lab,
+            "sweep.json",
+            &["sweep", "calm.json", "--seeds", "0..2"],
+        );
+        lab.run(&["report", "sweep.json", "--out", "page.html"]);
+        lab.read("page.html")
+    };
+    let complete = page_of(&scenario);
+    scenario["budget"] = serde_json::json!({"max_events": 100});
+    let stopped = page_of(&scenario);
+    for claim in ["bounced (0%)", "no hops"] {
+        assert!(complete.contains(claim), "{claim}");
+        assert!(!stopped.contains(claim), "{claim}");
+    }
+    assert!(stopped.contains("none seen, but not judged in full"));
+}

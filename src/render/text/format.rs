@@ -138,6 +138,19 @@ fn was_judged<T>(check: CheckId, causes: &Causes<T>, real: Option<&RealServersRe
         && real.is_none_or(|real| !real.not_judged.contains(&check))
 }
 
+/// Returns `true` if a finding of the check with this name makes a run inconclusive.
+pub(super) fn is_inconclusive(name: &str) -> bool {
+    CheckId::named(name).is_some_and(CheckId::is_inconclusive)
+}
+
+/// Returns `true` if these counts of findings show that something was not judged. The verdict does
+/// not tell, because a flagged run can be incomplete too.
+pub fn has_unjudged_parts(findings: &BTreeMap<String, u64>) -> bool {
+    findings
+        .iter()
+        .any(|(name, count)| *count > 0 && is_inconclusive(name))
+}
+
 /// The figures that a run and a sweep have in common.
 pub struct RunOrSweepMetrics<'a> {
     pub(super) clients: &'a ClientCounts,
@@ -151,6 +164,8 @@ pub struct RunOrSweepMetrics<'a> {
     counts_lost_writes: bool,
     /// The writes that may or may not be duplicates, or `None` if duplicates were not judged.
     possible_duplicates: Option<u64>,
+    /// True if a count of zero redirects may only mean that Rebound missed them.
+    has_unjudged_parts: bool,
 }
 
 impl<'a> RunOrSweepMetrics<'a> {
@@ -170,6 +185,7 @@ impl<'a> RunOrSweepMetrics<'a> {
                 count_of_cause(&report.causes, Cause::IdenticalRequests)
                     .map_or(0, |count| count.findings)
             }),
+            has_unjudged_parts: has_unjudged_parts(&report.findings_total),
         }
     }
 
@@ -189,6 +205,7 @@ impl<'a> RunOrSweepMetrics<'a> {
                 count_of_cause(&report.causes, Cause::IdenticalRequests)
                     .map_or(0, |count| count.findings)
             }),
+            has_unjudged_parts: has_unjudged_parts(&report.findings),
         }
     }
 
@@ -200,8 +217,19 @@ impl<'a> RunOrSweepMetrics<'a> {
     /// Returns the label, amount and text of each figure. Brief output omits an amount of zero.
     fn rows(&self) -> [(&'static str, u64, String); 5] {
         let wrong_writes = self.writes.lost + self.writes.duplicated;
-        let hops = redirects(self.hops, self.bounces);
-        let clients = bounced_clients(self.clients);
+        let hops = if self.has_unjudged_parts && self.hops.total == 0 {
+            "none seen, but not judged in full".to_owned()
+        } else {
+            redirects(self.hops, self.bounces)
+        };
+        let clients = if self.has_unjudged_parts && self.clients.flagged == 0 {
+            format!(
+                "none of {} seen to bounce, but not judged in full",
+                grouped(self.clients.total)
+            )
+        } else {
+            bounced_clients(self.clients)
+        };
         [
             ("clients", self.clients.flagged, clients),
             ("commands", self.commands.issued, commands(self.commands)),

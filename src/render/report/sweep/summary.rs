@@ -2,12 +2,12 @@
 
 use itertools::Itertools;
 use rebound_engine::CompactSort;
-use rebound_sim::results::{CheckId, SweepReport, TruncatedSeedList, Verdict};
+use rebound_sim::results::{SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
 use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, grouped, not_judged, share, unvalidated,
+    RunOrSweepMetrics, abridged, grouped, has_unjudged_parts, not_judged, share, unvalidated,
 };
 use crate::render::text::programs;
 use crate::render::text::summary::{SummaryOpening, step_count};
@@ -171,15 +171,7 @@ fn describe_short_chains(report: &SweepReport) -> String {
     } else {
         " more than once"
     };
-    // A flagged run can be incomplete too, so the count of inconclusive verdicts is not enough.
-    let has_gaps = CheckId::ALL.iter().any(|check| {
-        check.is_inconclusive()
-            && report
-                .findings
-                .get(check.name())
-                .is_some_and(|count| *count > 0)
-    });
-    if has_gaps {
+    if has_unjudged_parts(&report.findings) {
         format!(
             "No command that Rebound saw was redirected{extent}, but some runs were not judged in full."
         )

@@ -13,7 +13,7 @@ use rebound_sim::results::{
 use rebound_sim::scenario::programs::NO_SCENARIO;
 
 use crate::render::text::format::{
-    RunOrSweepMetrics, count, count_of_cause, counts, grouped, share, short_span,
+    RunOrSweepMetrics, count, count_of_cause, counts, grouped, is_inconclusive, share, short_span,
 };
 use crate::render::text::programs;
 use crate::render::text::summary::{Abbreviations, outages, traffic};
@@ -199,12 +199,6 @@ fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) ->
         lost.and_then(|lost| lost.get(cause.name()))
             .map_or(0, &findings)
     })
-}
-
-fn is_inconclusive(name: &str) -> bool {
-    CheckId::ALL
-        .iter()
-        .any(|check| check.is_inconclusive() && check.name() == name)
 }
 
 fn was_or_were(count: u64) -> &'static str {
