@@ -233,9 +233,10 @@ mod tests {
         let mut child = pair.slave.spawn_command(command).expect("a program");
         assert!(!child.wait().expect("an end").success());
         assert_eq!(modes(), before);
-        let mut bytes = [0; 65_536];
-        let count = reader.read(&mut bytes).expect("output");
-        let text = String::from_utf8_lossy(&bytes[..count]).into_owned();
+        // One read can return only a part of the output, and its end comes once the slave is closed.
+        drop(pair.slave);
+        let mut text = String::new();
+        reader.read_to_string(&mut text).expect("output");
         let position = |part: &str| {
             text.find(part)
                 .unwrap_or_else(|| panic!("no {part:?} in {text:?}"))
