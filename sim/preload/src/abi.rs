@@ -73,6 +73,15 @@ pub mod request {
     /// The simulator has found the thread in a spin loop, and has sent it `SIGSYS`.
     #[doc(hidden)]
     pub const SPINNING: u64 = 1_012;
+    /// The guest is ready to make a real system call for the loader. Arguments: its real process ID
+    /// and the result of the previous call. The simulator replaces the request with the next call.
+    ///
+    /// The guest begins with this request if it finds this number in the channel.
+    #[doc(hidden)]
+    pub const LOADING: u64 = 1_013;
+    /// The simulator's last answer to [`LOADING`]. Arguments: the entry point and the stack pointer.
+    #[doc(hidden)]
+    pub const ENTER: u64 = 1_014;
     /// A file has been opened for writing. Arguments: the descriptor, the address of the path and
     /// the flags.
     pub const FILE_OPENED: u64 = 1_100;

@@ -16,6 +16,8 @@ pub mod abi;
 mod channel;
 #[cfg(preload)]
 mod guest;
+#[doc(hidden)]
+pub mod layout;
 #[cfg(any(preload, test))]
 mod paths;
 mod seccomp;

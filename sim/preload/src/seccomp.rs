@@ -2,7 +2,8 @@
 
 #![allow(dead_code, reason = "the guest and the simulator each use a subset")]
 
-use crate::syscall::{PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
+use crate::layout::HUGE_PAGE_BYTES;
+use crate::syscall::{MMAP, PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
 
 pub(crate) const ALLOW: u32 = 0x7fff_0000;
 pub(crate) const TRAP: u32 = 0x0003_0000;
@@ -17,6 +18,7 @@ pub(crate) const fn fail_with(errno: i64) -> u32 {
 // Classic BPF opcodes.
 const LOAD: u16 = 0x20;
 const JUMP_IF_EQUAL: u16 = 0x15;
+const JUMP_IF_AT_LEAST: u16 = 0x35;
 const JUMP_IF_SET: u16 = 0x45;
 const RETURN: u16 = 0x06;
 
@@ -78,6 +80,31 @@ impl SeccompFilter {
             BpfInstruction(LOAD, 0, 0, FIRST_ARGUMENT),
             BpfInstruction(JUMP_IF_SET, 0, 1, flag as u32),
             BpfInstruction(RETURN, 0, 0, ALLOW),
+        ])
+    }
+
+    /// Takes `action` for an `mmap` that belongs in a [`MappingArea`](crate::layout::MappingArea):
+    /// it leaves the address to Linux, and maps a file or at least a huge page.
+    pub(crate) fn on_placed_mapping(self, action: u32) -> SeccompFilter {
+        const MAP_ANONYMOUS: u32 = 0x20;
+        /// `MAP_FIXED`, `MAP_32BIT` and `MAP_FIXED_NOREPLACE`.
+        const RESTRICTS_ADDRESS: u32 = 0x10_0050;
+        let [address, length, flags] = [0, 1, 3].map(|index| FIRST_ARGUMENT + 8 * index);
+        self.with([
+            BpfInstruction(LOAD, 0, 0, NUMBER),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 12, MMAP as u32),
+            BpfInstruction(LOAD, 0, 0, address),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 10, 0),
+            BpfInstruction(LOAD, 0, 0, address + 4),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 8, 0),
+            BpfInstruction(LOAD, 0, 0, flags),
+            BpfInstruction(JUMP_IF_SET, 6, 0, RESTRICTS_ADDRESS),
+            BpfInstruction(JUMP_IF_SET, 0, 4, MAP_ANONYMOUS),
+            BpfInstruction(LOAD, 0, 0, length + 4),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 2, 0),
+            BpfInstruction(LOAD, 0, 0, length),
+            BpfInstruction(JUMP_IF_AT_LEAST, 0, 1, HUGE_PAGE_BYTES as u32),
+            BpfInstruction(RETURN, 0, 0, action),
         ])
     }
 

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::ptr;
 
 use crate::abi::CHANNEL_FD;
+use crate::layout;
 use crate::seccomp::{ALLOW, SeccompFilter, fail_with};
 use crate::syscall::{self as sys, syscall};
 
@@ -77,9 +78,8 @@ impl<'a> PreloadProcessBuilder<'a> {
     /// `output` until the guest is in control.
     ///
     /// The process leads a process group, which keeps the terminal's Ctrl-C from it, and is killed
-    /// when the calling thread ends. It runs without address randomization if the system permits
-    /// that. Neither it nor its descendants can create a real socket, even if they never load the
-    /// guest.
+    /// when the calling thread ends. Neither it nor its descendants can create a real socket, even
+    /// if they never load the guest.
     ///
     /// # Errors
     /// If the program cannot be executed, or the system has no resources for it.
@@ -246,13 +246,14 @@ pub(crate) fn detach(directory: &CStr) -> io::Result<()> {
 }
 
 pub(crate) fn confine(parent: i64) -> io::Result<()> {
-    const ADDR_NO_RANDOMIZE: u64 = 0x4_0000;
+    const RLIMIT_STACK: u64 = 3;
     const RLIMIT_CORE: u64 = 4;
     let no_core_dump = [0_u64; 2];
-    // SAFETY: These calls only change attributes of the process. The kernel reads `no_core_dump`.
+    // With an unlimited stack, Linux would put its random base below `layout::CEILING`.
+    let stack = [layout::STACK_BYTES; 2];
+    // SAFETY: These calls only change attributes of the process. The kernel reads the two limits.
     let orphaned = unsafe {
-        // Docker's default profile refuses this. The simulator checks the outcome and warns.
-        syscall(sys::PERSONALITY, [ADDR_NO_RANDOMIZE]);
+        syscall(sys::SETRLIMIT, [RLIMIT_STACK, stack.as_ptr() as u64]);
         syscall(sys::SETRLIMIT, [RLIMIT_CORE, no_core_dump.as_ptr() as u64]);
         syscall(sys::PRCTL, [sys::PR_SET_PDEATHSIG, sys::SIGKILL]);
         syscall(sys::GETPPID, []) != parent

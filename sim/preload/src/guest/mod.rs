@@ -8,6 +8,7 @@ mod clock;
 mod exports;
 mod files;
 mod libraries;
+mod loading;
 mod resolver;
 mod runtime;
 mod scheduling;

@@ -3,7 +3,7 @@
 use core::sync::atomic::Ordering::Relaxed;
 
 use super::scheduling::request;
-use super::{breakpoints, dispatch, start};
+use super::{breakpoints, dispatch, loading, start};
 use crate::abi::{
     SharedMemoryLayout,
     request::{KILLED, SPINNING},
@@ -89,6 +89,13 @@ pub(super) fn install() {
 unsafe extern "C" fn on_trap(_signal: i32, &[_, _, code]: &[i32; 3], context: &mut KernelUcontext) {
     /// The `si_code` of a trapped call.
     const SYS_SECCOMP: i32 = 1;
+    let number = context.registers[RAX];
+    let arguments = ARGUMENT_REGISTERS.map(|index| context.registers[index]);
+    if code == SYS_SECCOMP && number == sys::MMAP {
+        // SAFETY: The server passed these arguments, and the filter traps no fixed mapping.
+        context.registers[RAX] = unsafe { loading::mmap(arguments) } as u64;
+        return;
+    }
     let Some(shared) = start::shared() else {
         return;
     };
@@ -96,8 +103,6 @@ unsafe extern "C" fn on_trap(_signal: i32, &[_, _, code]: &[i32; 3], context: &m
         request(shared, SPINNING, []);
         return;
     }
-    let number = context.registers[RAX];
-    let arguments = ARGUMENT_REGISTERS.map(|index| context.registers[index]);
     // SAFETY: The server passed these arguments to the system call.
     let result = unsafe {
         // A real call would be undone when this handler returns and the saved mask is restored.

@@ -3,8 +3,9 @@
 use core::ffi::c_char;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
-use super::{breakpoints, runtime, scheduling, signals};
-use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, SharedMemoryLayout, request::HELLO};
+use super::{breakpoints, loading, runtime, scheduling, signals};
+use crate::abi::request::{HELLO, LOADING};
+use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, SharedMemoryLayout};
 use crate::seccomp::{ALLOW, SeccompFilter, TRAP, fail_with};
 use crate::syscall::{self as sys, syscall, trusted_address};
 
@@ -86,6 +87,20 @@ fn initialize_sanitizer() {
     }
 }
 
+/// Maps the memory that the simulator shares with this process.
+fn map_channel() -> &'static SharedMemoryLayout {
+    const READ_WRITE: u64 = 3;
+    const MAP_SHARED: u64 = 1;
+    let bytes = size_of::<SharedMemoryLayout>() as u64;
+    // SAFETY: The mapping is new.
+    let address = unsafe { syscall(sys::MMAP, [0, bytes, READ_WRITE, MAP_SHARED, CHANNEL_FD]) };
+    if address < 0 {
+        runtime::abort("the server did not inherit Rebound's shared memory\n");
+    }
+    // SAFETY: The simulator has initialized the memory, and the mapping is never removed.
+    unsafe { &*(address as *const SharedMemoryLayout) }
+}
+
 /// The server's only environment variable. `setproctitle` writes to it while copying it.
 static mut TIME_ZONE: [u8; 8] = *b"TZ=UTC0\0";
 
@@ -96,37 +111,38 @@ type Initializer = unsafe extern "C" fn(i32, u64, *mut [*const c_char; 2]);
 static INITIALIZER: Initializer = initialize;
 
 unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*const c_char; 2]) {
-    const READ_WRITE: u64 = 3;
-    const MAP_SHARED: u64 = 1;
     const PR_SET_PTRACER: u64 = 0x5961_6d61;
     const PR_SET_PTRACER_ANY: u64 = u64::MAX;
     if event_loop_address() == 0 {
         return;
     }
+    scheduling::die_with_parent();
+    let shared = map_channel();
+    // SAFETY: Neither call touches memory.
+    let pid = unsafe {
+        // Lets the user attach a debugger under Yama's default policy.
+        syscall(sys::PRCTL, [PR_SET_PTRACER, PR_SET_PTRACER_ANY]);
+        syscall(sys::GETPID, []) as u64
+    };
+    if shared.call.load(Relaxed) == LOADING {
+        // SAFETY: The server has not started a thread yet.
+        unsafe { loading::reload(shared, pid) };
+    }
     initialize_sanitizer();
-    let bytes = size_of::<SharedMemoryLayout>() as u64;
     // SAFETY: The environment has at least `LD_PRELOAD` and its terminator, and nothing has read
-    // it yet. The mapping is new, and the server has not opened any descriptor.
-    let (address, pid) = unsafe {
+    // it yet. The server has not opened any descriptor.
+    unsafe {
         // The server copies its environment to the heap, where it would shift other addresses.
         environment.write([(&raw const TIME_ZONE).cast(), core::ptr::null()]);
         // Inherited descriptors would change the numbers of the server's files.
         for fd in 3..FIRST_VIRTUAL_FD as u64 {
             syscall(sys::CLOSE, [fd]);
         }
-        // Lets the user attach a debugger under Yama's default policy.
-        syscall(sys::PRCTL, [PR_SET_PTRACER, PR_SET_PTRACER_ANY]);
-        let address = syscall(sys::MMAP, [0, bytes, READ_WRITE, MAP_SHARED, CHANNEL_FD]);
         syscall(sys::CLOSE, [CHANNEL_FD]);
         // The loader has read this library from the next descriptor.
         syscall(sys::CLOSE, [CHANNEL_FD + 1]);
-        (address, syscall(sys::GETPID, []))
-    };
-    if address < 0 {
-        runtime::abort("the server did not inherit Rebound's shared memory\n");
     }
-    SHARED.store(address as *mut SharedMemoryLayout, Relaxed);
-    scheduling::die_with_parent();
+    SHARED.store(core::ptr::from_ref(shared).cast_mut(), Relaxed);
     signals::install();
     let filter = SeccompFilter::new()
         .allow_from(trusted_address())
@@ -138,9 +154,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     if filter.install(TRAP) < 0 {
         runtime::abort("the kernel refused Rebound's seccomp filter\n");
     }
-    if let Some(shared) = shared() {
-        scheduling::request(shared, HELLO, [pid as u64, event_loop_address()]);
-        // SAFETY: The simulator has filled the table from this executable, and no thread exists yet.
-        unsafe { breakpoints::insert(shared, event_loop_address()) };
-    }
+    scheduling::request(shared, HELLO, [pid, event_loop_address()]);
+    // SAFETY: The simulator has filled the table from this executable, and no thread exists yet.
+    unsafe { breakpoints::insert(shared, event_loop_address()) };
 }

@@ -14,7 +14,7 @@ use crate::spawn::{
 use crate::syscall::{self as sys, syscall, trusted_address};
 
 /// The calls that go straight to Linux, because they touch only the caller's memory, its signal
-/// mask and the files that it has already opened.
+/// mask and the files that it has already opened. Some uses of `mmap` are trapped all the same.
 #[rustfmt::skip]
 pub const UNTRAPPED_CALLS: &[u64] = &[
     sys::MMAP, sys::MUNMAP, sys::MPROTECT, sys::MREMAP, sys::MADVISE, sys::BRK, sys::MEMBARRIER,
@@ -55,6 +55,7 @@ pub fn spawn_traced(
         checked(unsafe { syscall(sys::PTRACE, [0]) }).map_err(|_| io::ErrorKind::Unsupported)?;
         // The tracer cannot serve a call until this one has returned, so the `execve` is exempt.
         let filter = SeccompFilter::new()
+            .on_placed_mapping(TRACE)
             .on(UNTRAPPED_CALLS, ALLOW)
             .allow_from(trusted_address());
         checked(filter.install(TRACE))?;
@@ -68,12 +69,9 @@ pub fn spawn_traced(
 /// Removes the differences between the shells from which Rebound may have been started, and traps
 /// `rdtsc`.
 fn reset_inherited_state() -> io::Result<()> {
-    const RLIMIT_STACK: u64 = 3;
     const RLIMIT_NOFILE: u64 = 7;
     const PR_SET_TSC: u64 = 26;
     const PR_TSC_SIGSEGV: u64 = 2;
-    // The limit on the stack decides where Linux places all other mappings.
-    let stack = [8_u64 << 20; 2];
     let mut files = [0_u64; 2];
     // SAFETY: These calls only change attributes of the process, which has its own descriptor
     // table. The pointers refer to a `struct rlimit`.
@@ -84,7 +82,6 @@ fn reset_inherited_state() -> io::Result<()> {
             }
         }
         syscall(sys::UMASK, [0o022]);
-        syscall(sys::SETRLIMIT, [RLIMIT_STACK, stack.as_ptr() as u64]);
         syscall(sys::GETRLIMIT, [RLIMIT_NOFILE, &raw mut files as u64]);
         files[0] = files[1];
         syscall(sys::SETRLIMIT, [RLIMIT_NOFILE, files.as_ptr() as u64]);

@@ -1,0 +1,51 @@
+//! The address space of every simulated process, from low to high addresses.
+//!
+//! All of it lies in the range that Linux uses for position-independent executables, because the
+//! sanitizers leave that range to the program.
+
+/// The memory that traced processes share. Linux puts nothing of a new process here.
+pub const SHARED_MEMORY: u64 = 0x5500_0000_0000;
+/// The size of that memory.
+pub const SHARED_MEMORY_BYTES: u64 = 4 << 20;
+/// A position-independent executable, which its heap follows.
+pub const EXECUTABLE: u64 = 0x5555_0000_0000;
+/// The dynamic loader.
+pub const INTERPRETER: u64 = 0x555f_0000_0000;
+/// Shared libraries.
+pub const LIBRARY_AREA: MappingArea = MappingArea {
+    start: 0x5560_0000_0000,
+    bytes: 0x10_0000_0000,
+};
+/// Large allocations, such as the stacks of threads.
+pub const ALLOCATION_AREA: MappingArea = MappingArea {
+    start: 0x5570_0000_0000,
+    bytes: 0xf0_0000_0000,
+};
+/// The end of the main thread's stack. Everything above it is reserved, so Linux places the
+/// remaining mappings downwards from the stack, and not from its random base.
+pub const CEILING: u64 = 0x5670_0000_0000;
+/// The size of the main thread's stack.
+pub const STACK_BYTES: u64 = 8 << 20;
+
+pub(crate) const HUGE_PAGE_BYTES: u64 = 2 << 20;
+
+/// A range in which Rebound chooses the addresses of mapped files and of large allocations.
+///
+/// Linux would align some of them to huge pages, depending on its version and on the file system.
+/// The size of a file such as `/etc/ld.so.cache` would also move all later mappings.
+#[derive(Copy, Clone, Debug)]
+pub struct MappingArea {
+    start: u64,
+    bytes: u64,
+}
+
+impl MappingArea {
+    /// Returns the address to suggest to `mmap` for `length` bytes, and advances `offset` past them.
+    ///
+    /// The offset wraps around. If the address is still in use then, Linux chooses another.
+    pub fn next_hint(self, offset: &mut u64, length: u64) -> u64 {
+        let hint = self.start + *offset;
+        *offset = (*offset + length.min(self.bytes).next_multiple_of(HUGE_PAGE_BYTES)) % self.bytes;
+        hint
+    }
+}
