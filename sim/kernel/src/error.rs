@@ -30,6 +30,38 @@ impl fmt::Display for ProcessExit {
     }
 }
 
+/// A feature that virtual time needs and this system lacks.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum MissingPrerequisite {
+    #[error(
+        "this system lacks pidfd_open. Use Linux 5.3 or later and, in a container, a seccomp \
+         profile that allows the call, as that of a current Docker does"
+    )]
+    Pidfd,
+    #[error("/proc is not mounted. Mount it with `mount -t proc proc /proc`")]
+    Procfs,
+    #[error(
+        "this system lacks seccomp filters. Use a kernel with CONFIG_SECCOMP_FILTER on an x86-64 \
+         machine; an emulated container on Arm does not have them"
+    )]
+    Seccomp,
+    #[error(
+        "this system lacks prctl(PR_SET_MM_MAP). Use a kernel with CONFIG_CHECKPOINT_RESTORE, and \
+         a container runtime that does not emulate Linux, such as runc"
+    )]
+    MemoryMap,
+    #[error(
+        "virtual memory is limited, and Rebound reserves unused addresses to make the others \
+         reproducible. Remove the limit with `ulimit -v unlimited`"
+    )]
+    AddressSpace,
+    #[error(
+        "Linux has given it the legacy memory layout. Set vm.legacy_va_layout to 0, and remove any \
+         `setarch -L`, or `ulimit -s unlimited` in a wrapper script"
+    )]
+    TopDownLayout,
+}
+
 /// A reason why a program cannot continue. The program is the subject of each message.
 #[derive(Debug, thiserror::Error)]
 pub enum KernelError {
@@ -37,6 +69,13 @@ pub enum KernelError {
     Spawn(io::Error),
     #[error("could not be started: {0}")]
     NotExecutable(&'static str),
+    #[error("cannot run in virtual time, because {0}")]
+    Prerequisite(#[from] MissingPrerequisite),
+    #[error("could not be loaded at fixed addresses, because {call} failed: {cause}")]
+    Load {
+        call: &'static str,
+        cause: io::Error,
+    },
     #[error(
         "could not be started, because this system forbids ptrace. Set kernel.yama.ptrace_scope to \
          0 or 1, give a container --cap-add SYS_PTRACE, and do not run Rebound under `strace -f`; \

@@ -22,8 +22,10 @@ mod disk;
 mod entropy;
 mod error;
 mod files;
+mod loader;
 mod memory;
 mod preloaded;
+mod prerequisites;
 mod procfs;
 mod spin;
 pub mod support;
@@ -31,6 +33,6 @@ pub mod traced;
 
 pub use calls::log::CallLog;
 pub use disk::{DiskChangeId, DiskEvent, EmulatedDisk, InodeNumber, PowerLossDamage, RenamedFile};
-pub use error::{KernelError, ProcessExit};
+pub use error::{KernelError, MissingPrerequisite, ProcessExit};
 pub use files::{FileId, KernelOutput, OpenFileTable};
 pub use preloaded::{Delays, EmulatedKernel, EmulatedKernelOptions, ServerDiskOrLogEvent};

@@ -1,5 +1,6 @@
 //! The state of real processes and threads, read from `/proc`.
 
+use std::ops::Range;
 use std::path::Path;
 use std::{fs, io};
 
@@ -29,10 +30,10 @@ pub(crate) fn is_thread_asleep(thread: &Path) -> bool {
         .is_some_and(|(_, rest)| rest.starts_with('S'))
 }
 
-/// Returns whether a process runs without address randomization.
-pub(crate) fn has_fixed_addresses(pid: i32) -> bool {
-    let text = fs::read_to_string(format!("/proc/{pid}/personality")).unwrap_or_default();
-    i32::from_str_radix(text.trim(), 16).is_ok_and(|flags| flags & libc::ADDR_NO_RANDOMIZE != 0)
+/// Returns the addresses in a line of `/proc/PID/maps`.
+pub(crate) fn mapped_range(line: &str) -> Option<Range<u64>> {
+    let (start, end) = line.split(' ').next()?.split_once('-')?;
+    Some(u64::from_str_radix(start, 16).ok()?..u64::from_str_radix(end, 16).ok()?)
 }
 
 /// Returns the number after `name:` in a file such as `status`.

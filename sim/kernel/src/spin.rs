@@ -12,6 +12,7 @@ use rebound_preload::traced::{Registers, Tracee, TraceeStatus};
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::memory::ProcessMemory;
+use crate::procfs;
 
 /// The longest loop that is recognized.
 const MAX_INSTRUCTIONS: usize = 200;
@@ -132,11 +133,8 @@ fn hash_of_state(tracee: Tracee, memory: &ProcessMemory) -> Result<u128, ProbeEn
 
 /// Parses a line of `/proc/PID/maps`.
 fn writable_range(line: &str) -> Option<(u64, u64)> {
-    let (range, _) = line
-        .split_once(' ')
-        .filter(|(_, permissions)| permissions.get(1..2) == Some("w"))?;
-    let (start, end) = range.split_once('-')?;
-    u64::from_str_radix(start, 16)
-        .ok()
-        .zip(u64::from_str_radix(end, 16).ok())
+    let (range, permissions) = (procfs::mapped_range(line)?, line.split(' ').nth(1)?);
+    permissions
+        .contains('w')
+        .then_some((range.start, range.end))
 }

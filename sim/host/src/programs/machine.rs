@@ -477,13 +477,4 @@ impl ProgramMachine {
     pub fn exposes_rdrand(&self) -> bool {
         self.kernel.exposes_rdrand
     }
-
-    /// Returns the other properties of this system that may make a seed irreproducible.
-    pub fn warnings(&self) -> Vec<String> {
-        self.kernel
-            .warnings
-            .iter()
-            .map(|warning| (*warning).to_owned())
-            .collect()
-    }
 }

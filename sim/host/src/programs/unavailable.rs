@@ -54,6 +54,5 @@ impl ProgramMachine {
         unsupported_calls() -> Vec<String>;
         approximations() -> Vec<String>;
         exposes_rdrand() -> bool;
-        warnings() -> Vec<String>;
     }
 }

@@ -1,7 +1,7 @@
-//! Runs one C program on Linux and through both transports, and compares the answers.
+//! Runs C programs on Linux and through both transports, and compares the answers.
 
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rebound_engine::{Duration, Time};
@@ -82,18 +82,57 @@ fn output_when_traced(program: &Path, directory: &Path) -> String {
     String::from_utf8(log).unwrap()
 }
 
+fn compile(source: &str, flags: &str, directory: &Path) -> PathBuf {
+    std::fs::write(directory.join("probe.c"), source).unwrap();
+    // Rust links through `cc`, so every machine that runs this test has it.
+    let built = Command::new("cc")
+        .current_dir(directory)
+        .args("-Wall -Wextra -Werror -pthread probe.c -o probe".split(' '))
+        .args(flags.split(' '))
+        .status();
+    assert!(built.unwrap().success());
+    directory.join("probe")
+}
+
+#[test]
+fn addresses_are_fixed_however_a_program_is_linked() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let mut linkages = vec!["-rdynamic -fPIE -pie", "-rdynamic -no-pie -zexecstack"];
+    // Some distributions have the static C library in a package of its own.
+    let archive = Command::new("cc").arg("-print-file-name=libc.a").output();
+    if archive.unwrap().stdout.starts_with(b"/") {
+        linkages.extend(["-static", "-fPIE -static-pie"]);
+    }
+    for flags in linkages {
+        let program = compile(include_str!("addresses.c"), flags, directory);
+        let [first, second] = [
+            ("a", 5_000),
+            ("a-much-longer-path-to-the-same-file", 90_000),
+        ]
+        .map(|(name, cache_bytes)| {
+            let path = directory.join(name);
+            let _ = std::os::unix::fs::symlink(&program, &path);
+            std::fs::write(directory.join("cache"), vec![0; cache_bytes]).unwrap();
+            let mut outputs = vec![output_when_traced(&path, directory)];
+            if !flags.contains("static") {
+                outputs.push(output_when_preloaded(&path, directory, false));
+            }
+            outputs
+        });
+        assert!(
+            first.iter().all(|output| output.ends_with("done\n")),
+            "{flags}: {first:?}"
+        );
+        assert_eq!(first, second, "{flags}");
+    }
+}
+
 #[test]
 fn the_simulated_kernel_answers_as_linux_does() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
-    std::fs::write(directory.join("probe.c"), include_str!("probe.c")).unwrap();
-    // Rust links through `cc`, so every machine that runs this test has it.
-    let built = Command::new("cc")
-        .current_dir(directory)
-        .args("-Wall -Wextra -Werror -rdynamic -pthread probe.c -o probe".split(' '))
-        .status();
-    assert!(built.unwrap().success());
-    let program = directory.join("probe");
+    let program = compile(include_str!("probe.c"), "-rdynamic", directory);
     let on_linux = Command::new(&program).current_dir(directory).output();
     let expected = String::from_utf8(on_linux.unwrap().stdout).unwrap();
     assert!(expected.ends_with("done\n"), "{expected}");

@@ -9,6 +9,7 @@ mod calls;
 mod descriptors;
 mod file_requests;
 mod guest_cache;
+mod loading;
 mod lookups;
 mod preemption;
 mod process;
@@ -20,7 +21,6 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::{Duration, Time};
 use rebound_preload::SharedMemoryChannel;
-use rebound_preload::abi::request;
 use rustix::process::Pid;
 
 use self::process::SandboxedServerProcess;
@@ -31,9 +31,9 @@ use crate::calls::machine::ResourceLimits;
 use crate::calls::time::UPTIME;
 use crate::disk::EmulatedDisk;
 use crate::entropy::SeededEntropy;
-use crate::error::{KernelError, ProcessExit};
+use crate::error::KernelError;
 use crate::files::{EpollInterest, OpenFileTable};
-use crate::procfs;
+use crate::prerequisites;
 
 /// Something that a server does outside the network.
 #[derive(Copy, Clone, Debug)]
@@ -119,6 +119,7 @@ pub struct EmulatedKernel {
 impl EmulatedKernel {
     /// Starts a server and lets it run up to its first instruction.
     pub fn boot(options: EmulatedKernelOptions<'_>) -> Result<EmulatedKernel, KernelError> {
+        prerequisites::check()?;
         let (spawned, channel) = process::spawn(&options).map_err(KernelError::Spawn)?;
         let mut disk = EmulatedDisk::default();
         disk.mount(options.directory);
@@ -159,14 +160,11 @@ impl EmulatedKernel {
             child_deadline: 0,
             may_be_debugged: false,
         };
-        let hello = kernel.await_call(None)?;
-        let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
-            let status = process::exit_of(kernel.spawned_pid).unwrap_or(ProcessExit::Unknown);
-            return Err(process::not_hosted_error(status, options.directory));
-        };
-        let server = SandboxedServerProcess::attach(call.arguments[0], Vec::new())?;
+        let [real_pid, code_address, ..] =
+            kernel.load_server(options.program, options.directory, options.seed)?;
+        let server = SandboxedServerProcess::attach(real_pid, Vec::new())?;
         kernel.processes.insert(server_pid, server);
-        kernel.code_address = call.arguments[1];
+        kernel.code_address = code_address;
         Ok(kernel)
     }
 
@@ -200,11 +198,6 @@ impl EmulatedKernel {
         server.mapped_file(|_, path| {
             path.contains("/libasan.so") || path.contains("/libclang_rt.asan")
         })
-    }
-
-    /// Returns whether the server runs without address randomization.
-    pub fn has_fixed_addresses(&self) -> bool {
-        self.real_pid().is_some_and(procfs::has_fixed_addresses)
     }
 }
 

@@ -5,7 +5,9 @@ use std::io::{self, Read, Write};
 use std::ops::Range;
 use std::os::fd::{AsFd, OwnedFd};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering::Relaxed;
 
+use rebound_preload::abi::request;
 use rebound_preload::{LIBRARY, PreloadProcessBuilder, SharedMemoryChannel};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
@@ -18,6 +20,7 @@ use super::EmulatedKernelOptions;
 use crate::error::{KernelError, ProcessExit};
 use crate::files::FileId;
 use crate::memory::ProcessMemory;
+use crate::procfs;
 
 /// Receives what a program prints before the preloaded library is in control.
 const EARLY_OUTPUT: &str = "startup-output";
@@ -29,6 +32,7 @@ pub(super) fn spawn(options: &EmulatedKernelOptions<'_>) -> io::Result<(Pid, Sha
     library.write_all(LIBRARY)?;
     let memory = memfd("rebound-channel")?;
     let channel = SharedMemoryChannel::map(&memory)?;
+    channel.call.store(request::LOADING, Relaxed);
     let output = File::create(options.directory.join(EARLY_OUTPUT))?;
     // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
     let arguments = [&["server"], options.arguments].concat();
@@ -137,10 +141,8 @@ impl SandboxedServerProcess {
     pub(super) fn mapped_file(&self, wanted: impl Fn(Range<u64>, &str) -> bool) -> Option<PathBuf> {
         let maps = fs::read_to_string(self.proc_path("maps")).ok()?;
         maps.lines().find_map(|line| {
-            let (start, end) = line.split(' ').next()?.split_once('-')?;
-            let [start, end] = [start, end].map(|bound| u64::from_str_radix(bound, 16).ok());
             let path = &line[line.find('/')?..];
-            wanted(start?..end?, path).then(|| path.into())
+            wanted(procfs::mapped_range(line)?, path).then(|| path.into())
         })
     }
 }

@@ -297,10 +297,7 @@ impl EmulatedKernel {
         let has_children = pid == self.server_pid && self.processes.len() > 1;
         channel.has_children.store(has_children, Relaxed);
         channel.result.store(result, Relaxed);
-        if channel.to_thread[slot].grant() {
-            // If the wake-up fails, the thread never calls back, and `await_call` reports that.
-            let _ = futex::wake(channel.to_thread[slot].word(), futex::Flags::empty(), 1);
-        }
+        self.grant_turn(slot);
         let call = self.await_call(Some(pid))?;
         self.end_slice(
             self.channel.journal.used() > 0
@@ -332,6 +329,15 @@ impl EmulatedKernel {
         let thread = self.thread();
         (thread.call, thread.progress) = (call, BlockedCallProgress::default());
         self.serve(delays)
+    }
+
+    /// Lets the thread in `slot` run.
+    pub(super) fn grant_turn(&self, slot: usize) {
+        let hand_off = &self.channel.to_thread[slot];
+        if hand_off.grant() {
+            // If the wake-up fails, the thread never calls back, and `await_call` reports that.
+            let _ = futex::wake(hand_off.word(), futex::Flags::empty(), 1);
+        }
     }
 
     /// Waits for the next call of process `pid`, or for the first call of the spawned program.

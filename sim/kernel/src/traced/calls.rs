@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use rebound_preload::layout::{ALLOCATION_AREA, LIBRARY_AREA};
 use syscalls::Sysno;
 
 use super::{
@@ -28,6 +29,7 @@ static HANDLERS: LazyLock<HandlerTable<TracedKernel>> = LazyLock::new(|| {
 fn handlers() -> Vec<CallHandler<TracedKernel>> {
     system_calls! { kernel: TracedKernel;
         prctl(option, value, capacity) => kernel.prctl(option, value, capacity),
+        mmap() => kernel.place_mapping(),
         msync() => PASS_TO_LINUX,
         mincore() => PASS_TO_LINUX,
         mlock() => SUCCESS,
@@ -47,6 +49,18 @@ impl TracedKernel {
         }
     }
 
+    /// Chooses the address of a mapped file or a large allocation. No other `mmap` is trapped.
+    fn place_mapping(&mut self) -> CallResult {
+        let mut arguments = self.thread().registers.arguments();
+        let ([_, length, _, flags, ..], process) = (arguments, self.process_mut());
+        arguments[0] = if flags & libc::MAP_ANONYMOUS as u64 == 0 {
+            LIBRARY_AREA.next_hint(&mut process.library_offset, length)
+        } else {
+            ALLOCATION_AREA.next_hint(&mut process.allocation_offset, length)
+        };
+        returning(self.execute_on_linux(Sysno::mmap, arguments)?)
+    }
+
     fn prctl(&mut self, option: i32, value: u64, capacity: usize) -> CallResult {
         const PR_GET_AUXV: i32 = 0x4155_5856;
         match option {
@@ -56,9 +70,9 @@ impl TracedKernel {
                     self.signal_from_caller(value as i32, libc::SI_USER)?;
                 SUCCESS
             }
-            // Linux's own copy of the vector points to the real vDSO.
+            // Linux has this option only since 6.4.
             PR_GET_AUXV => {
-                let vector = &self.process().auxiliary_vector;
+                let vector = std::fs::read(self.process().real_proc_path("auxv"))?;
                 self.memory()
                     .write(value, &vector[..vector.len().min(capacity)])?;
                 returning(vector.len() as i64)

@@ -1,4 +1,4 @@
-//! Loads programs, and replaces the clock and the entropy that Linux gives each new image.
+//! Loads programs, and replaces the addresses, clock and entropy that Linux gives each new image.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
@@ -8,6 +8,7 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use rebound_preload::layout::{SHARED_MEMORY, SHARED_MEMORY_BYTES};
 use rebound_preload::traced::{Registers, TraceeStatus, VirtualClockImage};
 use rustix::fs::{Access, MemfdFlags, access, memfd_create};
 use rustix::io::Errno;
@@ -20,13 +21,11 @@ use super::tracer::unexpected_stop;
 use super::{ProcessChange, TracedKernel, TracedOutput};
 use crate::calls::{CallDisposition, CallResult, Caller};
 use crate::error::KernelError;
+use crate::loader::{self, AuxiliaryValues};
 use crate::memory::{Address, ProcessMemory, words_to_bytes};
 
-/// The address of the shared memory in every process: above Linux's own choices for executables,
-/// and below those for libraries.
-const SHARED_ADDRESS: u64 = 0x7e90_0000_0000;
-const SHARED_BYTES: u64 = 4 << 20;
-const SCRATCH_ADDRESS: u64 = SHARED_ADDRESS + VirtualClockImage::BYTES;
+const SCRATCH_ADDRESS: u64 = SHARED_MEMORY + VirtualClockImage::BYTES;
+const SYSCALL_THEN_BREAKPOINT: &[u8] = &[0x0f, 0x05, 0xcc];
 
 /// The memory that all processes of a machine map: the vDSO, its clock, and scratch space for the
 /// arguments of rewritten calls.
@@ -39,7 +38,7 @@ impl SharedProgramMemory {
     pub(super) fn create(wall_offset: u64) -> io::Result<SharedProgramMemory> {
         let file = File::from(memfd_create("rebound-vdso", MemfdFlags::CLOEXEC)?);
         let clock = VirtualClockImage::create(&file, wall_offset)?;
-        file.set_len(SHARED_BYTES)?;
+        file.set_len(SHARED_MEMORY_BYTES)?;
         Ok(SharedProgramMemory { file, clock })
     }
 
@@ -52,10 +51,10 @@ impl SharedProgramMemory {
 
     /// Returns the address of a `struct iovec` for the first `count` staged bytes.
     pub(super) fn stage_buffer_list(&self, count: usize) -> io::Result<Address> {
-        let offset = SHARED_BYTES - size_of::<libc::iovec>() as u64;
+        let offset = SHARED_MEMORY_BYTES - size_of::<libc::iovec>() as u64;
         self.file
             .write_all_at(&words_to_bytes(&[SCRATCH_ADDRESS, count as u64]), offset)?;
-        Ok(SHARED_ADDRESS + offset)
+        Ok(SHARED_MEMORY + offset)
     }
 
     pub(super) fn staged_bytes(&self, count: usize) -> io::Result<Vec<u8>> {
@@ -122,8 +121,6 @@ pub(super) fn find_image(
     program: &Path,
 ) -> io::Result<ExecutableImage> {
     const MAX_INTERPRETERS: usize = 4;
-    /// Linux copies the path to the stack, so its length would move all addresses there.
-    const PADDED_PATH_BYTES: usize = 1_024;
     let mut command = vec![program.as_os_str().to_owned()];
     for depth in 0..=MAX_INTERPRETERS {
         let file = filesystem.resolve(&directory.join(&command[0]), LastSymlink::Follow)?;
@@ -136,13 +133,10 @@ pub(super) fn find_image(
             .take(256)
             .read_to_end(&mut head)?;
         if head.starts_with(b"\x7fELF\x02") {
-            let padding = PADDED_PATH_BYTES.saturating_sub(file.real_path.as_os_str().len());
-            let mut real_path = OsString::from("/".repeat(padding));
-            real_path.push(&file.real_path);
             let script_arguments = if depth == 0 { Vec::new() } else { command };
             return Ok(ExecutableImage {
                 path: file.path,
-                real_path: real_path.into(),
+                real_path: file.real_path,
                 script_arguments,
             });
         }
@@ -204,7 +198,7 @@ impl TracedKernel {
             ProcessChange::Executed(arguments),
         ));
         self.discard_old_image()?;
-        self.prepare_image(image.path)?;
+        self.prepare_image(&program, image.path)?;
         Ok(CallDisposition::Reschedule)
     }
 
@@ -229,47 +223,75 @@ impl TracedKernel {
         Ok(())
     }
 
-    /// Maps the shared memory into an image that has not run yet, and traps its `cpuid`.
-    pub(super) fn prepare_image(&mut self, executable: PathBuf) -> Result<(), KernelError> {
-        const SYSCALL_THEN_BREAKPOINT: &[u8] = &[0x0f, 0x05, 0xcc];
+    /// Moves an image that has not run yet to fixed addresses, and traps its `cpuid`.
+    pub(super) fn prepare_image(
+        &mut self,
+        program: &Path,
+        executable: PathBuf,
+    ) -> Result<(), KernelError> {
         const ARCH_SET_CPUID: u64 = 0x1012;
+        let tracee = self.thread().tracee;
+        let mut registers = tracee.registers()?;
+        self.map_shared_memory(registers)?;
+        // The loader may unmap the entry point.
+        registers.rip = self.shared.stage_string(SYSCALL_THEN_BREAKPOINT)?;
+        self.exposes_rdrand |= self.inject(registers, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])? < 0;
+        let values = AuxiliaryValues {
+            program: program.as_os_str().as_bytes(),
+            random_bytes: &self.entropy.next_bytes(16),
+            vdso: Some(SHARED_MEMORY),
+        };
+        let entry = loader::reload(tracee.real_id(), &values, &mut |number, arguments| {
+            self.inject(registers, number, arguments)
+        })?;
+        (registers.rip, registers.rsp) = (entry.instruction, entry.stack);
+        tracee.set_registers(&registers)?;
+        let process = self.process_mut();
+        (
+            process.executable,
+            process.library_offset,
+            process.allocation_offset,
+        ) = (executable, 0, 0);
+        Ok(())
+    }
+
+    /// Maps the shared memory through instructions that overwrite the entry point, which never runs.
+    fn map_shared_memory(&mut self, entry: Registers) -> Result<(), KernelError> {
         const ALL_ACCESS: u64 = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
         const SHARED_FIXED: u64 = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
-        let tracee = self.thread().tracee;
-        let entry = tracee.registers()?;
         let path = format!(
             "/proc/{}/fd/{}\0",
             std::process::id(),
             self.shared.file.as_raw_fd()
         );
-        let patch = [SYSCALL_THEN_BREAKPOINT, path.as_bytes()].concat();
-        let original = self.memory().read(entry.rip, patch.len())?;
-        self.memory().write(entry.rip, &patch)?;
-        let path = entry.rip + SYSCALL_THEN_BREAKPOINT.len() as u64;
-        let fd = self.inject(entry, Sysno::open, [path, libc::O_RDWR as u64])?;
-        self.inject(
-            entry,
+        // The loader builds a new stack, and does not read the vectors of this one.
+        let path_address = entry.rsp;
+        self.memory().write(path_address, path.as_bytes())?;
+        self.memory().write(entry.rip, SYSCALL_THEN_BREAKPOINT)?;
+        let mut call = |number: Sysno, arguments: [u64; 5]| {
+            loader::require_success(number, self.inject(entry, number, arguments)?)
+        };
+        let fd = call(Sysno::open, [path_address, libc::O_RDWR as u64, 0, 0, 0])?;
+        call(
             Sysno::mmap,
-            [SHARED_ADDRESS, SHARED_BYTES, ALL_ACCESS, SHARED_FIXED, fd],
+            [
+                SHARED_MEMORY,
+                SHARED_MEMORY_BYTES,
+                ALL_ACCESS,
+                SHARED_FIXED,
+                fd,
+            ],
         )?;
-        self.inject(entry, Sysno::close, [fd])?;
-        self.exposes_rdrand |= self
-            .inject(entry, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])
-            .is_err();
-        self.memory().write(entry.rip, &original)?;
-        tracee.set_registers(&entry)?;
-        self.process_mut().auxiliary_vector = self.patch_auxiliary_vector(entry.rsp)?;
-        self.process_mut().executable = executable;
-        Ok(())
+        call(Sysno::close, [fd, 0, 0, 0, 0]).map(drop)
     }
 
-    /// Makes a call through the instructions that `prepare_image` has put at the entry point.
+    /// Makes a call through the [`SYSCALL_THEN_BREAKPOINT`] that `entry` points to.
     fn inject<const N: usize>(
         &mut self,
         entry: Registers,
         number: Sysno,
         arguments: [u64; N],
-    ) -> Result<u64, KernelError> {
+    ) -> Result<i64, KernelError> {
         let tracee = self.thread().tracee;
         tracee.set_registers(&entry.with_call(number.id() as u64, arguments))?;
         let mut status = TraceeStatus::CallEntry;
@@ -279,29 +301,6 @@ impl TracedKernel {
         if status != TraceeStatus::Signal(libc::SIGTRAP) {
             return Err(unexpected_stop(status));
         }
-        let result = tracee.registers()?.rax as i64;
-        u64::try_from(result)
-            .map_err(|_| KernelError::Spawn(io::Error::from_raw_os_error(-result as i32)))
-    }
-
-    /// Replaces the vDSO and the random bytes on a new stack. Returns the auxiliary vector.
-    fn patch_auxiliary_vector(&mut self, stack: u64) -> io::Result<Vec<u8>> {
-        let random = self.entropy.next_bytes(16);
-        let memory = self.memory();
-        let [argument_count] = memory.read_words(stack)?;
-        let environment = stack + 8 * (argument_count + 2);
-        let start = environment + 8 * (read_pointers(memory, environment)?.len() as u64 + 1);
-        let mut entry = start;
-        loop {
-            match memory.read_words(entry)? {
-                [libc::AT_NULL, _] => return memory.read(start, (entry + 16 - start) as usize),
-                [libc::AT_SYSINFO_EHDR, _] => {
-                    memory.write(entry + 8, &SHARED_ADDRESS.to_le_bytes())?
-                }
-                [libc::AT_RANDOM, address] => memory.write(address, &random)?,
-                _ => {}
-            }
-            entry += 16;
-        }
+        Ok(tracee.registers()?.rax as i64)
     }
 }

@@ -56,7 +56,7 @@ use crate::container::ContainerView;
 use crate::entropy::SeededEntropy;
 use crate::error::KernelError;
 use crate::files::{AttachmentId, FileId, KernelOutput, OpenFileTable};
-use crate::procfs;
+use crate::prerequisites;
 
 /// The parameters of a new [`TracedKernel`].
 pub struct TracedKernelOptions<'a> {
@@ -157,15 +157,20 @@ pub struct TracedKernel {
     /// The approximate entries of the support table that the program has used.
     pub approximations: BTreeSet<&'static str>,
     pub call_log: Option<CallLog>,
-    pub warnings: BTreeSet<&'static str>,
     /// True if the processor cannot trap `cpuid`, so the program can discover and use `RDRAND`.
     pub exposes_rdrand: bool,
     _pin: Option<CpuPin>,
 }
 
 impl TracedKernel {
+    /// Checks that this system allows `ptrace`, on a process that ends before its first instruction.
+    pub fn check_tracing() -> Result<(), KernelError> {
+        Tracer::spawn("/proc/self/exe".as_ref(), &["probe".into()], &[], u64::MAX).map(drop)
+    }
+
     /// Loads a program, and stops it before its first instruction.
     pub fn boot(options: &TracedKernelOptions<'_>) -> Result<TracedKernel, KernelError> {
+        prerequisites::check()?;
         let pin = CpuPin::to_idlest_processor();
         let filesystem = OverlayFileSystem::create(options)?;
         let wall_offset = options.wall_clock.as_nanos().saturating_sub(UPTIME);
@@ -218,7 +223,6 @@ impl TracedKernel {
             unsupported_calls: BTreeSet::new(),
             approximations: BTreeSet::new(),
             call_log: None,
-            warnings: BTreeSet::new(),
             exposes_rdrand: false,
             _pin: pin,
         };
@@ -232,13 +236,7 @@ impl TracedKernel {
             pid,
             ProcessChange::Executed(options.arguments.to_vec()),
         ));
-        kernel.prepare_image(image.path)?;
-        if !procfs::has_fixed_addresses(tracee.real_id()) {
-            kernel.warnings.insert(
-                "this system does not let Rebound turn off address randomization, so a seed may not \
-                 reproduce a program's run; under Docker, add --security-opt seccomp=unconfined",
-            );
-        }
+        kernel.prepare_image(options.program, image.path)?;
         Ok(kernel)
     }
 

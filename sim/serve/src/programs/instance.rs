@@ -313,7 +313,7 @@ impl Drop for ProgramInstance<'_> {
         if self.machine.exposes_rdrand() {
             self.warn(ProgramReport::RDRAND_WARNING.to_owned());
         }
-        for warning in self.machine.warnings().into_iter().chain(not_kept) {
+        for warning in not_kept {
             self.warn(warning);
         }
     }

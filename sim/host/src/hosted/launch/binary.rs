@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, Time};
+use rebound_kernel::traced::TracedKernel;
 use rebound_kernel::{
     EmulatedKernel, EmulatedKernelOptions, FileId, KernelError, KernelOutput, OpenFileTable,
     ProcessExit,
@@ -52,7 +53,6 @@ pub(crate) struct VerifiedServerBinary {
     pub(super) modules: Arc<[ServerModule]>,
     reworded_topics: BTreeSet<LogTopic>,
     modified_at: Option<SystemTime>,
-    fixed_addresses: bool,
     commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
 }
 
@@ -150,7 +150,6 @@ impl VerifiedServerBinary {
         kernel.set_wall_clock(EPOCH);
         let executable = kernel.executable().unwrap_or_else(|| program.clone());
         let sanitizer_runtime = kernel.sanitizer_runtime();
-        let fixed_addresses = kernel.has_fixed_addresses();
         let mut now = Time::ZERO;
         while now < Time::ZERO + Duration::secs(1) {
             kernel.run(now, &mut |_| Duration::ZERO).map_err(failed)?;
@@ -187,7 +186,6 @@ impl VerifiedServerBinary {
             reworded_topics: reworded_topics(&contents),
             modified_at: modification_time(&executable),
             executable,
-            fixed_addresses,
             commands: OnceLock::new(),
         };
         if !binary.is_at_least(6, 2) {
@@ -295,12 +293,10 @@ impl VerifiedBinarySet {
             VerifiedServerBinary::probe(program, &modules, watched_lines).map(Arc::new)
         };
         let default = probe(&selection.default)?;
-        if !default.fixed_addresses {
-            (selection.warn)(
-                "this system does not let Rebound turn off address randomization (Docker's default \
-                 seccomp profile is one cause). A seed may then give different runs; each flagged \
-                 seed is run twice to detect that.",
-            );
+        // A hook may start late in a run, or only with some seeds.
+        if !selection.scripts.is_empty() || selection.script_folder.is_some() {
+            TracedKernel::check_tracing()
+                .map_err(|error| ServerError::new(format!("the scripts {error}")))?;
         }
         let overrides = (selection.overrides.into_iter())
             .map(|(name, program)| Ok((name, probe(&program)?)))

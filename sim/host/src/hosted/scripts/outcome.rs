@@ -71,9 +71,6 @@ impl NodeScriptRunner {
         end: ScriptEnd,
         context: &mut Context<'_>,
     ) -> Result<Option<AfterScript>, ServerError> {
-        for warning in script.machine.warnings() {
-            host.servers.binaries().warn_once_each(&warning);
-        }
         if script.machine.exposes_rdrand() {
             host.servers
                 .binaries()

@@ -3,11 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use rebound_preload::layout::CEILING;
+
 use super::LastSymlink;
+use crate::procfs;
 use crate::traced::TracedKernel;
 use crate::traced::processes::TracedProcess;
 
-/// Removes the devices, inodes and real paths from the text of `/proc/PID/maps`.
+/// Removes the devices, inodes, real paths and random addresses from the text of `/proc/PID/maps`.
 fn anonymize_mappings(maps: &str) -> String {
     let anonymize = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().take(3).collect();
@@ -18,7 +21,10 @@ fn anonymize_mappings(maps: &str) -> String {
         };
         format!("{} 00:00 0 {name}\n", fields.join(" "))
     };
-    maps.lines().map(anonymize).collect()
+    maps.lines()
+        .filter(|line| procfs::mapped_range(line).is_some_and(|range| range.start < CEILING))
+        .map(anonymize)
+        .collect()
 }
 
 impl TracedKernel {
@@ -136,8 +142,7 @@ impl TracedKernel {
                  VmRSS:\t{} kB\nThreads:\t{threads}\n",
                 PAGES << 2
             ),
-            "cmdline" | "comm" => return real(file).map(Some),
-            "auxv" => return Ok(Some(process.auxiliary_vector.clone())),
+            "auxv" | "cmdline" | "comm" => return real(file).map(Some),
             _ => return Ok(None),
         };
         Ok(Some(text.into_bytes()))
