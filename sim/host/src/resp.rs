@@ -1,8 +1,6 @@
-//! The RESP2 codec: encodes commands and decodes replies.
+//! The RESP codec: encodes commands, splits replies into tokens, and decodes those of RESP2.
 
 use crate::reply::Resp;
-use redis_protocol::resp2::decode::decode;
-use redis_protocol::resp2::types::OwnedFrame;
 
 /// Encodes a command.
 pub fn encode(words: &[impl AsRef<str>]) -> Vec<u8> {
@@ -30,6 +28,53 @@ fn push_header(bytes: &mut Vec<u8>, kind: u8, length: usize) {
     bytes.extend_from_slice(b"\r\n");
 }
 
+/// A header or a scalar of RESP2 or RESP3. The elements of an aggregate follow its header.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug)]
+pub struct RawRespToken<'a> {
+    /// The type byte, such as `+` or `$`.
+    pub kind: u8,
+    /// The rest of the line, or the contents of a blob.
+    pub text: &'a [u8],
+    pub is_blob: bool,
+    /// The number of values that belong to it.
+    pub children: usize,
+}
+
+impl<'a> RawRespToken<'a> {
+    /// Splits the first token off `bytes`, if all of it has arrived.
+    pub fn split_off(bytes: &mut &'a [u8]) -> Option<RawRespToken<'a>> {
+        let (&kind, line) = bytes.split_first()?;
+        let end = line.windows(2).position(|pair| pair == b"\r\n")?;
+        let (mut text, mut rest) = (&line[..end], &line[end + 2..]);
+        // A null has the length -1, which does not parse.
+        let length = parse_number::<usize>(text);
+        let is_blob = matches!(kind, b'$' | b'=' | b'!') && length.is_some();
+        let children = match (kind, length.unwrap_or(0)) {
+            (_, length) if is_blob => {
+                (text, rest) = (rest.get(..length)?, rest.get(length.checked_add(2)?..)?);
+                0
+            }
+            (b'*' | b'~' | b'>', count) => count,
+            (b'%', count) => count.saturating_mul(2),
+            // Attributes precede the value that they describe.
+            (b'|', count) => count.saturating_mul(2).saturating_add(1),
+            _ => 0,
+        };
+        *bytes = rest;
+        Some(RawRespToken {
+            kind,
+            text,
+            is_blob,
+            children,
+        })
+    }
+}
+
+fn parse_number<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
+    str::from_utf8(digits).ok()?.parse().ok()
+}
+
 /// An incremental decoder of replies or requests.
 #[derive(Debug, Default)]
 pub struct RespDecoder {
@@ -51,35 +96,48 @@ impl RespDecoder {
         while self.buffer.first().is_some_and(|byte| *byte == b'\n') {
             self.buffer.remove(0);
         }
-        if self.buffer.is_empty() {
-            return Ok(None);
-        }
-        match decode(&self.buffer) {
-            Ok(None) => Ok(None),
-            Ok(Some((frame, length))) => {
-                self.buffer.drain(..length);
-                Ok(Some(frame_to_resp(frame)))
+        let mut rest = &self.buffer[..];
+        match decode(&mut rest) {
+            Ok(frame) => {
+                self.buffer.drain(..self.buffer.len() - rest.len());
+                Ok(Some(frame))
             }
-            Err(error) => {
+            Err(DecodeFailure::Incomplete) => Ok(None),
+            Err(DecodeFailure::Invalid) => {
                 let start = &self.buffer[..self.buffer.len().min(60)];
                 let start = String::from_utf8_lossy(start).escape_debug().to_string();
-                Err(format!("found \"{start}\", expected RESP ({error})"))
+                Err(format!("found \"{start}\", expected RESP"))
             }
         }
     }
 }
 
-fn frame_to_resp(frame: OwnedFrame) -> Resp {
-    match frame {
-        OwnedFrame::SimpleString(bytes) => {
-            Resp::Simple(String::from_utf8_lossy(&bytes).into_owned())
-        }
-        OwnedFrame::Error(text) => Resp::Error(text),
-        OwnedFrame::Integer(number) => Resp::Int(number),
-        OwnedFrame::BulkString(bytes) => Resp::Bulk(bytes),
-        OwnedFrame::Array(frames) => Resp::Array(frames.into_iter().map(frame_to_resp).collect()),
-        OwnedFrame::Null => Resp::Nil,
+enum DecodeFailure {
+    Incomplete,
+    Invalid,
+}
+
+/// Splits the first RESP2 value off `bytes`.
+fn decode(bytes: &mut &[u8]) -> Result<Resp, DecodeFailure> {
+    // Another protocol may never send the end of a line.
+    if !matches!(bytes.first(), None | Some(b'+' | b'-' | b':' | b'$' | b'*')) {
+        return Err(DecodeFailure::Invalid);
     }
+    let token = RawRespToken::split_off(bytes).ok_or(DecodeFailure::Incomplete)?;
+    let text = || String::from_utf8_lossy(token.text).into_owned();
+    Ok(match token.kind {
+        b'+' => Resp::Simple(text()),
+        b'-' => Resp::Error(text()),
+        b':' => Resp::Int(parse_number(token.text).ok_or(DecodeFailure::Invalid)?),
+        b'$' if token.is_blob => Resp::Bulk(token.text.to_vec()),
+        b'$' | b'*' if token.text == b"-1" => Resp::Nil,
+        b'*' if token.children > 0 || token.text == b"0" => Resp::Array(
+            (0..token.children)
+                .map(|_| decode(bytes))
+                .collect::<Result<_, _>>()?,
+        ),
+        _ => return Err(DecodeFailure::Invalid),
+    })
 }
 
 #[cfg(test)]
@@ -112,6 +170,11 @@ mod tests {
         decoder.push(b"HTTP/1.1 400 Bad Request\r\n");
         let error = decoder.next_frame().expect_err("no RESP");
         assert!(error.contains("HTTP/1.1 400"), "{error}");
+        for bytes in ["?", ":one\r\n", "$-2\r\n", "*x\r\n", "*1\r\n%0\r\n"] {
+            let mut decoder = RespDecoder::default();
+            decoder.push(bytes.as_bytes());
+            assert!(decoder.next_frame().is_err(), "{bytes:?}");
+        }
     }
 
     #[test]

@@ -3,7 +3,9 @@
 //! A real client must get the server's own bytes, so a reply is split into tokens that can be put
 //! together again unchanged, and is never decoded into values.
 
-/// A header or scalar of a reply. The elements of an aggregate follow its header.
+use rebound_host::resp::RawRespToken;
+
+/// A [`RawRespToken`] that owns its text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RespToken {
     /// The type byte, such as `+` or `$`.
@@ -27,26 +29,12 @@ impl RespToken {
 pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<RespToken>, usize)> {
     let (mut tokens, mut rest, mut missing) = (Vec::new(), bytes, 1_usize);
     while missing > 0 {
-        let (&kind, line) = rest.split_first()?;
-        let end = line.windows(2).position(|pair| pair == b"\r\n")?;
-        let mut text = &line[..end];
-        rest = &line[end + 2..];
-        // A null has the length -1, which does not parse.
-        let length = str::from_utf8(text)
-            .ok()
-            .and_then(|digits| digits.parse::<usize>().ok());
-        let is_blob = matches!(kind, b'$' | b'=' | b'!') && length.is_some();
-        let children = match (kind, length.unwrap_or(0)) {
-            (_, length) if is_blob => {
-                (text, rest) = (rest.get(..length)?, rest.get(length.checked_add(2)?..)?);
-                0
-            }
-            (b'*' | b'~' | b'>', count) => count,
-            (b'%', count) => count.saturating_mul(2),
-            // Attributes precede the value that they describe.
-            (b'|', count) => count.saturating_mul(2).saturating_add(1),
-            _ => 0,
-        };
+        let RawRespToken {
+            kind,
+            text,
+            is_blob,
+            children,
+        } = RawRespToken::split_off(&mut rest)?;
         missing = (missing - 1).saturating_add(children);
         tokens.push(RespToken {
             kind,
