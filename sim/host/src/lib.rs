@@ -66,9 +66,19 @@ impl ServerBinarySelection {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         return hosted::VerifiedBinarySet::probe(self).map(rebound_sim::real::register);
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-        Err(ServerError::new(
-            "real servers run in virtual time only on Linux on x86-64: use a container or a virtual \
-             machine, or leave out --server to use the model",
-        ))
+        Err(ServerError::new(format!(
+            "--server {}, or leave out --server to use the model",
+            unsupported_platform()
+        )))
     }
+}
+
+/// Explains that a server or a program, which is the subject, cannot run on this platform.
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+fn unsupported_platform() -> String {
+    use std::env::consts::{ARCH, OS};
+    format!(
+        "needs Linux on x86-64 for virtual time, and this is {OS} on {ARCH}. Use an x86-64 machine \
+         or virtual machine (an emulated container is not enough)"
+    )
 }

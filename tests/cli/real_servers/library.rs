@@ -25,7 +25,8 @@ fn library() -> Vec<(String, Value)> {
     names.into_iter().map(read).collect()
 }
 
-/// Sweeps each scenario twice, with another directory, environment and number of jobs.
+/// Sweeps each scenario twice. The second sweep runs under a filter like Docker's, with another
+/// directory, environment and number of jobs.
 ///
 /// The scenarios take the servers in turn, and run one seed for at most [`MAX_EVENTS`].
 /// `REBOUND_PAIRS=N` instead runs N whole seeds of each on every server, which takes hours.
@@ -60,9 +61,11 @@ fn every_scenario_runs_and_repeats_exactly() {
                 matches!(first.status.code(), Some(0 | 1 | 3)),
                 "{name} on {server:?}: {first:?}"
             );
-            let mut again = there.command(&format!("{sweep} 2"), server);
+            let mut again = there.shell_with_confine(&format!(
+                r#"./confine docker env -C "$TMPDIR" "$REBOUND" {sweep} 2 --server "$0""#
+            ));
             again
-                .current_dir(&deep)
+                .arg(server)
                 .env("TMPDIR", &deep)
                 .env("TZ", "Asia/Tokyo")
                 .env("PADDING", "x".repeat(999));

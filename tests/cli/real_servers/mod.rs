@@ -9,6 +9,7 @@ mod altered;
 mod audit;
 mod audit_inputs;
 mod conform;
+mod containers;
 mod coverage;
 mod disks;
 mod dns;
@@ -85,6 +86,18 @@ impl Workspace {
             .status();
         assert!(built.unwrap().success());
         self.path().join(mode)
+    }
+
+    /// Returns a shell command in which `$REBOUND` is the program, and `./confine` applies a filter.
+    fn shell_with_confine(&self, line: &str) -> Command {
+        self.write("confine.c", include_str!("../../runtimes/confine.c"));
+        let build = "[ -e confine ] || cc -Wall -Wextra -Werror confine.c -o confine";
+        let mut command = Command::new("sh");
+        command
+            .args(["-ec", &format!("{build}; {line}")])
+            .env("REBOUND", env!("CARGO_BIN_EXE_rebound"))
+            .current_dir(self.path());
+        command
     }
 
     /// Returns the program with these space-separated arguments and `--server`.

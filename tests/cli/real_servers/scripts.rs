@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Workspace, assert_has, findings, server};
 
-fn example_workspace() -> Workspace {
+pub(super) fn example_workspace() -> Workspace {
     let workspace = Workspace::new();
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/kubernetes");
     for name in [

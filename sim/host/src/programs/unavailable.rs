@@ -23,8 +23,10 @@ macro_rules! unreachable_methods {
 #[allow(missing_docs, reason = "see the implementation for Linux")]
 impl ProgramMachine {
     pub fn start(_: &ProgramCommand, _: ProgramMachineOptions) -> Result<Self, ProgramError> {
-        let reason = "runs in virtual time only on Linux on x86-64; use `rebound serve` here";
-        Err(ProgramError(reason.to_owned()))
+        let reason = crate::unsupported_platform();
+        Err(ProgramError(format!(
+            "{reason}, or run it in real time with `rebound serve`"
+        )))
     }
 
     unreachable_methods! {

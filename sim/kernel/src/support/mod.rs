@@ -103,6 +103,13 @@ pub(crate) fn of_call(number: Sysno) -> Option<Support> {
     BY_NUMBER[number.id() as usize].own
 }
 
+/// Returns the numbers of the calls that always fail with `ENOSYS`, and that no report lists.
+pub(crate) fn absent_calls() -> Vec<u64> {
+    let absent =
+        Sysno::iter().filter(|number| of_call(*number) == Some(Support::Absent(Errno::NOSYS)));
+    absent.map(|number| number.id() as u64).collect()
+}
+
 /// Passes each entry that a call uses to `visit`. Fails at the first that the table lacks.
 pub(crate) fn classify(
     number: Sysno,

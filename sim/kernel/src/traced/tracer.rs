@@ -14,6 +14,7 @@ use super::watchdog::SpinWatchdog;
 use crate::error::KernelError;
 use crate::memory::ProcessMemory;
 use crate::spin::{self, SpinProbe};
+use crate::support;
 
 /// The status after the watchdog's interruption. A program's own `SIGSTOP` never reaches Linux.
 const INTERRUPTED: TraceeStatus = TraceeStatus::Signal(libc::SIGSTOP);
@@ -40,8 +41,8 @@ impl Tracer {
         memory_limit: u64,
     ) -> Result<(Tracer, Tracee), KernelError> {
         let watchdog = SpinWatchdog::start(memory_limit).map_err(KernelError::Spawn)?;
-        let tracee =
-            spawn_traced(program, arguments, environment).map_err(KernelError::of_spawn)?;
+        let tracee = spawn_traced(program, arguments, environment, &support::absent_calls())
+            .map_err(KernelError::of_spawn)?;
         let mut tracer = Tracer {
             group_leader: tracee,
             alive: BTreeSet::from([tracee]),

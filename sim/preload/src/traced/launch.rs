@@ -7,7 +7,7 @@ use std::os::fd::AsFd;
 use std::path::Path;
 
 use super::Tracee;
-use crate::seccomp::{ALLOW, SeccompFilter, TRACE};
+use crate::seccomp::{ALLOW, SeccompFilter, TRACE, fail_with};
 use crate::spawn::{
     c_strings, check_open_file_limit, checked, confine, detach, inherit, pointers, start_child,
 };
@@ -25,6 +25,9 @@ pub const UNTRAPPED_CALLS: &[u64] = &[
 /// Starts the ELF file `program` in a process group of its own, with `/dev/null` as its standard
 /// streams. The process stops with `SIGTRAP` before its first instruction.
 ///
+/// The filter itself fails `absent_calls` with `ENOSYS`. A container's filter refuses some of them,
+/// and its error would take precedence over the tracer, but not over the error of a later filter.
+///
 /// # Errors
 /// If the program cannot be executed. The kind is [`io::ErrorKind::Unsupported`] if the system
 /// forbids `ptrace`.
@@ -32,6 +35,7 @@ pub fn spawn_traced(
     program: &Path,
     arguments: &[OsString],
     environment: &[OsString],
+    absent_calls: &[u64],
 ) -> io::Result<Tracee> {
     check_open_file_limit()?;
     let (program, strings) = (
@@ -57,6 +61,7 @@ pub fn spawn_traced(
         let filter = SeccompFilter::new()
             .on_placed_mapping(TRACE)
             .on(UNTRAPPED_CALLS, ALLOW)
+            .on(absent_calls, fail_with(sys::ENOSYS))
             .allow_from(trusted_address());
         checked(filter.install(TRACE))?;
         // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
