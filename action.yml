@@ -56,6 +56,9 @@ inputs:
   binary:
     description: "A built rebound: a path from the workspace, or a name that PATH knows; empty to build it with cargo"
     default: ""
+  archive:
+    description: "A release's archive to use instead of building: a path from the workspace or a URL, with its .sha256 file beside it"
+    default: ""
   working-directory:
     description: "The folder to run in, from the workspace; paths above and below are seen from there"
     default: "."
@@ -78,7 +81,7 @@ inputs:
 outputs:
   exit-code:
     description: "Rebound's exit code; the step fails if it is not 0"
-    value: ${{ steps.run.outputs.exit-code || steps.inputs.outputs.exit-code }}
+    value: ${{ steps.run.outputs.exit-code || steps.unpack.outputs.exit-code || steps.inputs.outputs.exit-code }}
 
 runs:
   using: composite
@@ -100,6 +103,8 @@ runs:
         MAX_TIME: ${{ inputs.max-time }}
         SCENARIOS: ${{ inputs.scenarios }}
         SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
+        ARCHIVE: ${{ inputs.archive }}
+        BINARY: ${{ inputs.binary }}
         SUMMARY: ${{ inputs.summary }}
         ANNOTATIONS: ${{ inputs.annotations }}
       run: |
@@ -123,6 +128,9 @@ runs:
         }
         switch summary "$SUMMARY"
         switch annotations "$ANNOTATIONS"
+        if [ -n "$ARCHIVE" ] && [ -n "$BINARY" ]; then
+            refuse "The inputs archive and binary both name a Rebound: remove one."
+        fi
         if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF" ]; then
             refuse "The inputs baseline and diff are for an audit: expected command: audit."
         fi
@@ -161,8 +169,41 @@ runs:
             unused seeds-per-scenario "$SEEDS_PER_SCENARIO" ""
         fi
 
+    - name: Unpack Rebound
+      id: unpack
+      if: ${{ inputs.archive != '' }}
+      shell: bash
+      env:
+        ARCHIVE: ${{ inputs.archive }}
+      run: |
+        set -u
+        refuse() { # MESSAGE
+            echo "::error title=Rebound::The input archive $1"
+            echo "exit-code=2" >> "$GITHUB_OUTPUT"
+            exit 2
+        }
+        folder=$RUNNER_TEMP/rebound-archive
+        rm -rf "$folder"
+        mkdir -p "$folder"
+        for suffix in "" .sha256; do
+            case $ARCHIVE in
+            *://*) curl --fail --silent --show-error --location --retry 3 --url "$ARCHIVE$suffix" ;;
+            *) cat -- "$ARCHIVE$suffix" ;;
+            esac > "$folder/archive$suffix" ||
+                refuse "cannot be read: expected a .tar.gz file with its .sha256 file beside it."
+        done
+        cd "$folder"
+        # macOS has only the second command.
+        found=$(sha256sum archive 2> /dev/null || shasum -a 256 archive)
+        if [ "${found%% *}" != "$(head -c 64 archive.sha256)" ]; then
+            refuse "does not match its .sha256 file: download both again."
+        fi
+        if ! tar -xzf archive --strip-components 1 || ! ./rebound --version; then
+            refuse "has no rebound that runs here: use the archive for $(uname -sm)."
+        fi
+
     - name: Build Rebound
-      if: ${{ inputs.binary == '' }}
+      if: ${{ inputs.binary == '' && inputs.archive == '' }}
       shell: bash
       run: |
         cargo build --release --locked \
@@ -188,6 +229,7 @@ runs:
         OPTIONS: ${{ inputs.options }}
         JOBS: ${{ inputs.jobs }}
         BINARY: ${{ inputs.binary }}
+        ARCHIVE: ${{ inputs.archive }}
         JUNIT: ${{ inputs.junit }}
         SARIF: ${{ inputs.sarif }}
         HTML: ${{ inputs.html }}
@@ -208,6 +250,7 @@ runs:
                 if [ -n "$line" ]; then arguments+=("$1$line"); fi
             done <<< "$2"
         }
+        if [ -n "$ARCHIVE" ]; then BINARY=$RUNNER_TEMP/rebound-archive/rebound; fi
         case $BINARY in
         "") BINARY=$GITHUB_ACTION_PATH/target/release/rebound ;;
         /*) ;;

@@ -152,6 +152,7 @@ fn script(lab: &Lab, step: &Value, action: &Value, inputs: &[(&str, &str)]) -> (
         .current_dir(lab.path(""))
         .env("GITHUB_ACTION_PATH", lab.path("action"))
         .env("GITHUB_WORKSPACE", lab.path(""))
+        .env("RUNNER_TEMP", lab.path("temp"))
         .env("GITHUB_OUTPUT", lab.path("output"))
         .env("GITHUB_STEP_SUMMARY", lab.path("step.md"));
     for (variable, expression) in step["env"].as_object().expect("variables") {
@@ -169,6 +170,27 @@ fn script(lab: &Lab, step: &Value, action: &Value, inputs: &[(&str, &str)]) -> (
     let printed = [output.stdout, output.stderr].concat();
     let printed = String::from_utf8(printed).expect("UTF-8");
     (output.status.code().expect("an exit code"), printed)
+}
+
+#[test]
+fn the_action_runs_the_binary_of_an_archive_whose_checksum_matches() {
+    let (lab, action) = (Lab::empty(), yaml("action.yml"));
+    lab.write("rebound", "#!/bin/sh\necho \"unpacked $1\"\n");
+    let pack = "chmod +x rebound && tar -czf 'a $b.tgz' ./rebound && shasum -a 256 *.tgz > 'a $b.tgz.sha256'";
+    assert_eq!(lab.shell(pack).code, 0);
+    let inputs = [("archive", "a $b.tgz"), ("binary", "")];
+    let unpack = || script(&lab, step(&action, "unpack"), &action, &inputs);
+    assert_eq!(unpack().0, 0);
+    assert_eq!(act(&lab, &inputs), (0, "unpacked check\n".to_owned()));
+    assert_eq!(act(&lab, &inputs[..1]).0, 2, "an archive and a binary");
+    for (damage, expected) in [
+        ("echo >> 'a $b.tgz'", "does not match"),
+        ("rm *.sha256", "cannot be read"),
+    ] {
+        lab.shell(damage);
+        let (code, printed) = unpack();
+        assert!(code == 2 && printed.contains(expected), "{printed}");
+    }
 }
 
 #[test]
