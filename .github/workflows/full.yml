@@ -41,5 +41,4 @@ jobs:
         if: ${{ github.event.schedule == '47 2 * * 0' }}
         run: |
           rustup component add llvm-tools
-          cargo install --locked cargo-pgo
           .ci/full dist largest_exploration

@@ -1,0 +1,59 @@
+# Builds the artefacts of a tag, tries them, and attaches them to a draft release.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        # Only the first runs real servers and programs. The others have the model.
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Compare the tag with the version
+        run: |
+          version=$(cargo pkgid | sed 's/.*[#@]//')
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "::error::Cargo.toml has version $version: raise it, or name the tag v$version."
+            exit 1
+          fi
+      - uses: mamba-org/setup-micromamba@v2
+        if: ${{ runner.os == 'Linux' }}
+        with:
+          init-shell: none
+      - run: rustup component add llvm-tools
+      - run: .ci/dist
+      - run: .ci/try-artefacts target/artefacts
+      - name: Try a real server, and the image
+        if: ${{ matrix.runner == 'ubuntu-24.04' }}
+        run: |
+          .ci/try-artefacts target/artefacts "$(.ci/servers target/servers --newest)"
+          docker run --rm localhost/rebound-valkey rebound run handover-slow --server valkey-server
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.runner }}
+          path: target/artefacts
+          if-no-files-found: error
+
+  draft:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          merge-multiple: true
+      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag ./*
+        env:
+          GH_TOKEN: ${{ github.token }}
