@@ -37,13 +37,6 @@ fn longest_phase(outage: &Value) -> &Value {
 
 #[test]
 fn a_stale_slot_map_causes_most_of_an_outage() {
-    assert_says(
-        "stale-slot-map",
-        &[
-            "had not yet marked it as failed (cluster-node-timeout)",
-            "app kept its old slot map: this client does not refresh it after timeouts",
-        ],
-    );
     let report = report("stale-slot-map");
     assert_valid(&Lab::empty(), "run", &report);
     let phase = longest_phase(&report["outages"][0]);
@@ -52,49 +45,22 @@ fn a_stale_slot_map_causes_most_of_an_outage() {
 }
 
 #[test]
-fn a_redirect_loop_is_one_phase_with_the_reason_for_each_leg() {
-    for (name, legs) in [
-        (
-            "moved-to-own-hostname",
-            [
-                "had led to new since 2.00s",
-                "app reused its connection to old",
-            ],
-        ),
-        (
-            "ask-moved-loop-after-failover",
-            [
-                "c was migrating the slot, and answered ASK a",
-                "a2 was not importing it, and",
-            ],
-        ),
-    ] {
+fn a_redirect_loop_is_one_phase_that_counts_its_commands() {
+    for name in ["moved-to-own-hostname", "ask-moved-loop-after-failover"] {
         let report = report(name);
         assert_valid(&Lab::empty(), "run", &report);
         let phase = longest_phase(&report["outages"][0]);
         assert_eq!(phase["cause"], "redirect-loop");
         assert!(phase["length_ns"].as_u64() > Some(8_000_000_000), "{phase}");
         let looped = format!("{} commands looped", report["commands"]["failed"]);
-        assert_says(name, &[&looped, legs[0], legs[1]]);
+        assert!(phase["why"].to_string().contains(&looped), "{phase}");
     }
 }
 
 #[test]
 fn the_new_owner_of_a_slot_is_not_the_wrong_node() {
-    assert_says(
-        "owners-disagree",
-        &["a answered MOVED c, the owner in its own slot map"],
-    );
     let outages = report("owners-disagree")["outages"].to_string();
     assert!(!outages.contains("still using a"), "{outages}");
-}
-
-#[test]
-fn a_replica_that_is_not_in_sync_explains_failed_reads() {
-    assert_says(
-        "replica-not-in-sync",
-        &["app read from the replica a2, which answered MASTERDOWN"],
-    );
 }
 
 #[test]
@@ -120,10 +86,6 @@ fn a_replica_without_a_password_is_refused_at_each_attempt() {
 
 #[test]
 fn a_worker_without_a_timeout_waits_at_the_silent_primary() {
-    assert_says(
-        "worker-without-timeout",
-        &["worker waited for the unresponsive a, because it has no timeout (command_timeout)"],
-    );
     let findings = &report("worker-without-timeout")["findings"];
     let checks = findings.as_array().unwrap().iter().map(|it| &it["check"]);
     let checks: Vec<&Value> = checks.collect();
@@ -133,10 +95,6 @@ fn a_worker_without_a_timeout_waits_at_the_silent_primary() {
 
 #[test]
 fn an_outage_that_never_ends_comes_before_a_shorter_one() {
-    assert_says(
-        "never-recovers",
-        &["never recovered", "n1 and n0 replicated each other"],
-    );
     let first = &report("never-recovers")["findings"][0];
     assert!(first["why"].as_str().unwrap().contains("end of the run"));
 }
@@ -157,16 +115,7 @@ fn a_sweep_explains_an_outage_that_never_ends_and_gives_it_no_length() {
 }
 
 #[test]
-fn sentinel_counts_a_loading_primary_as_alive() {
-    assert_says("loading-primary", &["counts a loading primary as alive"]);
-}
-
-#[test]
 fn forgetting_a_primary_costs_its_replica_the_votes() {
-    assert_says(
-        "forget-before-election",
-        &["CLUSTER FORGET had removed it from shard-1-0 and shard-2-0"],
-    );
     let report = report("forget-before-election");
     // The client was not writing when the primary died.
     assert_eq!(report["outages"][0]["since_ns"], 1_000_000_000);
@@ -174,43 +123,6 @@ fn forgetting_a_primary_costs_its_replica_the_votes() {
         report["required_steps"][0]["steps"],
         serde_json::json!([0, 1])
     );
-    let why = self::report("forget-after-fail")["findings"][0]["why"].to_string();
-    assert!(
-        why.contains("does not know the requester's primary"),
-        "{why}"
-    );
-}
-
-#[test]
-fn a_promoted_replica_was_down_during_the_lost_writes() {
-    assert_says("stale-replica-returns", &["b had been down since 2."]);
-}
-
-#[test]
-fn a_setting_that_the_model_ignores_is_named_first() {
-    assert_says(
-        "ignored-server-config",
-        &["it ignores cluster-slot-stats-enabled", "--server"],
-    );
-}
-
-#[test]
-fn a_connection_stays_with_its_node_when_the_name_moves() {
-    let lab = Lab::empty();
-    lab.write(
-        "s.json",
-        r#"{"name": "s", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-            "names": [{"name": "db", "leads_to": "a"}],
-            "clients": [{"name": "app", "policy": "lettuce", "start": "db",
-                         "workload": {"pace": {"closed": {"workers": 1, "think": "250ms"}}}}],
-            "timeline": [{"at": "3s", "do": {"host_down": {"node": "a", "lasts": "200s"}}},
-                         {"at": "8s", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}},
-                         {"at": "9s", "do": {"point": {"name": "db", "to": "b"}}}],
-            "phases": {"faults_until": "204s", "load_until": "204s"}}"#,
-    );
-    let outage = lab.json(&["run", "s.json"]).1["outages"][0].to_string();
-    assert!(outage.contains("kept its connection to a, although db"));
-    assert!(!outage.contains("found no cause"), "{outage}");
 }
 
 #[test]

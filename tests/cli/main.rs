@@ -36,6 +36,7 @@ mod serve;
 mod shards;
 mod since;
 mod skipped;
+mod snapshots;
 mod spellings;
 mod states;
 mod stories;
