@@ -1,0 +1,258 @@
+# Runs Rebound in a workflow of GitHub Actions; docs/reference/ci-formats.md explains it,
+# docs/examples/rebound.yml is a workflow to copy. Nothing is uploaded from here.
+#
+# What a caller hands in reaches the scripts as environment variables, never as text of theirs:
+# a value such as $(command) stays a value.
+name: Rebound
+description: Simulates Valkey failovers and says what does not hold, as JUnit XML, SARIF, a page, annotations and a summary.
+
+branding:
+  icon: repeat
+  color: blue
+
+inputs:
+  command:
+    description: "check (regression seeds and expectations), sweep (one scenario over many seeds) or audit (a build of the server)"
+    default: check
+  scenarios:
+    description: "check: the folder with the scenarios and regressions.json"
+    default: scenarios
+  seeds-per-scenario:
+    description: "check: seeds that each expectation is tried with; empty for Rebound's own choice"
+    default: ""
+  scenario:
+    description: "sweep: the scenario's file; audit: a scenario to search instead of all setups"
+    default: ""
+  seeds:
+    description: "sweep, audit: the seeds A..B, from A up to but not including B"
+    default: ""
+  behaviour:
+    description: "sweep: whose rules nodes follow, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
+    default: ""
+  server:
+    description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
+    default: ""
+  program:
+    description: "check, sweep: a command to run in virtual time in place of the scenario's clients"
+    default: ""
+  programs:
+    description: "check, sweep: GROUP=COMMAND for each client group that a program replaces, one per line"
+    default: ""
+  options:
+    description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
+    default: ""
+  baseline:
+    description: "audit: the build to compare the server with; empty to report only broken guarantees"
+    default: ""
+  diff:
+    description: "audit: the patch as a unified diff, to report which of its lines were reached"
+    default: ""
+  max-time:
+    description: "sweep, audit: stop after so much time, such as 10m; empty for no limit, or 10m in an audit without seeds"
+    default: ""
+  jobs:
+    description: "Threads; empty for as many as the machine has"
+    default: ""
+  binary:
+    description: "A built rebound: a path from the workspace, or a name that PATH knows; empty to build it with cargo"
+    default: ""
+  working-directory:
+    description: "The folder to run in, from the workspace; paths above and below are seen from there"
+    default: "."
+  junit:
+    description: "Where to write JUnit XML; empty for nowhere"
+    default: rebound-junit.xml
+  sarif:
+    description: "Where to write SARIF; empty for nowhere"
+    default: rebound.sarif
+  html:
+    description: "Where to write the results as a page; empty for nowhere"
+    default: rebound.html
+  summary:
+    description: "Whether to add to the step's summary: true or false"
+    default: "true"
+  annotations:
+    description: "Whether to annotate what is not in order: true or false"
+    default: "true"
+
+outputs:
+  exit-code:
+    description: "Rebound's exit code; the step fails if it is not 0"
+    value: ${{ steps.run.outputs.exit-code || steps.inputs.outputs.exit-code }}
+
+runs:
+  using: composite
+  steps:
+    # Before anything is built, which takes minutes.
+    - name: Look at the inputs
+      id: inputs
+      shell: bash
+      env:
+        COMMAND: ${{ inputs.command }}
+        SCENARIO: ${{ inputs.scenario }}
+        SEEDS: ${{ inputs.seeds }}
+        SERVER: ${{ inputs.server }}
+        PROGRAM: ${{ inputs.program }}
+        PROGRAMS: ${{ inputs.programs }}
+        BASELINE: ${{ inputs.baseline }}
+        DIFF: ${{ inputs.diff }}
+        BEHAVIOUR: ${{ inputs.behaviour }}
+        MAX_TIME: ${{ inputs.max-time }}
+        SCENARIOS: ${{ inputs.scenarios }}
+        SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
+        SUMMARY: ${{ inputs.summary }}
+        ANNOTATIONS: ${{ inputs.annotations }}
+      run: |
+        set -u
+        refuse() { # MESSAGE
+            echo "::error title=Rebound::$1"
+            echo "exit-code=2" >> "$GITHUB_OUTPUT"
+            exit 2
+        }
+        # Releases have accepted these inputs, so workflows that pass them must keep working.
+        unused() { # INPUT VALUE DEFAULT
+            if [ -n "$2" ] && [ "$2" != "$3" ]; then
+                echo "::warning title=Rebound::The input $1 has no effect on $COMMAND: remove it."
+            fi
+        }
+        switch() { # INPUT VALUE
+            case $2 in
+            true | false) ;;
+            *) refuse "The input $1 is neither true nor false." ;;
+            esac
+        }
+        switch summary "$SUMMARY"
+        switch annotations "$ANNOTATIONS"
+        if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF" ]; then
+            refuse "The inputs baseline and diff are for an audit: expected command: audit."
+        fi
+        case $COMMAND in
+        check)
+            if [ -n "$SCENARIO$SEEDS" ]; then
+                refuse "The inputs scenario and seeds are for a sweep: expected command: sweep."
+            fi
+            ;;
+        sweep)
+            if [ -z "$SCENARIO" ]; then
+                refuse "The input scenario is missing: a sweep is of a file, such as scenarios/a.json."
+            fi
+            if [ -z "$SEEDS" ]; then
+                refuse "The input seeds is missing: a sweep is over a range, such as 0..1000."
+            fi
+            ;;
+        audit)
+            if [ -z "$SERVER" ]; then
+                refuse "The input server is missing: an audit is of a build, such as src/valkey-server."
+            fi
+            if [ -n "$PROGRAM$PROGRAMS" ]; then
+                refuse "The inputs program and programs are for check and sweep: an audit has its own clients."
+            fi
+            if [ -n "$BEHAVIOUR" ]; then
+                refuse "The input behaviour is for a sweep: an audit runs the build in server."
+            fi
+            ;;
+        *) refuse "The input command is not check, sweep or audit." ;;
+        esac
+        if [ "$COMMAND" = check ]; then
+            unused behaviour "$BEHAVIOUR" ""
+            unused max-time "$MAX_TIME" ""
+        else
+            unused scenarios "$SCENARIOS" scenarios
+            unused seeds-per-scenario "$SEEDS_PER_SCENARIO" ""
+        fi
+
+    - name: Build Rebound
+      if: ${{ inputs.binary == '' }}
+      shell: bash
+      run: |
+        cargo build --release --locked \
+            --manifest-path "$GITHUB_ACTION_PATH/Cargo.toml" --target-dir "$GITHUB_ACTION_PATH/target"
+
+    - name: Run Rebound
+      id: run
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        COMMAND: ${{ inputs.command }}
+        SCENARIOS: ${{ inputs.scenarios }}
+        SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
+        SCENARIO: ${{ inputs.scenario }}
+        SEEDS: ${{ inputs.seeds }}
+        SERVER: ${{ inputs.server }}
+        PROGRAM: ${{ inputs.program }}
+        PROGRAMS: ${{ inputs.programs }}
+        BASELINE: ${{ inputs.baseline }}
+        DIFF: ${{ inputs.diff }}
+        BEHAVIOUR: ${{ inputs.behaviour }}
+        MAX_TIME: ${{ inputs.max-time }}
+        OPTIONS: ${{ inputs.options }}
+        JOBS: ${{ inputs.jobs }}
+        BINARY: ${{ inputs.binary }}
+        JUNIT: ${{ inputs.junit }}
+        SARIF: ${{ inputs.sarif }}
+        HTML: ${{ inputs.html }}
+        SUMMARY: ${{ inputs.summary }}
+        ANNOTATIONS: ${{ inputs.annotations }}
+      run: |
+        set -u
+        arguments=()
+        option() { # NAME VALUE
+            if [ -n "$2" ]; then arguments+=("$1=$2"); fi
+        }
+        switch() { # VALUE ARGUMENT
+            if [ "$1" = true ]; then arguments+=("$2"); fi
+        }
+        each_line() { # PREFIX LINES
+            local line
+            while read -r line; do
+                if [ -n "$line" ]; then arguments+=("$1$line"); fi
+            done <<< "$2"
+        }
+        case $BINARY in
+        "") BINARY=$GITHUB_ACTION_PATH/target/release/rebound ;;
+        /*) ;;
+        */*) BINARY=$GITHUB_WORKSPACE/$BINARY ;;
+        esac
+        for file in "$JUNIT" "$SARIF" "$HTML"; do
+            if [ -n "$file" ]; then mkdir -p -- "$(dirname -- "$file")"; fi
+        done
+        option --junit "$JUNIT"
+        option --sarif "$SARIF"
+        option --html "$HTML"
+        option --jobs "$JOBS"
+        each_line "" "$OPTIONS"
+        switch "$SUMMARY" "--summary=$GITHUB_STEP_SUMMARY"
+        switch "$ANNOTATIONS" --annotations
+        case $COMMAND in
+        check)
+            option --scenarios "$SCENARIOS"
+            option --server "$SERVER"
+            option --seeds-per-scenario "$SEEDS_PER_SCENARIO"
+            option --program "${PROGRAM:+clients=$PROGRAM}"
+            each_line --program= "$PROGRAMS"
+            ;;
+        sweep)
+            option --seeds "$SEEDS"
+            option --behaviour "$BEHAVIOUR"
+            option --program "${PROGRAM:+clients=$PROGRAM}"
+            each_line --program= "$PROGRAMS"
+            option --server "$SERVER"
+            option --max-time "$MAX_TIME"
+            # The page draws it.
+            if [ -n "$HTML" ]; then arguments+=(--detail); fi
+            # A scenario whose name begins with a dash is no option.
+            arguments+=(-- "$SCENARIO")
+            ;;
+        audit)
+            option --server "$SERVER"
+            option --baseline "$BASELINE"
+            option --diff "$DIFF"
+            option --seeds "$SEEDS"
+            option --max-time "$MAX_TIME"
+            if [ -n "$SCENARIO" ]; then arguments+=(-- "$SCENARIO"); fi
+            ;;
+        esac
+        code=0
+        "$BINARY" "$COMMAND" "${arguments[@]}" || code=$?
+        echo "exit-code=$code" >> "$GITHUB_OUTPUT"
+        exit "$code"
