@@ -17,7 +17,6 @@ mod attempts;
 mod client;
 mod cluster;
 mod failures;
-mod log_facts;
 mod origins;
 mod phases;
 mod reconfiguration;

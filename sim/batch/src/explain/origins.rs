@@ -51,7 +51,7 @@ pub(super) fn find(
         state.advance(
             last_instant,
             &mut &recorder.events[..],
-            &mut &recorder.log_facts[..],
+            &mut &recorder.annotations[..],
         );
         let bad = BadState {
             state,
@@ -99,7 +99,12 @@ impl BadState<'_> {
                 .filter(|_| is_about_shard)
                 .map(|id| plan.sentinel_host(id)),
         );
-        let (host, line, gives_reason) = self
+        let &super::refusals::LoggedComplaint {
+            host,
+            ref line,
+            gives_reason,
+            ..
+        } = self
             .refusals
             .last_complaint(&hosts, self.since, self.until)?;
         // Every replica of a dead primary logs that it cannot connect.

@@ -172,7 +172,7 @@ fn obstacle_segments(
 
     let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
     times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
-    times.extend(recorder.log_facts.iter().map(|(at, _)| *at));
+    times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
     times.retain(|at| (first..outage.until).contains(at));
     times.sort_unstable();
     times.dedup();
@@ -184,7 +184,7 @@ fn obstacle_segments(
     let mut state = DeploymentState::new(plan);
     let (mut events, mut changes) = (&recorder.events[..], changes);
 
-    let mut facts = &recorder.log_facts[..];
+    let mut facts = &recorder.annotations[..];
     let (mut servers, mut able_since) = (state.servers_of(client.requests), Time::ZERO);
     let mut segments: Vec<Segment> = Vec::new();
     for now in times {

@@ -8,10 +8,9 @@ use rebound_sim::client::{ClientEvent, ClientId, PendingCommandInfo, WaitReason}
 use rebound_sim::dns::DnsAnswer;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{ClientOutage, Event, Record, Sink, TraceLevel};
+use rebound_sim::trace::{Annotation, ClientOutage, Event, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{Addr, Gate, GateVerdict, HashSlot, Message, NodeId, ServerEvent};
 
-use super::log_facts::{LogFact, TimedLogFact};
 use super::refusals::Refusals;
 use super::traffic::{IssuedCommand, TrafficDecoder, TrafficEvent, observing_host};
 
@@ -87,7 +86,7 @@ pub(super) struct OutageRecorder<'a> {
     pub(super) events: Vec<Record>,
     pub(super) clients: BTreeMap<ClientId, ClientHistory>,
     pub(super) refusals: Refusals,
-    pub(super) log_facts: Vec<TimedLogFact>,
+    pub(super) annotations: Vec<(Time, HostId, Annotation)>,
     /// By node: the gate that has stopped the last write of any client.
     write_gates: Vec<Option<Gate>>,
 }
@@ -111,7 +110,7 @@ impl<'a> OutageRecorder<'a> {
             events: Vec::new(),
             clients,
             refusals: Refusals::default(),
-            log_facts: Vec::new(),
+            annotations: Vec::new(),
             write_gates: vec![None; plan.nodes.len()],
         }
     }
@@ -183,17 +182,16 @@ impl Sink for OutageRecorder<'_> {
         }
     }
 
-    fn log(&mut self, at: Time, host: HostId, line: &str) {
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
         if host.0 < self.plan.servers() {
-            self.refusals.observe_log(at, host, line);
-            self.log_facts
-                .extend(LogFact::parse(self.plan, host, line).map(|fact| (at, fact)));
-        }
-    }
-
-    fn looked_up(&mut self, at: Time, host: HostId, name: Addr, answer: Option<&DnsAnswer>) {
-        if let Some(history) = self.history_at(host) {
-            history.push(at, ClientChange::Lookup(name, answer.cloned()));
+            self.refusals.annotate(at, host, annotation);
+            if !matches!(annotation, Annotation::Complaint { .. }) {
+                self.annotations.push((at, host, annotation.clone()));
+            }
+        } else if let (Some(history), Annotation::Lookup(name, answer)) =
+            (self.history_at(host), annotation)
+        {
+            history.push(at, ClientChange::Lookup(*name, answer.clone()));
         }
     }
 

@@ -5,41 +5,11 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Event, Record};
+use rebound_sim::trace::{Annotation, Event, Record};
 use rebound_sim::valkey::{CommandKind, ErrorKind, LinkState, Message, NodeId, Reply, ServerEvent};
 
 /// The most distinct lines that are kept of one process.
 const MAX_LINES: usize = 64;
-
-/// Parts of log lines that give the reason for a refusal.
-const REASONS: &[&str] = &[
-    "NOAUTH",
-    "WRONGPASS",
-    "NOPERM",
-    "DENIED",
-    "NOMASTERLINK",
-    "MISCONF",
-    "-ERR",
-    "-LOADING",
-    "Unable to AUTH",
-    "Failed to resolve",
-    "Can't handle RDB",
-    "output buffer limits",
-    "No space left",
-    "Permission denied",
-    "Read-only file system",
-    "Failover auth denied",
-];
-
-/// Parts of log lines that report only a failure.
-const SYMPTOMS: &[&str] = &[
-    "Unable to",
-    "unable to",
-    "Timeout",
-    "timedout",
-    "Error condition",
-    "Failed",
-];
 
 /// A replica's attempts to sync with one node, since its link was last up.
 #[derive(Copy, Clone, Debug, Default)]
@@ -53,15 +23,24 @@ pub(super) struct SyncAttempts {
     is_current_rejected: bool,
 }
 
+/// An [`Annotation::Complaint`], with the last time at which it was logged.
+#[derive(Clone)]
+pub(super) struct LoggedComplaint {
+    at: Time,
+    pub(super) host: HostId,
+    pub(super) line: String,
+    pub(super) gives_reason: bool,
+}
+
 /// The refusals of a run.
 #[derive(Default)]
 pub(super) struct Refusals {
     /// By the hosts of the replica and its primary.
     syncs: BTreeMap<(HostId, HostId), SyncAttempts>,
-    /// By host: its distinct complaints, each with the last time at which it was logged.
-    complaints: BTreeMap<HostId, Vec<(Time, String)>>,
-    /// The resolver's notes of changed answers, without their frame.
-    lookups: Vec<(Time, HostId, String)>,
+    /// By host: its distinct complaints.
+    complaints: BTreeMap<HostId, Vec<LoggedComplaint>>,
+    /// The names whose outcome has changed, with `true` for those that no longer exist.
+    lookups: Vec<(Time, HostId, String, bool)>,
 }
 
 impl Refusals {
@@ -114,21 +93,24 @@ impl Refusals {
         }
     }
 
-    /// Takes a line of a server's or a Sentinel's log. Rebound's own notes and the servers'
-    /// "(Non critical)" lines are no complaints.
-    pub(super) fn observe_log(&mut self, at: Time, host: HostId, line: &str) {
-        if let Some(note) = line
-            .strip_prefix("(DNS: ")
-            .and_then(|rest| rest.strip_suffix(')'))
-        {
-            self.lookups.push((at, host, note.to_owned()));
-        } else if !line.starts_with('(') && (has_any(line, REASONS) || has_any(line, SYMPTOMS)) {
+    pub(super) fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        if let Annotation::LookupChanged(name, answer) = annotation {
+            let is_missing = answer
+                .as_ref()
+                .is_some_and(|answer| answer.addresses.is_empty());
+            self.lookups.push((at, host, name.clone(), is_missing));
+        } else if let Annotation::Complaint { line, gives_reason } = annotation {
             let lines = self.complaints.entry(host).or_default();
-            lines.retain(|(_, earlier)| earlier != line);
+            lines.retain(|earlier| earlier.line != *line);
             if lines.len() == MAX_LINES {
                 lines.remove(0);
             }
-            lines.push((at, line.to_owned()));
+            lines.push(LoggedComplaint {
+                at,
+                host,
+                line: line.clone(),
+                gives_reason: *gives_reason,
+            });
         }
     }
 
@@ -142,40 +124,24 @@ impl Refusals {
         self.syncs.get(&path).copied().unwrap_or_default()
     }
 
-    /// Returns the last complaint of one of `hosts` in a period. One that gives a reason is preferred,
-    /// and comes with `true`.
+    /// Returns the last complaint of one of `hosts` in a period. One that gives a reason is preferred.
     pub(super) fn last_complaint(
         &self,
         hosts: &[HostId],
         since: Time,
         until: Time,
-    ) -> Option<(HostId, &str, bool)> {
-        let logs = self
-            .complaints
-            .iter()
-            .filter(|(host, _)| hosts.contains(host));
-        let lines = logs
-            .flat_map(|(host, lines)| lines.iter().map(|(at, line)| (*at, *host, line.as_str())));
-        let within = lines.filter(|(at, ..)| (since..=until).contains(at));
-        let (_, host, line) = within.max_by_key(|(at, _, line)| (has_any(line, REASONS), *at))?;
-        Some((host, line, has_any(line, REASONS)))
+    ) -> Option<&LoggedComplaint> {
+        (self.complaints.values().flatten())
+            .filter(|logged| hosts.contains(&logged.host) && (since..=until).contains(&logged.at))
+            .max_by_key(|logged| (logged.gives_reason, logged.at))
     }
 
     /// Returns whether the last lookup of `name` by `host` up to `time` found no record.
     pub(super) fn lacked_record(&self, host: HostId, name: &str, time: Time) -> bool {
-        let notes = self
-            .lookups
-            .iter()
-            .rev()
-            .filter(|(at, asker, _)| *at <= time && *asker == host);
-        let mut outcomes =
-            notes.filter_map(|(.., note)| note.strip_prefix(name)?.strip_prefix(' '));
-        outcomes.next() == Some("does not exist")
+        (self.lookups.iter())
+            .rfind(|(at, asker, asked, _)| *at <= time && *asker == host && asked == name)
+            .is_some_and(|(.., is_missing)| *is_missing)
     }
-}
-
-fn has_any(line: &str, parts: &[&str]) -> bool {
-    parts.iter().any(|part| line.contains(part))
 }
 
 impl SyncAttempts {

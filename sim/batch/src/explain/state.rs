@@ -6,16 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::results::ReadOrWrite;
-use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::scenario::{HostRole, NodePlan, Plan};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
-use rebound_sim::trace::{Event, FaultKind, Record};
+use rebound_sim::trace::{Annotation, Event, FaultKind, Record};
 use rebound_sim::valkey::{
     Addr, AddressBook, ClusterEvent, ClusterHealth, CommandKind, FailoverState, Gate, LinkState,
     NodeId, ProcessEvent, Reply, Role, ServerEvent,
 };
 
 use super::cluster::ElectionState;
-use super::log_facts::{LogFact, TimedLogFact};
 use super::reconfiguration::ReplicaOfSender;
 use super::recording::closed_gate;
 use super::sentinel::SentinelState;
@@ -228,14 +227,14 @@ impl<'a> DeploymentState<'a> {
         &mut self,
         now: Time,
         events: &mut &[Record],
-        facts: &mut &[TimedLogFact],
+        facts: &mut &[(Time, HostId, Annotation)],
     ) -> bool {
         let before = events.len() + facts.len();
         loop {
             let event = events.first().filter(|record| record.at <= now);
             let limit = event.map_or(now, |record| record.at);
-            if let Some((at, fact)) = facts.first().filter(|(at, _)| *at <= limit) {
-                self.apply_log_fact(*at, fact);
+            if let Some((at, host, fact)) = facts.first().filter(|(at, ..)| *at <= limit) {
+                self.annotate(*at, *host, fact);
                 *facts = &facts[1..];
             } else if let Some(record) = event {
                 self.apply(record);
@@ -246,23 +245,24 @@ impl<'a> DeploymentState<'a> {
         }
     }
 
-    fn apply_log_fact(&mut self, at: Time, fact: &LogFact) {
-        match fact {
-            LogFact::RefusedSentinel(host, error) => {
-                // NOAUTH follows a failed login, whose own error says more.
-                if !error.starts_with("NOAUTH") || !self.sentinel_refusals.contains_key(host) {
-                    self.sentinel_refusals.insert(*host, error.clone());
-                }
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        match (self.plan.names().role(host), annotation) {
+            // NOAUTH follows a failed login, whose own error says more.
+            (_, Annotation::RefusedSentinel(_, error))
+                if !error.starts_with("NOAUTH") || !self.sentinel_refusals.contains_key(&host) =>
+            {
+                self.sentinel_refusals.insert(host, error.clone());
             }
-            LogFact::Monitors(by, node) => {
-                self.apply_sentinel_event(at, *by, SentinelEvent::Monitor, InstanceId::Node(*node))
+            (HostRole::Sentinel(by), Annotation::Monitors(node)) => {
+                self.apply_sentinel_event(at, by, SentinelEvent::Monitor, InstanceId::Node(*node));
             }
-            LogFact::UnansweredLookup(by) => {
-                self.sentinels[usize::from(by.0)].record_unanswered_lookup()
+            (HostRole::Sentinel(by), Annotation::LookupChanged(_, None)) => {
+                self.sentinels[usize::from(by.0)].record_unanswered_lookup();
             }
-            LogFact::WaitsToShutDown(node) => {
-                self.nodes[usize::from(node.0)].is_shutting_down = true
+            (HostRole::Node(node), Annotation::WaitsToShutDown) => {
+                self.nodes[usize::from(node.0)].is_shutting_down = true;
             }
+            _ => {}
         }
     }
 

@@ -12,12 +12,14 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
-use rebound_scenario::scenario::{DnsFault, DnsTarget, Plan, truncate};
+use rebound_scenario::scenario::{DnsFault, DnsTarget, Plan};
 use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
 pub use self::programs::{command_line_host_ip, program_ip};
 use self::wire::DnsQuestion;
+use crate::trace::Annotation;
+pub use rebound_diagnosis::events::DnsAnswer;
 
 /// Returns the IP address by which real servers know an entry of the plan's address book.
 ///
@@ -28,17 +30,6 @@ pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
         [0, low @ 0..254] => Ipv4Addr::new(192, 0, 2, low + 1),
         [high, low] => Ipv4Addr::new(198, 18, high, low),
     }
-}
-
-/// The resolver's reply to one query.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DnsAnswer {
-    /// Empty if the name does not exist.
-    pub addresses: Vec<Addr>,
-    /// The time until the answer leaves the resolver's cache.
-    pub ttl: Duration,
-    /// The time until the answer arrives.
-    pub latency: Duration,
 }
 
 /// The changes of one property of several subjects, oldest first.
@@ -67,9 +58,9 @@ pub struct DnsResolver {
     /// The number of answers for each record, by which its addresses rotate.
     answer_counts: BTreeMap<usize, usize>,
     /// The outcome that each host last had for each name.
-    outcomes: BTreeMap<(HostId, String), String>,
+    outcomes: BTreeMap<(HostId, String), Option<DnsAnswer>>,
     /// The lines for the story that the world has not taken yet.
-    notes: Vec<(HostId, String)>,
+    notes: Vec<(HostId, Annotation)>,
 }
 
 impl DnsResolver {
@@ -113,8 +104,8 @@ impl DnsResolver {
         }
     }
 
-    /// Returns a line for each lookup whose outcome differed from that host's previous one.
-    pub(crate) fn take_notes(&mut self) -> Vec<(HostId, String)> {
+    /// Returns an annotation for each lookup whose outcome differed from that host's previous one.
+    pub(crate) fn take_notes(&mut self) -> Vec<(HostId, Annotation)> {
         std::mem::take(&mut self.notes)
     }
 
@@ -231,35 +222,22 @@ impl DnsResolver {
     }
 
     fn note_outcome(&mut self, host: HostId, name: &str, answer: Option<&DnsAnswer>) {
-        let outcome = self.describe(answer);
+        // The time to live counts down, which is no change of the outcome.
+        let without_ttl = |answer| DnsAnswer {
+            ttl: Duration::ZERO,
+            ..answer
+        };
+        let outcome = answer.cloned().map(without_ttl);
         let previous = self
             .outcomes
             .insert((host, name.to_owned()), outcome.clone());
         let expected = previous.or_else(|| {
             let initial = self.initial_answer(name);
-            (!initial.addresses.is_empty()).then(|| self.describe(Some(&initial)))
+            (!initial.addresses.is_empty()).then(|| Some(without_ttl(initial)))
         });
         if expected.as_ref() != Some(&outcome) {
-            let line = format!("(DNS: {} {outcome})", truncate(name, 100));
-            self.notes.push((host, line));
-        }
-    }
-
-    fn describe(&self, answer: Option<&DnsAnswer>) -> String {
-        let Some(answer) = answer else {
-            return "gets no answer, because the resolver is down".to_owned();
-        };
-        let host = |address: &Addr| self.plan.addresses.entry(*address).host.as_str();
-        let hosts: Vec<&str> = answer.addresses.iter().map(host).collect();
-        let result = if hosts.is_empty() {
-            "does not exist".to_owned()
-        } else {
-            format!("resolves to the address {}", hosts.join(", "))
-        };
-        if answer.latency == Duration::ZERO {
-            result
-        } else {
-            format!("{result}; the answer takes {}", answer.latency)
+            self.notes
+                .push((host, Annotation::LookupChanged(name.to_owned(), outcome)));
         }
     }
 }

@@ -29,7 +29,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId, TcpKeepalive};
 
 use crate::dns::DnsResolver;
 use crate::inspection::{InspectedNodeState, RawCommandReply};
-use crate::trace::{Event, ServerCoverage};
+use crate::trace::{Annotation, Event, ServerCoverage};
 use rebound_scenario::results::{Cause, FindingDetail};
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::{DiskFault, Plan, Trigger};
@@ -316,6 +316,9 @@ pub enum Effect {
     /// Like [`Effect::Violation`], with facts that are more specific than the cause.
     #[doc(hidden)]
     DetailedViolation(Cause, String, Vec<FindingDetail>),
+    /// Add an annotation to the trace.
+    #[doc(hidden)]
+    Annotate(Annotation),
 }
 
 /// A node at the end of a run.

@@ -4,7 +4,7 @@ use rebound_engine::{MAX_RECORD_BYTES, Time, TraceHashable};
 use rebound_net::HostId;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
-use super::event::Event;
+use super::Event;
 use rebound_client::{self as client, ClientId};
 use rebound_server::valkey::{self, Message, NodeId};
 

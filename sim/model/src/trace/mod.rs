@@ -1,168 +1,22 @@
 //! The trace of a run: a stream of small events that is hashed as it is produced.
 
-mod event;
-mod exchange;
 mod hash;
 mod tape;
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use crate::dns::DnsAnswer;
 use rebound_client::{Client, ClientId, ConnSlot, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_scenario::results::{Cause, Finding, ReadOrWrite, TimeBins};
-use rebound_server::valkey::{Addr, Message, NodeId};
 
 #[doc(hidden)]
 pub use crate::compat::trace::*;
-pub use event::{Event, FaultKind, Record};
-#[doc(hidden)]
-pub use exchange::{CommandExchange, ExchangeOutcome, RecordedReply};
 pub use hash::TraceHasher;
+#[doc(hidden)]
+pub use rebound_diagnosis::events::{Annotation, CommandExchange, ExchangeOutcome, RecordedReply};
+pub use rebound_diagnosis::events::{
+    ClientOutage, Event, FaultKind, LostWritesByTime, NoTrace, OutgoingMessage, Record,
+    ServerCoverage, Sink, TraceLevel,
+};
 pub(crate) use tape::TraceTape;
-
-/// The lost writes of a run, counted by the time of their acknowledgement.
-pub type LostWritesByTime = TimeBins<256>;
-
-/// A message at the moment when it is sent.
-pub type OutgoingMessage = rebound_net::OutgoingMessage<Message>;
-
-/// The level of detail that a [`Sink`] receives. It is read once per run.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TraceLevel {
-    /// No records. Tracing then costs nothing.
-    Nothing,
-    /// All records.
-    Records,
-    /// All records, and each message when it is sent. Sends are not part of the trace hash, which
-    /// covers deliveries.
-    Sendings,
-}
-
-/// The parts of real servers that one run has used.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct ServerCoverage {
-    /// The IDs of the watched source lines that it has reached.
-    pub lines: BTreeSet<u32>,
-    /// The commands of the operator and of `exercise`, in the order in which they were sent.
-    #[doc(hidden)]
-    pub exchanges: Vec<CommandExchange>,
-    /// The server's write commands in upper case, each with whether `exercise` has run it without
-    /// an error. Empty if the scenario has no such step.
-    pub write_commands: BTreeMap<String, bool>,
-    /// The last turn in which each changed line ran, by its ID. Empty unless the plan asks for it.
-    #[doc(hidden)]
-    pub last_hits: BTreeMap<u32, (Time, HostId)>,
-    /// The causes that only some runs can show, and that this run was judged for.
-    #[doc(hidden)]
-    pub judged_causes: BTreeSet<Cause>,
-}
-
-/// A period in which a client's reads or writes went unserved.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct ClientOutage {
-    /// The client.
-    pub client: ClientId,
-    /// The kind of commands.
-    pub kind: ReadOrWrite,
-    /// The node that owned the commands' shard at the start of the run, if that is known.
-    pub shard: Option<NodeId>,
-    /// The time at which the first unserved command was issued.
-    pub since: Time,
-    /// The time at which a command was served again, or else the end of the run.
-    pub until: Time,
-    /// `false` if no command was served again.
-    pub has_ended: bool,
-}
-
-impl ClientOutage {
-    /// Describes an outage of a real client.
-    #[doc(hidden)]
-    pub fn new(
-        client: ClientId,
-        kind: ReadOrWrite,
-        shard: Option<NodeId>,
-        [since, until]: [Time; 2],
-        has_ended: bool,
-    ) -> ClientOutage {
-        ClientOutage {
-            client,
-            kind,
-            shard,
-            since,
-            until,
-            has_ended,
-        }
-    }
-}
-
-/// Receives the records of a run.
-pub trait Sink {
-    /// Returns the level of detail to receive.
-    fn wants(&self) -> TraceLevel {
-        TraceLevel::Records
-    }
-
-    /// Returns how many findings per cause the report keeps in full. All findings are counted.
-    fn findings(&self) -> u64 {
-        Finding::KEPT_PER_CAUSE
-    }
-
-    /// Receives one record.
-    fn record(&mut self, record: &Record);
-
-    /// Receives a message as it is sent, at the level [`TraceLevel::Sendings`].
-    fn sent(&mut self, _: &OutgoingMessage) {}
-
-    /// Receives a line of a real server's log, as raw text. For the host of a program, the line says
-    /// what the program does, such as `prints: done`.
-    fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
-
-    /// Receives a modelled client's DNS lookup, and its answer if one comes.
-    #[doc(hidden)]
-    fn looked_up(&mut self, _at: Time, _host: HostId, _name: Addr, _answer: Option<&DnsAnswer>) {}
-
-    /// Receives the real client's connection whose dial, or its outcome, is the next record.
-    #[doc(hidden)]
-    fn external_connection(&mut self, _slot: ConnSlot) {}
-
-    /// Returns the bytes that the sink charges to the run's memory budget.
-    #[doc(hidden)]
-    fn memory(&self) -> u64 {
-        0
-    }
-
-    /// Receives the index of a timeline step when it is due.
-    fn step(&mut self, _at: Time, _index: usize) {}
-
-    /// Receives the coverage of a run on real servers, once at its end and at every level of detail.
-    fn server_coverage(&mut self, _: &ServerCoverage) {}
-
-    /// Receives a modelled client's open commands after each of its inputs, at the level
-    /// [`TraceLevel::Records`].
-    fn open_commands(
-        &mut self,
-        _at: Time,
-        _client: ClientId,
-        _commands: &mut dyn Iterator<Item = PendingCommandInfo>,
-    ) {
-    }
-
-    /// Receives each client's longest outage of each kind, once at the end of a run and at every
-    /// level of detail.
-    fn outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
-
-    /// Receives the number of lost writes by the time of their acknowledgement, once at the end of
-    /// a run and at every level of detail.
-    fn lost_writes(&mut self, _: &LostWritesByTime) {}
-
-    /// Receives the final checks' additions to [`ServerCoverage::judged_causes`].
-    #[doc(hidden)]
-    fn judged_causes(&mut self, _: &[Cause]) {}
-}
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
 pub(crate) struct SinkWithTraceLevel<'a> {
@@ -229,14 +83,8 @@ impl<'a> SinkWithTraceLevel<'a> {
         self.sink.memory()
     }
 
-    pub(crate) fn looked_up(
-        &mut self,
-        at: Time,
-        host: HostId,
-        name: Addr,
-        answer: Option<&DnsAnswer>,
-    ) {
-        self.sink.looked_up(at, host, name, answer);
+    pub(crate) fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        self.sink.annotate(at, host, annotation);
     }
 
     pub(crate) fn log(&mut self, at: Time, host: HostId, line: &str) {
@@ -255,24 +103,5 @@ impl<'a> SinkWithTraceLevel<'a> {
 
     pub(crate) fn sent(&mut self, sending: &OutgoingMessage) {
         self.sink.sent(sending);
-    }
-}
-
-/// A sink that discards the trace.
-#[derive(Debug, Default)]
-pub struct NoTrace;
-
-impl Sink for NoTrace {
-    fn wants(&self) -> TraceLevel {
-        TraceLevel::Nothing
-    }
-
-    fn record(&mut self, _: &Record) {}
-}
-
-/// Collects the whole trace.
-impl Sink for Vec<Record> {
-    fn record(&mut self, record: &Record) {
-        self.push(*record);
     }
 }

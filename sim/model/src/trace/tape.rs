@@ -7,11 +7,10 @@
 use rebound_client::{ClientId, ConnSlot, PendingCommandInfo};
 use rebound_engine::{MAX_RECORD_BYTES, PackedRows, Time, TraceHashable, memory};
 use rebound_net::{HostId, TcpEvent};
-use rebound_server::valkey::{Addr, Command, Message, Reply, Request, RequestTag, ServerEvent};
+use rebound_server::valkey::{Command, Message, Reply, Request, RequestTag, ServerEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
-use crate::dns::DnsAnswer;
+use super::{Annotation, Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
 
 /// The size of the table of recent shapes. A miss only stores a shape a second time.
 const CACHED_SHAPES: usize = 1 << 14;
@@ -24,7 +23,7 @@ const SENT_ROW: u64 = 1;
 #[derive(Debug)]
 enum SinkCall {
     Log(Time, HostId, Box<str>),
-    LookedUp(Time, HostId, Addr, Option<Box<DnsAnswer>>),
+    Annotation(Time, HostId, Box<Annotation>),
     Step(Time, usize),
     OpenCommands(Time, ClientId, Box<[PendingCommandInfo]>),
     ExternalConnection(ConnSlot),
@@ -170,9 +169,7 @@ impl SinkCall {
     fn repeat(&self, sink: &mut dyn Sink) {
         match self {
             SinkCall::Log(at, host, line) => sink.log(*at, *host, line),
-            SinkCall::LookedUp(at, host, name, answer) => {
-                sink.looked_up(*at, *host, *name, answer.as_deref());
-            }
+            SinkCall::Annotation(at, host, annotation) => sink.annotate(*at, *host, annotation),
             SinkCall::Step(at, index) => sink.step(*at, *index),
             SinkCall::OpenCommands(at, client, commands) => {
                 sink.open_commands(*at, *client, &mut commands.iter().copied());
@@ -224,13 +221,8 @@ impl Sink for TraceTape {
         self.push_call(SinkCall::Log(at, host, line.into()));
     }
 
-    fn looked_up(&mut self, at: Time, host: HostId, name: Addr, answer: Option<&DnsAnswer>) {
-        self.push_call(SinkCall::LookedUp(
-            at,
-            host,
-            name,
-            answer.cloned().map(Box::new),
-        ));
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        self.push_call(SinkCall::Annotation(at, host, Box::new(annotation.clone())));
     }
 
     fn step(&mut self, at: Time, index: usize) {

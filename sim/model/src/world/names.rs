@@ -3,6 +3,7 @@
 //! Repointing a name affects only new connections.
 
 use super::{ActiveRun, Scheduler};
+use crate::trace::Annotation;
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
 use rebound_net::{ConnId, HostId};
@@ -65,7 +66,8 @@ impl ActiveRun<'_> {
         if let Some(record) = dns.record_at(address) {
             let name = &dns.records[record].name;
             let answer = resolver.look_up(at, from, name);
-            self.sink.looked_up(at, from, address, answer.as_ref());
+            self.sink
+                .annotate(at, from, &Annotation::Lookup(address, answer.clone()));
             is_answered = answer.is_some();
             let answer = answer.unwrap_or_default();
             is_resolved = !answer.addresses.is_empty();
@@ -87,9 +89,8 @@ impl ActiveRun<'_> {
 
     /// Adds the lookups whose outcome has changed to the trace.
     pub(super) fn log_dns_notes(&mut self, now: Time) {
-        for (host, text) in self.state.resolver.take_notes() {
-            self.state.recorder.hash.absorb_log(now, host, &text);
-            self.sink.log(now, host, &text);
+        for (host, annotation) in self.state.resolver.take_notes() {
+            self.annotate(now, host, &annotation);
         }
     }
 

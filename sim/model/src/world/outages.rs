@@ -87,13 +87,14 @@ impl ClientOutageTracker {
         kind: ReadOrWrite,
     ) -> Option<ClientOutage> {
         let longest = self.longest;
-        (longest.length > Duration::ZERO).then(|| ClientOutage {
-            client,
-            kind,
-            shard: longest.shard,
-            since: longest.since,
-            until: longest.since + longest.length,
-            has_ended: longest.has_ended,
+        (longest.length > Duration::ZERO).then(|| {
+            ClientOutage::new(
+                client,
+                kind,
+                longest.shard,
+                [longest.since, longest.since + longest.length],
+                longest.has_ended,
+            )
         })
     }
 

@@ -13,13 +13,14 @@ use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    Addr, ExternalRequestId, Message, NodeId, Request, RequestTag, ServerEvent,
+    ExternalRequestId, Message, NodeId, Request, RequestTag, ServerEvent,
 };
 
 use super::recorder::TraceRecorder;
-use crate::dns::DnsAnswer;
 use crate::observed::{ObservedCommands, ObservedRun};
-use crate::trace::{Event, OutgoingMessage, Record, ServerCoverage, Sink, SinkWithTraceLevel};
+use crate::trace::{
+    Annotation, Event, OutgoingMessage, Record, ServerCoverage, Sink, SinkWithTraceLevel,
+};
 
 /// Resets `recorder`, and passes the whole run to it and to `sink`.
 pub(super) fn play<'a>(
@@ -200,11 +201,11 @@ impl Sink for TracePlayback<'_> {
         self.sink.log(at, self.first_host_of(host), line);
     }
 
-    fn looked_up(&mut self, at: Time, host: HostId, name: Addr, answer: Option<&DnsAnswer>) {
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
         self.advance(at, Some(host));
         // A machine's resolver serves all of its clients.
         for host in self.hosts_of(host).map(HostId) {
-            self.sink.looked_up(at, host, name, answer);
+            self.sink.annotate(at, host, annotation);
         }
     }
 

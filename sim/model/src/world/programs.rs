@@ -10,6 +10,7 @@ use super::faults::FaultUndo;
 use super::steps::TimelineStepProblem;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::check::RawFinding;
+use crate::trace::Annotation;
 
 /// The number of seeds that a program's machine can have.
 const MACHINE_SEEDS: u64 = 1 << 32;
@@ -162,8 +163,8 @@ impl ActiveRun<'_> {
         };
         if query.asks_for_ipv4 {
             if let Some(address) = query.address {
-                let answer = query.response.as_ref().map(|(answer, _)| answer);
-                self.sink.looked_up(now, host, address, answer);
+                let answer = query.response.as_ref().map(|(answer, _)| answer.clone());
+                self.annotate(now, host, &Annotation::Lookup(address, answer));
             } else if !query.is_known {
                 self.control_program(program, ProgramInput::UnknownName(query.name), sched);
             }

@@ -516,6 +516,7 @@ impl ActiveRun<'_> {
                 }
                 self.sink.log(now, host, &text);
             }
+            Effect::Annotate(annotation) => self.annotate(now, self.host_of(process), &annotation),
             Effect::Trigger(trigger) => self.fire_trigger(trigger, sched),
             Effect::Crashed(_) | Effect::Violation(..) | Effect::DetailedViolation(..) => {
                 if let Some(found) = to_finding(effect, now) {

@@ -5,15 +5,17 @@
 
 use std::sync::Arc;
 
+use super::ActiveRun;
 use super::client_metrics::ClientMetrics;
 use super::counters::RunCounters;
 use super::steps::TimelineStepTracker;
 use super::warm_up::ClientStartBarrier;
 use crate::check::{Checks, EventKind};
-use crate::trace::{Event, SinkWithTraceLevel, TraceHasher};
+use crate::trace::{Annotation, Event, SinkWithTraceLevel, TraceHasher};
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult};
+use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
-use rebound_net::TcpEvent;
+use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Message, MgetValueTable, NodeId, ServerEvent};
 
@@ -162,5 +164,16 @@ impl TraceRecorder {
     fn publish(&mut self, sink: &mut SinkWithTraceLevel<'_>, now: Time, event: &Event) {
         sink.record(now, event);
         self.checks.observe(now, event);
+    }
+}
+
+impl ActiveRun<'_> {
+    /// Passes an annotation to the sink. Its line, if it has one, goes to the log and the hash.
+    pub(super) fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
+        self.sink.annotate(now, host, annotation);
+        if let Some(line) = Wording(&self.state.plan).annotation(annotation) {
+            self.state.recorder.hash.absorb_log(now, host, &line);
+            self.sink.log(now, host, &line);
+        }
     }
 }

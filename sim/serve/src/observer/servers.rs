@@ -6,13 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::ConnSlot;
-use rebound_sim::dns::DnsAnswer;
 use rebound_sim::observed::UnjudgedRun;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Event, FaultKind, Record, Sink};
-use rebound_sim::valkey::{
-    Addr, CommandKind, ExternalRequestId, GateVerdict, NodeId, Role, ServerEvent,
-};
+use rebound_sim::trace::{Annotation, Event, FaultKind, Record, Sink};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, GateVerdict, NodeId, Role, ServerEvent};
 
 use super::{ConnectionCloseCause, TrafficObserver};
 
@@ -129,9 +126,12 @@ impl Sink for ServerEndReader<'_> {
         }
     }
 
-    fn looked_up(&mut self, at: Time, host: HostId, _name: Addr, answer: Option<&DnsAnswer>) {
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
         if let Some(program) = self.plan.program_at(host)
-            && answer.is_none_or(|answer| answer.addresses.is_empty())
+            && let Annotation::Lookup(_, answer) = annotation
+            && answer
+                .as_ref()
+                .is_none_or(|answer| answer.addresses.is_empty())
         {
             self.observer.servers.failed_lookups.push((program, at));
         }

@@ -4,6 +4,7 @@ use rebound_engine::{StreamId, Time};
 use rebound_kernel::{DiskChangeId, EmulatedDisk, ProcessExit};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::DiskFault;
+use rebound_sim::trace::Annotation;
 
 use crate::hosted::launch::run_files::write_error;
 
@@ -79,14 +80,11 @@ impl DiskFaultState {
         let room = context.chooser.below(stream, "free-space", LAST_BYTES);
         disk.free_bytes = is_full.then(|| disk.free_bytes.unwrap_or(room));
         disk.sync_latency = latency;
-        context
-            .effects
-            .push(log_effect(match (fault.fsync_latency(), begins) {
-                (None, true) => "(the disk is full)".to_owned(),
-                (Some(latency), true) => format!("(the disk takes {latency} for each fsync)"),
-                (None, false) => "(a fault that filled the disk ends)".to_owned(),
-                (Some(_), false) => "(a fault that slowed the disk ends)".to_owned(),
-            }));
+        context.effects.push(Effect::Annotate(if begins {
+            Annotation::DiskFaultBegins(fault)
+        } else {
+            Annotation::DiskFaultEnds(fault)
+        }));
         if !is_full && std::mem::take(&mut self.awaits_space) {
             context.effects.push(Effect::Restart);
         }

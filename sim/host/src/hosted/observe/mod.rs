@@ -1,5 +1,6 @@
 //! Watches the servers from outside, through their logs and one loopback connection each.
 
+pub(crate) mod annotations;
 mod log;
 mod node_state;
 mod process;

@@ -15,6 +15,7 @@ use rebound_sim::results::Cause;
 use rebound_sim::scenario::programs::sockets::HALF_CLOSE;
 use rebound_sim::scenario::{Plan, Trigger, TriggerMessage};
 use rebound_sim::sentinel::InstanceId;
+use rebound_sim::trace::Annotation;
 use rebound_sim::valkey::{
     AddressBook, Command, FailoverState, LinkState, Message, NodeId, Reply, Request, RequestTag,
 };
@@ -240,7 +241,7 @@ impl PeerLinks {
         effects.extend(held.into_iter().flatten());
     }
 
-    /// Returns a line for the story if `bytes` refuse a Sentinel's command in a new way.
+    /// Returns an annotation if `bytes` refuse a Sentinel's command in a new way.
     fn note_refusal(
         &mut self,
         servers: &RealServers,
@@ -256,16 +257,10 @@ impl PeerLinks {
             return None;
         };
         let refusal = first_refusal(bytes).filter(|new| link.last_refusal.as_ref() != Some(new))?;
-        let text = format!(
-            "(refuses {}: {refusal})",
-            self.plan.names().sentinel(sentinel)
-        );
-        link.last_refusal = Some(refusal);
-        // The trace hash covers the bytes.
-        Some(Effect::Log {
-            text,
-            hashed: false,
-        })
+        link.last_refusal = Some(refusal.clone());
+        Some(Effect::Annotate(Annotation::RefusedSentinel(
+            sentinel, refusal,
+        )))
     }
 
     /// Sends what a server has written, with or without `TCP_NODELAY`.

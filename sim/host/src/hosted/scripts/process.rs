@@ -14,6 +14,7 @@ use super::missing_files::missing_name;
 use crate::hosted::addresses;
 use crate::hosted::launch::{RealServers, RunClock};
 use crate::hosted::observe::Observers;
+use crate::hosted::observe::annotations;
 use crate::hosted::relay::Relay;
 use crate::programs::{ProgramError, ProgramExit, ProgramMachine, ProgramOutput, ProgramSocket};
 use crate::script_folder::IMAGE_DIRECTORY;
@@ -268,7 +269,9 @@ impl ScriptProcess {
             }
             ProgramOutput::Line(line) => {
                 self.note_missing(&line);
-                host.log(&format!("{}: {line}", self.label), effects);
+                let text = format!("{}: {line}", self.label);
+                effects.extend(annotations::of_log_line(host.plan, &text).map(Effect::Annotate));
+                host.log(&text, effects);
                 self.last_line = Some(addresses::with_names(host.plan, &line));
             }
             ProgramOutput::ServerExec { arguments } => {

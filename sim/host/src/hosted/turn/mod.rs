@@ -23,6 +23,7 @@ use super::launch::{RealServerInstance, RealServers};
 use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{DecodedReplyBatch, OperatorCommand, OperatorConnection, Relay, ReplyOutcome};
+use crate::hosted::observe::annotations;
 use crate::reply::Resp;
 use crate::server_log::LogLine;
 
@@ -375,11 +376,11 @@ impl Turn<'_> {
         } else {
             ""
         };
+        let text = format!("{source}{}", mask_secrets(line.text));
+        let annotation = annotations::of_log_line(self.plan, &text);
+        context.effects.extend(annotation.map(Effect::Annotate));
         context.effects.push(Effect::Log {
-            text: format!(
-                "{source}{}",
-                addresses::with_names(self.plan, &mask_secrets(line.text))
-            ),
+            text: addresses::with_names(self.plan, &text),
             // A crash report has registers and raw memory, which can differ between two runs.
             hashed: !server.is_crashing(),
         });

@@ -1,0 +1,43 @@
+//! The internal kind of trace event. Unlike the released [`Event`](super::Event), it can grow.
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::DiskFault;
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::{Addr, NodeId};
+
+/// A fact about one host. The code that first meets the fact parses it, and nothing else does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Annotation {
+    /// A client has looked up a name of the scenario, and has had this answer or none.
+    Lookup(Addr, Option<DnsAnswer>),
+    /// A lookup of this name has had another outcome than the host's previous one.
+    LookupChanged(String, Option<DnsAnswer>),
+    /// A fault of the host's disk begins.
+    DiskFaultBegins(DiskFault),
+    /// Such a fault ends.
+    DiskFaultEnds(DiskFault),
+    /// The process has answered a Sentinel with this error.
+    RefusedSentinel(SentinelId, String),
+    /// A Sentinel has logged `+monitor`, at its start or for `SENTINEL MONITOR`.
+    Monitors(NodeId),
+    /// A server has logged that it waits for its replicas before it shuts down.
+    WaitsToShutDown,
+    /// A process has logged a failure.
+    Complaint {
+        /// The line, to be quoted.
+        line: String,
+        /// `true` if the line also says why, as with `NOAUTH`.
+        gives_reason: bool,
+    },
+}
+
+/// The resolver's reply to one query.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DnsAnswer {
+    /// Empty if the name does not exist.
+    pub addresses: Vec<Addr>,
+    /// The time until the answer leaves the resolver's cache.
+    pub ttl: Duration,
+    /// The time until the answer arrives.
+    pub latency: Duration,
+}
