@@ -7,6 +7,8 @@
 //!
 //! Programs use the stable items through `rebound-sim`, `rebound-view` and `rebound-batch`.
 
+mod compat;
 pub mod events;
+pub mod state;
 #[doc(hidden)]
 pub mod words;

@@ -2,7 +2,7 @@
 
 use rebound_sim::trace::Record;
 
-use crate::run::{ReplicationRoleState, RunState, TrackedNodeState};
+use crate::run::RunState;
 use crate::story::{Story, StoryFilter, StoryLine};
 use crate::timeline::{RunDivergence, Timeline};
 
@@ -59,14 +59,6 @@ impl Story {
         take: impl FnMut(&StoryLine),
     ) {
         self.render_each(run, record, filter, take);
-    }
-}
-
-impl TrackedNodeState {
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `reported`")]
-    pub fn said(&self) -> Option<ReplicationRoleState> {
-        self.reported()
     }
 }
 

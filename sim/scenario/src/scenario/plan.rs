@@ -579,19 +579,23 @@ impl Plan {
         unreachable!("client {client} is in no group")
     }
 
+    /// Returns the forward and the backward profile of the connections from one host to another.
+    #[doc(hidden)]
+    pub fn path_profiles(&self, from: HostId, to: HostId) -> [&LatencyLossProfile; 2] {
+        (self.network.paths.iter())
+            .rfind(|path| self.selects(path.from, from) && self.selects(path.to, to))
+            .map_or([0; 2], |path| [path.forward, path.backward])
+            .map(|index| &self.network.profiles[index])
+    }
+
     /// Returns the longest round trip from a group's clients to any node, without faults.
     pub fn longest_round_trip(&self, group: usize) -> Duration {
         let before = self.groups[..group].iter().map(|group| group.count);
         let client = self.client_host(ClientId(before.sum()));
         let nodes = (0..self.nodes.len() as u16).map(|node| self.node_host(NodeId(node)));
         let round_trips = nodes.map(|node| {
-            let paths = self.network.paths.iter().rev();
-            let mut ways = paths
-                .filter(|path| self.selects(path.from, client) && self.selects(path.to, node))
-                .map(|path| [path.forward, path.backward]);
-            let longest = |profile: usize| self.network.profiles[profile].latency.longest();
-            let [forward, backward] = ways.next().unwrap_or_default().map(longest);
-            forward + backward
+            let [forward, backward] = self.path_profiles(client, node);
+            forward.latency.longest() + backward.latency.longest()
         });
         round_trips.max().unwrap_or_default()
     }

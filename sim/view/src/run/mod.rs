@@ -1,8 +1,7 @@
 //! The state of a run at any record, reconstructed from its trace: nodes, clients, open commands
 //! and messages in flight.
 //!
-//! The story, the diagram, the timeline, the TUI and the comparison with real servers all read a
-//! run through [`RunState`].
+//! [`RunState`] adds the commands and messages, which only views need, to a [`DeploymentState`].
 
 mod client;
 mod cluster;
@@ -16,7 +15,8 @@ mod tests;
 pub use client::TrackedClientState;
 pub use cluster::ClusterStateReport;
 pub use command::{Hop, TrackedCommand};
-pub use node::{ReplicationRoleState, TrackedNodeState};
+use rebound_diagnosis::state::DeploymentState;
+pub use rebound_diagnosis::state::{ReplicationRoleState, TrackedNodeState};
 pub use state::{
     ActiveFaultReport, ClientStateReport, NodeStateReport, OpenCommandReport, RunStateReport,
 };
@@ -24,11 +24,9 @@ pub use state::{
 pub(crate) use command::{CommandAttemptKind, MessageDelivery};
 pub(crate) use network::{ConnectAttemptId, SentMessage, SentMessageId};
 
-use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 
 use crate::large_cluster::{is_routine_bus_event, is_routine_gossip};
-use cluster::PeerFailureOrVoteEvent;
 use network::TrackedNetworkState;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
@@ -54,21 +52,11 @@ pub struct RunState {
     behaviour: &'static Behaviour,
     at: Time,
     records: u64,
-    nodes: Vec<TrackedNodeState>,
+    deployment: DeploymentState,
     clients: Vec<TrackedClientState>,
-    /// The active faults of paths by the host that connects, oldest first.
-    paths: BTreeMap<HostId, VecDeque<TrackedPathFault>>,
     network: TrackedNetworkState,
     changed: Vec<ChangedHost>,
     pub(crate) links: LinksToEarlierRecords,
-}
-
-/// An active fault on the path between two hosts.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct TrackedPathFault {
-    kind: FaultKind,
-    to: HostId,
-    since: Time,
 }
 
 /// A host whose state the latest record changed.
@@ -110,22 +98,17 @@ pub(crate) struct LinksToEarlierRecords {
 impl RunState {
     /// Returns the initial state of a run of `plan` under `behaviour`.
     pub fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> RunState {
-        let names = plan.names();
-        let nodes = plan.nodes.iter().zip(0..).map(|(node, id)| {
-            let primary = names.first_primary(NodeId(id));
-            TrackedNodeState::at_start(primary, node.behaviour.unwrap_or(behaviour))
-        });
         RunState {
             plan: plan.clone(),
             host_names: Arc::default(),
             behaviour,
             at: Time::ZERO,
             records: 0,
-            nodes: nodes.collect(),
+            deployment: DeploymentState::new(plan, behaviour),
             clients: (0..plan.clients())
                 .map(|_| TrackedClientState::default())
                 .collect(),
-            paths: BTreeMap::new(),
+
             network: TrackedNetworkState::default(),
             changed: Vec::new(),
             links: LinksToEarlierRecords::default(),
@@ -167,11 +150,11 @@ impl RunState {
 
     /// Returns a node's state. Panics if the plan has no such node.
     pub fn node(&self, node: NodeId) -> &TrackedNodeState {
-        &self.nodes[usize::from(node.0)]
+        self.deployment.node(node)
     }
 
     pub(crate) fn nodes(&self) -> impl Iterator<Item = (NodeId, &TrackedNodeState)> {
-        (0..).map(NodeId).zip(&self.nodes)
+        self.deployment.nodes()
     }
 
     /// Returns a client's state. Panics if the plan has no such client.
@@ -221,13 +204,28 @@ impl RunState {
         if let Some((client, number)) = before.ended_command {
             self.clients[client.0 as usize].forget(number);
         }
+        if is_routine_bus_event(&self.plan, &record.event) {
+            return;
+        }
+        self.deployment.observe(record);
         match record.event {
-            Event::Net(_) if is_routine_bus_event(&self.plan, &record.event) => {}
             Event::Net(ref event) => self.on_net_event(event),
-            Event::Node(node, event) => self.on_node(node, event),
+            Event::Node(
+                node,
+                ServerEvent::Gate {
+                    peer,
+                    number,
+                    command,
+                    verdict,
+                    ..
+                },
+            ) => self.on_gate(peer, number, node, command, verdict),
             Event::Client(client, event) => self.on_client(client, event),
-            Event::Fault { kind, of, from, to } => self.on_fault(kind, of, (from, to)),
-            Event::Sentinel { .. } => {}
+            Event::Fault { kind, from, to, .. } => self.on_fault(kind, (from, to)),
+            Event::Node(..) | Event::Sentinel { .. } => {}
+        }
+        for index in 0..self.deployment.changed.len() {
+            self.mark_changed(ChangedHost::Node(self.deployment.changed[index]));
         }
     }
 
@@ -284,11 +282,6 @@ impl RunState {
                 }
                 self.mark_client_changed(end);
             }
-            if let HostRole::Node(node) = self.names().role(end)
-                && self.nodes[usize::from(node.0)].drop_postponed(other)
-            {
-                self.mark_changed(ChangedHost::Node(node));
-            }
         }
     }
 
@@ -299,7 +292,6 @@ impl RunState {
             "messages of one sender arrive in the order of sending"
         );
         self.links.arrived_message = flight.map(|flight| flight.id);
-        self.follow_offsets((from, to), &message);
         let Message::Reply { reply, .. } = message else {
             return;
         };
@@ -317,87 +309,6 @@ impl RunState {
                 command.redirect = Some(arrival);
             }
             self.links.decided_by = decided_by;
-        }
-    }
-
-    /// Role records carry an offset only when a role or a link changes. In between, the replication
-    /// traffic shows how far each node has got.
-    fn follow_offsets(&mut self, (from, to): (HostId, HostId), message: &Message) {
-        let (offset, receiver) = match *message {
-            Message::Stream(entry) => (entry.end, self.plan.node_at(to)),
-            Message::Reply {
-                reply: Reply::FullResync { offset, .. } | Reply::Info { offset, .. },
-                ..
-            } => (offset, None),
-            Message::Reply { .. }
-            | Message::Request(_)
-            | Message::Snapshot(_)
-            | Message::Bytes { .. }
-            | Message::Bus(_) => return,
-        };
-        for node in self.plan.node_at(from).into_iter().chain(receiver) {
-            self.nodes[usize::from(node.0)].advance_offset(offset.bytes());
-        }
-    }
-
-    fn on_node(&mut self, node: NodeId, event: ServerEvent) {
-        let own = &mut self.nodes[usize::from(node.0)];
-        let changed = match event {
-            ServerEvent::Gate {
-                peer,
-                number,
-                command,
-                verdict,
-                ..
-            } => {
-                let changed = own.on_gate(peer, verdict);
-                self.on_gate(peer, number, node, command, verdict);
-                changed
-            }
-            ServerEvent::Released { .. } => {
-                // A command that is postponed again gets a new gate record.
-                own.held.clear();
-                true
-            }
-            ServerEvent::Role {
-                role,
-                primary,
-                link,
-                replid,
-                offset,
-                claim,
-            } => {
-                let status = ReplicationRoleState {
-                    role,
-                    primary,
-                    link,
-                };
-                own.on_role(status, (replid, offset));
-                own.membership.update_claim(claim);
-                true
-            }
-            ServerEvent::Failover { state, target, .. } => {
-                own.on_failover(state, target);
-                true
-            }
-            ServerEvent::Cluster(what) => {
-                let changed = own.membership.on_event(node, what);
-                if let Some((other, decision)) = PeerFailureOrVoteEvent::of(what) {
-                    let other_node = &mut self.nodes[usize::from(other.0)];
-                    if other_node.membership.on_peer_decision(node, decision) {
-                        self.mark_changed(ChangedHost::Node(other));
-                    }
-                }
-                changed
-            }
-            ServerEvent::Repeated { .. }
-            | ServerEvent::Published { .. }
-            | ServerEvent::Resync { .. } => false,
-            ServerEvent::Process(what) => own.on_process_event(what),
-            ServerEvent::Operator { claim, .. } => own.membership.update_claim(claim),
-        };
-        if changed {
-            self.mark_changed(ChangedHost::Node(node));
         }
     }
 
@@ -460,66 +371,18 @@ impl RunState {
         self.mark_changed(ChangedHost::Client(client));
     }
 
-    fn on_fault(&mut self, kind: FaultKind, of: FaultKind, (from, to): (HostId, HostId)) {
+    fn on_fault(&mut self, kind: FaultKind, (from, to): (HostId, HostId)) {
         if from == to {
             if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
                 self.links.lost_messages = self.network.lose_all_to(from);
             }
-            if let HostRole::Node(node) = self.names().role(from) {
-                self.nodes[usize::from(node.0)].on_fault(kind, of, self.at);
-                self.mark_changed(ChangedHost::Node(node));
-                if !self.nodes[usize::from(node.0)].up {
-                    self.clear_flags_of(node);
-                }
-            }
             return;
-        }
-        match kind {
-            FaultKind::Cut | FaultKind::Clog | FaultKind::Spike | FaultKind::Loss => {
-                self.paths
-                    .entry(from)
-                    .or_default()
-                    .push_back(TrackedPathFault {
-                        kind,
-                        to,
-                        since: self.at,
-                    });
-            }
-            FaultKind::Healed => {
-                let paths = self.paths.entry(from).or_default();
-                let ended = |fault: &TrackedPathFault| (fault.kind, fault.to) == (of, to);
-                if let Some(index) = paths.iter().position(ended) {
-                    paths.remove(index);
-                }
-            }
-            // Over in an instant, or never of a path.
-            FaultKind::Reset
-            | FaultKind::Refuse
-            | FaultKind::Pause
-            | FaultKind::Slow
-            | FaultKind::Crash
-            | FaultKind::Restart
-            | FaultKind::HostDown
-            | FaultKind::Shutdown
-            | FaultKind::HostUp => {}
         }
         for host in [from, to] {
             match self.names().role(host) {
                 HostRole::Client(client) => self.mark_changed(ChangedHost::Client(client)),
                 HostRole::Node(node) => self.mark_changed(ChangedHost::Node(node)),
                 HostRole::Operator | HostRole::Sentinel(_) => {}
-            }
-        }
-    }
-
-    /// Clears the failure flags that a dead node held for the others.
-    fn clear_flags_of(&mut self, of: NodeId) {
-        for index in 0..self.nodes.len() {
-            if self.nodes[index]
-                .membership
-                .on_peer_decision(of, PeerFailureOrVoteEvent::None)
-            {
-                self.mark_changed(ChangedHost::Node(NodeId(index as u16)));
             }
         }
     }

@@ -135,7 +135,7 @@ impl RunState {
     pub fn node_state(&self, node: NodeId) -> NodeStateReport {
         let host = HostId(u32::from(node.0));
         let names = self.names();
-        let mut state = self.node(node).state(names, node);
+        let mut state = super::node::report(self.node(node), names, node);
         state.faults.extend(self.faults_of_paths(host));
         state
     }
@@ -144,7 +144,7 @@ impl RunState {
     fn faults_of_paths(&self, host: HostId) -> impl Iterator<Item = ActiveFaultReport> {
         let mut alike: Vec<(FaultKind, Time, Vec<HostId>)> = Vec::new();
         let own = self.plan.node_at(host);
-        let paths = self.paths.get(&host).into_iter().flatten();
+        let paths = self.deployment.path_faults(host);
         let paths = paths.filter(|fault| self.plan.node_at(fault.to) != own);
         for fault in paths {
             let same =
