@@ -1,11 +1,11 @@
 //! The states of each process over time in two builds, from which the HTML page draws a diagram.
 
+use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
-use rebound_net::HostId;
 use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::{InstanceId, SentinelEvent};
-use rebound_sim::trace::{Event, FaultKind, Record};
-use rebound_sim::valkey::{LinkState, NodeId, Role, ServerEvent};
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::trace::{Event, Record};
+use rebound_sim::valkey::{LinkState, Role};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -55,36 +55,25 @@ pub struct BuildDiagram {
 #[derive(Default)]
 pub(super) struct ProcessStateLog(Vec<(InstanceId, Time, DiagramProcessState)>);
 
-fn state_change(event: &Event) -> Option<(InstanceId, DiagramProcessState)> {
-    use DiagramProcessState::{Down, Primary, Replica, Sentinel, Unlinked};
-    if let Event::Node(node, ServerEvent::Role { role, link, .. }) = *event {
-        let state = match role {
-            Role::Primary => Primary,
-            Role::Replica if link == LinkState::Up => Replica,
-            Role::Replica => Unlinked,
-        };
-        Some((InstanceId::Node(node), state))
-    } else if let Event::Fault {
-        kind: FaultKind::Crash | FaultKind::HostDown,
-        from: HostId(host),
-        ..
-    } = *event
-    {
-        // The nodes are the first hosts.
-        Some((InstanceId::Node(NodeId(host as u16)), Down))
-    } else if let Event::Sentinel { by, what, .. } = *event {
-        let dies = matches!(what, SentinelEvent::Dies | SentinelEvent::HostDown).then_some(Down);
-        let state = dies.or((what == SentinelEvent::StartsAgain).then_some(Sentinel))?;
-        Some((InstanceId::Sentinel(by), state))
-    } else {
-        None
-    }
-}
-
 impl ProcessStateLog {
-    pub(super) fn record(&mut self, record: &Record) {
-        if let Some((process, state)) = state_change(&record.event) {
-            self.0.push((process, record.at, state));
+    /// Adds the processes that `record` has changed. `state` includes that record.
+    pub(super) fn record(&mut self, state: &DeploymentState, record: &Record) {
+        use DiagramProcessState::{Down, Primary, Replica, Sentinel, Unlinked};
+        for id in &state.changed {
+            let now = state.node(*id).reported().map_or(Down, |is| match is.role {
+                Role::Primary => Primary,
+                Role::Replica if is.link == LinkState::Up => Replica,
+                Role::Replica => Unlinked,
+            });
+            // A node can have other events before its first report.
+            if now != Down || !state.node(*id).up {
+                self.0.push((InstanceId::Node(*id), record.at, now));
+            }
+        }
+        if let Event::Sentinel { by, .. } = record.event {
+            let is_dead = state.sentinels[usize::from(by.0)].is_dead;
+            let now = if is_dead { Down } else { Sentinel };
+            self.0.push((InstanceId::Sentinel(by), record.at, now));
         }
     }
 

@@ -4,6 +4,7 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_generate::setup;
 use rebound_sim::scenario::{Plan, portable_file_name, truncate};
@@ -180,7 +181,10 @@ pub(super) fn execute(
     build: &'static Behaviour,
     seed: u64,
 ) -> Result<RunOutcome, Error> {
-    let mut history = RunHistory::default();
+    let mut history = RunHistory {
+        deployment: Some(DeploymentState::new(plan, build)),
+        ..RunHistory::default()
+    };
     let report = match RunSpec::new(Arc::clone(plan), build, seed).run(&mut history) {
         Ok(report) => Ok(report),
         Err(Error::Input(why)) => Err(why),

@@ -1,7 +1,8 @@
 //! The facts of a run that its report lacks: its steps, roles, crashes, resyncs, replies and logs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::sentinel::SentinelEvent;
@@ -46,7 +47,8 @@ pub(super) struct RunHistory {
     pub(super) exchanges: Vec<CommandExchange>,
     /// The times at which a Sentinel saw that the replica of its choice had been promoted.
     pub(super) sentinel_promotions: Vec<Time>,
-    roles: BTreeMap<NodeId, Role>,
+    /// `None` for a run that is not traced.
+    pub(super) deployment: Option<DeploymentState>,
 }
 
 impl RunHistory {
@@ -57,15 +59,19 @@ impl RunHistory {
 
 impl Sink for RunHistory {
     fn record(&mut self, record: &Record) {
-        self.states.record(record);
+        let Some(state) = &mut self.deployment else {
+            return;
+        };
+        state.observe(record);
+        self.states.record(state, record);
         if let Event::Sentinel {
             what: SentinelEvent::Promoted,
             ..
         } = record.event
         {
             self.sentinel_promotions.push(record.at);
-        } else if let Event::Node(node, ServerEvent::Role { role, link, .. }) = record.event {
-            if self.roles.insert(node, role) == Some(Role::Replica) && role == Role::Primary {
+        } else if let Event::Node(node, ServerEvent::Role { link, .. }) = record.event {
+            if state.node(node).promoted_at > Time::ZERO {
                 self.promoted.insert(node);
             }
             let mut resyncs = self.full_resyncs.iter_mut();
@@ -86,7 +92,7 @@ impl Sink for RunHistory {
                     at,
                     source,
                     replica,
-                    is_chained: self.roles.get(&source) == Some(&Role::Replica),
+                    is_chained: state.node(source).is.role == Role::Replica,
                     succeeded: false,
                 });
             }

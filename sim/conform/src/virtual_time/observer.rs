@@ -4,7 +4,9 @@
 //! example, a server does not log `PFAIL`, so that is no metric.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use rebound_diagnosis::state::{DeploymentState, TrackedNodeState};
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
@@ -20,26 +22,13 @@ use rebound_sim::valkey::{
 use super::metric::{ComparedMetricUnit, ComparedRunMetrics, MetricSubsystem};
 use crate::observe::observed::{NOT_RUNNING, incomparable_type};
 
-/// A node's replication state.
-#[derive(Copy, Clone, Default)]
-struct ObservedNodeState {
-    /// `None` while the node is not running.
-    role: Option<(Role, LinkState)>,
-    primary: Option<Addr>,
-    failover: FailoverState,
-}
-
-impl ObservedNodeState {
-    fn name(self) -> &'static str {
-        match (self.role, self.failover) {
-            (None, _) => NOT_RUNNING,
-            (Some(_), FailoverState::WaitForSync | FailoverState::InProgress) => {
-                self.failover.name()
-            }
-            (Some((Role::Primary, _)), FailoverState::NoFailover) => "primary",
-            (Some((Role::Replica, LinkState::Up)), FailoverState::NoFailover) => "replica, link up",
-            (Some((Role::Replica, _)), FailoverState::NoFailover) => "replica, link down",
-        }
+fn state_name(node: &TrackedNodeState) -> &'static str {
+    match (node.reported().map(|is| (is.role, is.link)), node.failover) {
+        (None, _) => NOT_RUNNING,
+        (Some(_), FailoverState::WaitForSync | FailoverState::InProgress) => node.failover.name(),
+        (Some((Role::Primary, _)), FailoverState::NoFailover) => "primary",
+        (Some((Role::Replica, LinkState::Up)), FailoverState::NoFailover) => "replica, link up",
+        (Some((Role::Replica, _)), FailoverState::NoFailover) => "replica, link down",
     }
 }
 
@@ -52,7 +41,8 @@ pub(super) struct RunMetricsTraceSink<'a> {
     plan: &'a Plan,
     begins_at: Time,
     metrics: ComparedRunMetrics,
-    nodes: Vec<ObservedNodeState>,
+    /// The state up to the end of the load.
+    deployment: DeploymentState,
     /// Each node's states, with their start times.
     states: Vec<Vec<(Time, &'static str)>>,
     /// Counted by class, because a run has too many commands to describe each.
@@ -70,12 +60,12 @@ pub(super) struct RunMetricsTraceSink<'a> {
 }
 
 impl<'a> RunMetricsTraceSink<'a> {
-    pub(super) fn new(plan: &'a Plan, begins: Time) -> RunMetricsTraceSink<'a> {
+    pub(super) fn new(plan: &'a Arc<Plan>, begins: Time) -> RunMetricsTraceSink<'a> {
         RunMetricsTraceSink {
             plan,
             begins_at: begins,
             metrics: ComparedRunMetrics::default(),
-            nodes: vec![ObservedNodeState::default(); plan.nodes.len()],
+            deployment: DeploymentState::new(plan, plan.behaviour),
             states: vec![Vec::new(); plan.nodes.len()],
             commands: BTreeMap::new(),
             fail_marks: BTreeSet::new(),
@@ -112,18 +102,16 @@ impl<'a> RunMetricsTraceSink<'a> {
         format!("{node} > {peer}")
     }
 
-    fn on_state_change(
-        &mut self,
-        at: Time,
-        node: NodeId,
-        change: impl FnOnce(&mut ObservedNodeState),
-    ) {
+    fn on_state_change(&mut self, at: Time, node: NodeId, event: Event) {
         if at > self.plan.limits.load_until {
             return;
         }
         let index = usize::from(node.0);
-        change(&mut self.nodes[index]);
-        let (name, states) = (self.nodes[index].name(), &mut self.states[index]);
+        self.deployment.observe(&Record { at, event });
+        let (name, states) = (
+            state_name(self.deployment.node(node)),
+            &mut self.states[index],
+        );
         let at = at.max(self.begins_at);
         // A real server is observed only between two iterations of its event loop. It always shows
         // the role in which it restarts, because it accepts the waiting bus connections in one
@@ -145,16 +133,8 @@ impl<'a> RunMetricsTraceSink<'a> {
 
     fn on_server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
         let name = self.plan.node_name(node);
-        if let ServerEvent::Role {
-            role,
-            primary,
-            link,
-            ..
-        } = event
-        {
-            self.on_state_change(at, node, |state| {
-                (state.role, state.primary) = (Some((role, link)), primary);
-            });
+        if let ServerEvent::Role { .. } = event {
+            self.on_state_change(at, node, Event::Node(node, event));
             for event in self.loading.remove(&node).unwrap_or_default().into_values() {
                 self.on_cluster_event(at, node, event);
             }
@@ -163,8 +143,8 @@ impl<'a> RunMetricsTraceSink<'a> {
         ) = event
         {
             self.loading.entry(node).or_default();
-        } else if let ServerEvent::Failover { state, how, .. } = event {
-            self.on_state_change(at, node, |node| node.failover = state);
+        } else if let ServerEvent::Failover { how, .. } = event {
+            self.on_state_change(at, node, Event::Node(node, event));
             if let Some(kind) = describe_failover_end(how) {
                 self.count_event(at, MetricSubsystem::State, name, kind);
             }
@@ -305,14 +285,14 @@ impl<'a> RunMetricsTraceSink<'a> {
         let end = self.plan.limits.load_until;
         for (index, states) in self.states.iter().enumerate() {
             let name = &self.plan.nodes[index].name;
-            let final_state = self.nodes[index];
-            let primary = final_state.primary.filter(|_| final_state.role.is_some());
+            let final_state = self.deployment.node(NodeId(index as u16));
+            let primary = final_state.reported().and_then(|is| is.primary);
             if let Some(subject) = primary.map(|to| format!("{name} > {}", self.address(to))) {
                 let mut link = self.metrics.writer_for(MetricSubsystem::State, &subject);
                 link.set_flag("replicates it at the end");
             }
             let mut node = self.metrics.writer_for(MetricSubsystem::State, name);
-            node.set_flag(&format!("ends as {}", final_state.name()));
+            node.set_flag(&format!("ends as {}", state_name(final_state)));
             for (visit, (since, state)) in states.iter().enumerate() {
                 let next = states.get(visit + 1);
                 let lasts = next.map_or(end, |(at, _)| *at).since(*since);
@@ -454,7 +434,7 @@ impl Sink for RunMetricsTraceSink<'_> {
             } => {
                 if let Some(node) = self.plan.node_at(from) {
                     self.held_events.retain(|(_, by, _)| *by != node);
-                    self.on_state_change(at, node, |state| *state = ObservedNodeState::default());
+                    self.on_state_change(at, node, record.event);
                     self.fail_marks.retain(|(by, _)| *by != node);
                     self.cluster_down_nodes.remove(&node);
                     self.loading.remove(&node);

@@ -2,29 +2,9 @@
 
 use super::primaries::NodeRoleOrDown;
 use crate::trace::Event;
+pub(super) use rebound_diagnosis::state::{RoleLogEntry, RoleTransition};
 use rebound_engine::{Time, memory};
 use rebound_server::valkey::{Addr, ClusterEvent, FailoverEnd, NodeId, ProcessEvent, ServerEvent};
-
-/// The state that a node entered.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum RoleTransition {
-    /// It was promoted, or started as a primary.
-    Primary,
-    /// It was demoted, or started as a replica.
-    Replica,
-    /// It began a `FAILOVER FORCE` to a target that had not caught up.
-    Forced,
-    /// Its process died, or its host went down.
-    Dead,
-}
-
-/// One entry of the [`RoleLog`].
-#[derive(Copy, Clone, Debug)]
-pub(super) struct RoleLogEntry {
-    pub(super) at: Time,
-    pub(super) node: NodeId,
-    pub(super) became: RoleTransition,
-}
 
 /// The role changes and cluster election events of a run, in order of time.
 #[derive(Default)]

@@ -1,10 +1,13 @@
 //! Reduces the servers' state to roles and failover progress, so the fuzzer can detect new states.
 
+use std::sync::Arc;
+
+use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_generate::swarm::{SENTINEL_DECISIONS, StableRoleInterval};
 use rebound_sim::scenario::{Plan, StepTiming, Trigger};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
-use rebound_sim::trace::FaultKind;
+use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Role, ServerEvent};
 
 use super::point::{CoveragePhase, InFlightMessageKind};
@@ -69,7 +72,8 @@ const MAX_SCENES: usize = 100;
 /// The tracker of a run's abstract state.
 pub(super) struct AbstractStateTracker<'p> {
     plan: &'p Plan,
-    nodes: Vec<AbstractNodeState>,
+    state: DeploymentState,
+    candidacies: Vec<ReplicaElectionProgress>,
     /// The template for the next scene.
     scene: StableRoleInterval,
     /// A bit for each Sentinel that is attempting a failover.
@@ -84,18 +88,11 @@ pub(super) struct AbstractStateTracker<'p> {
 }
 
 impl<'p> AbstractStateTracker<'p> {
-    pub(super) fn new(plan: &'p Plan) -> AbstractStateTracker<'p> {
-        let nodes = plan.nodes.iter().map(|node| match node.replica_of {
-            None => AbstractNodeState::default(),
-            Some(_) => AbstractNodeState {
-                role: Role::Replica,
-                link: LinkState::Up,
-                ..AbstractNodeState::default()
-            },
-        });
+    pub(super) fn new(plan: &'p Arc<Plan>) -> AbstractStateTracker<'p> {
         let mut servers = AbstractStateTracker {
             plan,
-            nodes: nodes.collect(),
+            state: DeploymentState::new(plan, plan.behaviour),
+            candidacies: vec![ReplicaElectionProgress::None; plan.nodes.len()],
             scene: StableRoleInterval::opening(plan),
             failover_attempt_bits: 0,
             latest_decision: None,
@@ -110,36 +107,59 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     pub(super) fn role(&self, node: NodeId) -> Role {
-        self.nodes[usize::from(node.0)].role
+        self.state.node(node).is.role
     }
 
-    /// Applies a node's trace event.
-    pub(super) fn on_node_event(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
+    fn nodes(&self) -> impl Iterator<Item = AbstractNodeState> {
+        self.state.nodes().map(|(id, node)| {
+            let index = usize::from(id.0);
+            AbstractNodeState {
+                is_dead: node.reported().is_none() && node.history.reconfigured_at > Time::ZERO,
+                role: node.is.role,
+                has_changed: (node.is.role == Role::Replica)
+                    != self.plan.nodes[index].replica_of.is_some(),
+                link: node.reported().map(|is| is.link).unwrap_or_default(),
+                failover: node.failover,
+                candidacy: self.candidacies[index],
+            }
+        })
+    }
+
+    /// Applies a record of a node, a Sentinel or a fault.
+    pub(super) fn observe(&mut self, record: &Record) {
+        self.state.observe(record);
+        match record.event {
+            Event::Node(node, event) => self.on_node_event(record.at, node, &event),
+            Event::Sentinel {
+                by, what, about, ..
+            } => self.on_sentinel_event(record.at, by, what, about),
+            Event::Fault { kind, from, to, .. } => {
+                if let [Some(from), Some(to)] = [from, to].map(|host| self.plan.node_at(host)) {
+                    self.on_fault(record.at, kind, [from, to]);
+                }
+            }
+            Event::Net(_) | Event::Client(..) => {}
+        }
+    }
+
+    fn on_node_event(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
         let index = usize::from(id.0);
-        let node = &mut self.nodes[index];
         let node_at = |addr| self.plan.addresses.node(addr);
         let mut trigger = None;
         match *event {
-            ServerEvent::Role {
-                role,
-                primary,
-                link,
-                ..
-            } => {
+            ServerEvent::Role { role, primary, .. } => {
                 let primary = primary.and_then(node_at);
                 let former = std::mem::replace(&mut self.scene.primaries[index], primary);
-                if node.is_dead || node.role != role {
+                let before = self.state.node(id).previous_report;
+                if before.map_or(at > Time::ZERO, |before| before.role != role) {
                     (trigger, self.scene.about) = match role {
                         Role::Primary => (Some(Trigger::Promoted(id)), [former, Some(id)]),
                         Role::Replica => (Some(Trigger::Demoted(id)), [Some(id), primary]),
                     };
-                    node.has_changed ^= node.role != role;
-                    node.candidacy = ReplicaElectionProgress::None;
+                    self.candidacies[index] = ReplicaElectionProgress::None;
                 }
-                (node.is_dead, node.role, node.link) = (false, role, link);
             }
             ServerEvent::Failover { state, target, .. } => {
-                node.failover = state;
                 let target = target.and_then(node_at).or(self.scene.primaries[index]);
                 self.scene.about = [Some(id), target];
                 trigger = Some(Trigger::FailoverState(id, state));
@@ -155,7 +175,7 @@ impl<'p> AbstractStateTracker<'p> {
             }
             ServerEvent::Cluster(
                 ClusterEvent::CannotFailOver { .. } | ClusterEvent::ManualFailoverEnded { .. },
-            ) => node.candidacy = ReplicaElectionProgress::None,
+            ) => self.candidacies[index] = ReplicaElectionProgress::None,
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }
             | ServerEvent::Operator { .. }
@@ -170,21 +190,15 @@ impl<'p> AbstractStateTracker<'p> {
 
     fn set_candidacy(&mut self, node: NodeId, candidacy: ReplicaElectionProgress) {
         let index = usize::from(node.0);
-        self.nodes[index].candidacy = candidacy;
+        self.candidacies[index] = candidacy;
         self.scene.about = [self.scene.primaries[index], Some(node)];
     }
 
     /// Applies the start or end of a fault at one node or between two.
-    pub(super) fn on_fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
+    fn on_fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
         match kind {
             FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
-                let node = &mut self.nodes[usize::from(to.0)];
-                *node = AbstractNodeState {
-                    is_dead: true,
-                    role: node.role,
-                    has_changed: node.has_changed,
-                    ..AbstractNodeState::default()
-                };
+                self.candidacies[usize::from(to.0)] = ReplicaElectionProgress::None;
             }
             FaultKind::Cut
             | FaultKind::Clog
@@ -204,7 +218,7 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     /// Applies a Sentinel's event.
-    pub(super) fn on_sentinel_event(
+    fn on_sentinel_event(
         &mut self,
         at: Time,
         by: SentinelId,
@@ -248,7 +262,7 @@ impl<'p> AbstractStateTracker<'p> {
         {
             occasion = occasion.or(Some(last.occasion));
         }
-        let mut nodes = self.nodes.clone();
+        let mut nodes = Vec::from_iter(self.nodes());
         nodes.sort_unstable();
         let state = AbstractDeploymentState {
             nodes,
@@ -294,7 +308,7 @@ impl<'p> AbstractStateTracker<'p> {
     }
 
     fn phase_now(&self) -> CoveragePhase {
-        let any = |is: fn(&AbstractNodeState) -> bool| self.nodes.iter().any(is);
+        let any = |is: fn(AbstractNodeState) -> bool| self.nodes().any(is);
         if any(|node| node.failover == FailoverState::InProgress) {
             return CoveragePhase::InProgress;
         } else if any(|node| node.failover == FailoverState::WaitForSync) {
@@ -304,7 +318,9 @@ impl<'p> AbstractStateTracker<'p> {
         {
             return CoveragePhase::Election;
         }
-        let now = (self.nodes.iter()).filter(|node| !node.is_dead && node.role == Role::Primary);
+        let now = self
+            .nodes()
+            .filter(|node| !node.is_dead && node.role == Role::Primary);
         let initial_primaries = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
         match now.count().cmp(&initial_primaries.count()) {
             std::cmp::Ordering::Less => CoveragePhase::TooFewPrimaries,

@@ -1,5 +1,7 @@
 //! Computes the fault-search coverage of one run from its trace events.
 
+use std::sync::Arc;
+
 use rebound_engine::Time;
 use rebound_net::{ConnId, TcpEvent};
 use rebound_sim::results::Cause;
@@ -28,7 +30,7 @@ pub(crate) struct CoverageSink<'p> {
 }
 
 impl<'p> CoverageSink<'p> {
-    pub(crate) fn new(plan: &'p Plan) -> CoverageSink<'p> {
+    pub(crate) fn new(plan: &'p Arc<Plan>) -> CoverageSink<'p> {
         CoverageSink {
             plan,
             servers: AbstractStateTracker::new(plan),
@@ -141,17 +143,10 @@ impl Sink for CoverageSink<'_> {
                     read_write_kind(*command),
                 ));
             }
-            Event::Node(node, event) => self.servers.on_node_event(at, *node, event),
-            Event::Sentinel {
-                by, what, about, ..
-            } => self.servers.on_sentinel_event(at, *by, *what, *about),
-            Event::Fault { kind, from, to, .. } => {
-                self.visit(CoverageEventKind::Began(*kind));
-                if let [Some(from), Some(to)] = [*from, *to].map(|host| self.plan.node_at(host)) {
-                    self.servers.on_fault(at, *kind, [from, to]);
-                }
-            }
+            Event::Node(..) | Event::Sentinel { .. } => {}
+            Event::Fault { kind, .. } => self.visit(CoverageEventKind::Began(*kind)),
         }
+        self.servers.observe(record);
         self.visit(CoverageEventKind::Changed);
     }
 
