@@ -5,10 +5,15 @@
 //! 3. `diagnosis` concludes from that state why requests failed, or that the run does not show why.
 //! 4. `words` turns each conclusion into a sentence, which no code reads.
 //!
+//! `report` joins the stages for one outage, and has the stored form of the result.
+//!
 //! Programs use the stable items through `rebound-sim`, `rebound-view` and `rebound-batch`.
 
 mod compat;
+#[doc(hidden)]
+pub mod diagnosis;
 pub mod events;
+pub mod report;
 pub mod state;
 #[doc(hidden)]
 pub mod words;

@@ -1,54 +1,30 @@
 //! The explanation of a run: the phases of each client group's worst outage, and the steps that its
 //! findings depend on.
 //!
-//! A first run finds the worst outages. A second one keeps the events that change the deployment's
-//! `state`, and the open commands of the affected clients (`recording`). At each instant of an
-//! outage, `phases` then asks what prevents the next request from succeeding. Either no primary can
-//! serve it (`servers`, which asks `sentinel` or `cluster` why none has taken over), or the client
-//! does not know that primary or cannot reach it (`client`).
-//!
-//! Only a modelled client reports what it waits for. Every client has `traffic`, in which `attempts`
-//! finds the failed attempts and the loops of `redirects`. The time between two attempts is charged
-//! to the first one (`failures`).
-//!
-//! The same recording gives the `origins` of bad states, with the servers' `refusals`.
+//! A first run finds the worst outages, and a second one records what `rebound-diagnosis` needs to
+//! explain them.
 
-mod attempts;
-mod client;
-mod cluster;
-mod failures;
-mod origins;
-mod phases;
-mod reconfiguration;
-mod recording;
-mod redirects;
-mod refusals;
 mod report;
-mod sentinel;
-mod servers;
-mod state;
 mod steps;
-mod traffic;
-mod view;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_engine::{CompactSort, Time};
+use rebound_diagnosis::diagnosis::{DiagnosedOutage, origins};
+use rebound_diagnosis::state::recording::OutageRecorder;
+use rebound_diagnosis::words::Wording;
+use rebound_engine::CompactSort;
 use rebound_sim::results::{ReadOrWrite, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
 
 #[doc(hidden)]
-pub use report::FindingOrigin;
-pub use report::{
-    ExplainedOutage, ExplainedRunReport, OutagePhase, OutagePhaseCause, RequiredSteps,
-    RunExplanation,
-};
+pub use rebound_diagnosis::report::FindingOrigin;
+pub use rebound_diagnosis::report::{ExplainedOutage, OutagePhase, OutagePhaseCause};
+pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};
 
 use crate::error::Error;
 use crate::verify::RunSpec;
-use recording::OutageRecorder;
 
 /// A sink that finds each client group's worst outages, and passes the records on to another sink.
 pub struct WorstOutages<'a> {
@@ -92,7 +68,10 @@ impl<'a> WorstOutages<'a> {
         if self.is_empty() {
             return Ok(Vec::new());
         }
-        Ok(self.split(case, &self.repeat(case, report)?))
+        Ok(word_all(
+            case,
+            &self.split(case, &self.repeat(case, report)?),
+        ))
     }
 
     fn repeat<'c>(
@@ -105,15 +84,15 @@ impl<'a> WorstOutages<'a> {
         Ok(recorder)
     }
 
-    fn split(&self, case: &RunSpec, recorder: &OutageRecorder<'_>) -> Vec<ExplainedOutage> {
+    fn split(&self, case: &RunSpec, recorder: &OutageRecorder<'_>) -> Vec<DiagnosedOutage> {
         let mut all = Vec::new();
         for group in 0..case.plan.groups.len() {
             let [reads, writes] = ReadOrWrite::ALL.map(|kind| {
                 let outage = self.worst.get(&(group, kind as usize))?;
-                Some(phases::explain(case, recorder, outage))
+                Some(DiagnosedOutage::new(recorder, outage))
             });
             // An outage of both is reported as one of writes, which may end a little earlier.
-            let covers = |writes: &ExplainedOutage, reads: &ExplainedOutage| {
+            let covers = |writes: &DiagnosedOutage, reads: &DiagnosedOutage| {
                 writes.length_ns() >= reads.length_ns() / 10 * 9
             };
             all.extend(match (reads, writes) {
@@ -173,22 +152,23 @@ impl RunExplanation {
         report: &RunReport,
         worst: &WorstOutages<'_>,
     ) -> Result<RunExplanation, Error> {
-        let (mut outages, mut origins) = (Vec::new(), Vec::new());
+        let mut explanation = RunExplanation::default();
         if worst.needs_second_run(report) {
             let recorder = worst.repeat(case, report)?;
-            outages = worst.split(case, &recorder);
-            origins = origins::find(&case.plan, &recorder, report, &outages);
+            let outages = worst.split(case, &recorder);
+            explanation.outages = word_all(case, &outages);
+            explanation.origins = FindingOrigin::all(&recorder, report, &outages);
+            if case.plan.cluster.is_some() {
+                explanation.redirect_errors = recorder.redirect_errors;
+            }
         }
-        Ok(RunExplanation {
-            outages,
-            origins,
-            required_steps: steps::required_steps(case, report)?,
-            programs: case.plan.program_reports(),
-        })
+        explanation.required_steps = steps::required_steps(case, report)?;
+        explanation.programs = case.plan.program_reports();
+        Ok(explanation)
     }
 }
 
-/// Returns the time from `since` to `until` in nanoseconds.
-fn nanos_between(since: Time, until: Time) -> u64 {
-    until.nanos().saturating_sub(since.nanos())
+fn word_all(case: &RunSpec, outages: &[DiagnosedOutage]) -> Vec<ExplainedOutage> {
+    let wording = Wording(&case.plan);
+    Vec::from_iter(outages.iter().map(|outage| outage.explain(wording)))
 }

@@ -1,5 +1,8 @@
 //! The report types of a run's explanation.
 
+use std::collections::BTreeMap;
+
+use rebound_diagnosis::report::{ExplainedOutage, FindingOrigin};
 use rebound_sim::results::{CheckId, Finding, RunExtensions, RunReport};
 use rebound_sim::scenario::programs::ProgramReport;
 use schemars::JsonSchema;
@@ -89,6 +92,11 @@ pub struct RunExplanation {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub origins: Vec<FindingOrigin>,
+    /// The commands that `errors` counts under `REDIRECT`, by the error code of their last redirect.
+    /// Only a run of a cluster has it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub redirect_errors: BTreeMap<String, u64>,
     /// The programs that took part. Missing if there were none.
     // A copy of `RunExtensions::programs`, kept because this field has been released.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -110,21 +118,6 @@ impl RunExplanation {
     }
 }
 
-/// The party that caused a bad state of the servers, and the reason why the state lasted.
-#[doc(hidden)]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-pub struct FindingOrigin {
-    /// The index in `findings`.
-    pub finding: usize,
-    /// The state as a clause, if it lasts until the end of the run and no outage shows it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub final_state: Option<String>,
-    /// The explanation, in sentences.
-    pub why: String,
-}
-
 /// The timeline steps that are enough for a kind of finding with the run's seed. The others
 /// were removed one after another, and the finding stayed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -137,134 +130,4 @@ pub struct RequiredSteps {
     pub cause: String,
     /// The indices in `timeline`, in ascending order. Empty if the finding needs no step.
     pub steps: Vec<usize>,
-}
-
-/// An outage of one client, split into phases.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-pub struct ExplainedOutage {
-    /// The client's group.
-    pub group: String,
-    /// The client, as `group/number`.
-    pub client: String,
-    /// True for an outage of writes, and false for one of reads.
-    pub of_writes: bool,
-    /// In a cluster, the first primary of the affected shard.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub shard: Option<String>,
-    /// The virtual time at which service was lost, in nanoseconds. The client may have noticed
-    /// later.
-    pub since_ns: u64,
-    /// The virtual time at which a command was served again, or else the end of the run.
-    pub until_ns: u64,
-    /// False if the outage lasted until the end of the run.
-    pub ended: bool,
-    /// True if a node could serve the client again, but the client sent no further command of this
-    /// kind to the shard. The run does not show whether such a client would have recovered.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub not_retried: bool,
-    /// Consecutive phases that cover the whole outage.
-    pub phases: Vec<OutagePhase>,
-}
-
-impl ExplainedOutage {
-    /// Returns the length in nanoseconds.
-    pub fn length_ns(&self) -> u64 {
-        self.until_ns.saturating_sub(self.since_ns)
-    }
-
-    /// Returns the first phase of each explanation, with the total length of all phases that have
-    /// it and their number.
-    pub fn totals(&self) -> Vec<(&OutagePhase, u64, u64)> {
-        let mut totals: Vec<(&OutagePhase, u64, u64)> = Vec::new();
-        for phase in &self.phases {
-            match totals.iter_mut().find(|(first, ..)| first.why == phase.why) {
-                Some((_, nanos, count)) => {
-                    (*nanos, *count) = (*nanos + phase.length_ns, *count + 1)
-                }
-                None => totals.push((phase, phase.length_ns, 1)),
-            }
-        }
-        totals
-    }
-}
-
-/// A part of an outage in which one thing prevented the next request from succeeding.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-pub struct OutagePhase {
-    /// The virtual time at which it began, in nanoseconds.
-    pub since_ns: u64,
-    /// Its length in nanoseconds.
-    pub length_ns: u64,
-    /// The kind of obstacle.
-    pub cause: OutagePhaseCause,
-    /// The party that was being waited for and the reason, as a clause.
-    pub why: String,
-    /// The setting of the servers or the parameter of the client that governs its length.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub setting: Option<String>,
-}
-
-/// The kind of obstacle in an [`OutagePhase`].
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum OutagePhaseCause {
-    /// No node could serve the request.
-    NoPrimary,
-    /// A node could serve it, but the client used another one.
-    StaleClient,
-    /// The client could not reach the node that could serve it.
-    Unreachable,
-    /// The client knew that node, and was connecting, backing off or idle.
-    ClientDelay,
-    /// Rebound could not attribute the time.
-    Unexplained,
-    /// A node could serve it, but redirects led the client in a circle.
-    #[doc(hidden)]
-    RedirectLoop,
-}
-
-/// The reason why a request cannot succeed at one instant.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Obstacle {
-    pub(super) cause: OutagePhaseCause,
-    pub(super) why: String,
-    pub(super) setting: Option<&'static str>,
-}
-
-impl Obstacle {
-    pub(super) fn new(cause: OutagePhaseCause, why: impl Into<String>) -> Obstacle {
-        Obstacle {
-            cause,
-            why: why.into(),
-            setting: None,
-        }
-    }
-
-    /// Creates an obstacle on the side of the servers.
-    pub(super) fn describe_no_primary(why: impl Into<String>) -> Obstacle {
-        Obstacle::new(OutagePhaseCause::NoPrimary, why)
-    }
-
-    pub(super) fn governed_by(self, setting: &'static str) -> Obstacle {
-        let setting = Some(setting);
-        Obstacle { setting, ..self }
-    }
-
-    /// Appends a clause that says more.
-    pub(super) fn with_detail(mut self, detail: Option<String>) -> Obstacle {
-        self.why.extend(detail.map(|detail| format!(": {detail}")));
-        self
-    }
-
-    /// Puts a `condition` before the reason why that lasts.
-    pub(super) fn with_condition(self, condition: &str) -> Obstacle {
-        let why = format!("{condition}, and {}", self.why);
-        Obstacle { why, ..self }
-    }
 }

@@ -10,7 +10,11 @@ mod cluster;
 mod node;
 #[doc(hidden)]
 mod reconfiguration;
+#[doc(hidden)]
+pub mod recording;
+pub(crate) mod refusals;
 mod sentinel;
+pub(crate) mod traffic;
 mod update;
 
 use std::collections::{BTreeMap, VecDeque};

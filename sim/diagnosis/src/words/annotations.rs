@@ -27,7 +27,7 @@ impl Wording<'_> {
                 format!("(a fault that {verb} the disk ends)")
             }
             Annotation::RefusedSentinel(id, error) => {
-                format!("(refuses {}: {error})", self.0.names().sentinel(*id))
+                format!("(refuses {}: {error})", self.sentinel(*id))
             }
             Annotation::Lookup(..)
             | Annotation::Monitors(_)

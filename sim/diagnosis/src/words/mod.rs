@@ -1,9 +1,86 @@
-//! The sentences for annotations and diagnoses.
+//! The sentences for annotations and diagnoses. This stage sees no state, so it concludes nothing.
 
 mod annotations;
+mod client;
+mod origins;
+mod phrases;
+mod servers;
 
+use rebound_net::HostId;
 use rebound_scenario::scenario::Plan;
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::NodeId;
+
+pub use self::phrases::{count, count_votes, join_nodes, join_with_and, short_span};
+use crate::state::{RoleLogEntry, RoleTransition};
 
 /// Words the facts of a run, with the names of its plan.
 #[derive(Copy, Clone)]
 pub struct Wording<'a>(pub &'a Plan);
+
+/// The reason for a phase of an outage, and the setting that governs its length.
+pub(crate) struct PhaseClause {
+    pub(crate) text: String,
+    pub(crate) setting: Option<&'static str>,
+}
+
+impl PhaseClause {
+    fn governed_by(self, setting: &'static str) -> PhaseClause {
+        let setting = Some(setting);
+        PhaseClause { setting, ..self }
+    }
+
+    fn after(mut self, start: &str) -> PhaseClause {
+        self.text.insert_str(0, start);
+        self
+    }
+
+    fn with_detail(mut self, detail: Option<String>) -> PhaseClause {
+        self.text.extend(detail.map(|detail| format!(": {detail}")));
+        self
+    }
+}
+
+/// Formats a [`PhaseClause`].
+macro_rules! clause {
+    ($($arguments:tt)*) => {
+        PhaseClause { text: format!($($arguments)*), setting: None }
+    };
+}
+use clause;
+
+/// Returns `text` if it applies, and otherwise nothing.
+fn only_if(applies: bool, text: &str) -> &str {
+    if applies { text } else { "" }
+}
+
+impl<'a> Wording<'a> {
+    fn node(self, id: NodeId) -> &'a str {
+        self.0.node_name(id)
+    }
+
+    fn host(self, host: HostId) -> String {
+        self.0.names().host(host)
+    }
+
+    fn sentinel(self, id: SentinelId) -> String {
+        self.0.names().sentinel(id)
+    }
+
+    fn nodes(self, nodes: &[NodeId]) -> String {
+        join_nodes(&Vec::from_iter(nodes.iter().map(|node| self.node(*node))))
+    }
+
+    fn role_changes(self, entries: &[RoleLogEntry]) -> Option<String> {
+        let changes = entries.iter().map(|entry| {
+            let became = match entry.became {
+                RoleTransition::Primary => "became a primary",
+                RoleTransition::Replica => "became a replica",
+                RoleTransition::Forced => "forced a failover",
+                RoleTransition::Dead => "died",
+            };
+            format!("{} {became} at {}", self.node(entry.node), entry.at)
+        });
+        (!entries.is_empty()).then(|| join_with_and(&Vec::from_iter(changes)))
+    }
+}

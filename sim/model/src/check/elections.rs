@@ -1,8 +1,8 @@
 //! Sentences that explain why the elections of a shard produced no primary.
 
 use super::CheckState;
-use super::prose::{count_votes, join_nodes};
 use super::role_log::RoleTransition;
+use rebound_diagnosis::words::{count_votes, join_nodes};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;

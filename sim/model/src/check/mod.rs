@@ -26,7 +26,6 @@ mod no_primary;
 mod orphaned_replica;
 mod overstated_wait;
 mod primaries;
-mod prose;
 mod rate_window;
 mod redirects;
 mod role_log;

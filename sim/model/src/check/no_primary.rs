@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use super::elections::ShardElections;
 use super::event_kind::{EventKind, EventKinds};
-use super::prose::join_nodes;
 use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
+use rebound_diagnosis::words::join_nodes;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::NodeId;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeRoleOrDown;
-use super::prose::join_nodes;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::inspection::WaitReply;
 use crate::trace::Event;
+use rebound_diagnosis::words::join_nodes;
 use rebound_engine::{Time, memory};
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;

@@ -1,9 +1,9 @@
 //! Diagnosis of a redirect chain, from its hops and from the roles and slot owners at the time.
 
 use super::chains::TrackedRedirect;
-use super::prose::join_with_and;
 use super::role_log::{RoleLogEntry, RoleTransition};
 use super::{Cause, CheckState};
+use rebound_diagnosis::words::join_with_and;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;

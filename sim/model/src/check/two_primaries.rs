@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeRoleOrDown;
-use super::prose::{join_nodes, join_with_and};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, CommandOutcome};
+use rebound_diagnosis::words::{join_nodes, join_with_and};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::prose::count_votes;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
+use rebound_diagnosis::words::count_votes;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, ServerEvent};

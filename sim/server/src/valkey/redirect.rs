@@ -25,6 +25,16 @@ hashed!(
 );
 
 impl RedirectKind {
+    /// Returns the first word of the error.
+    #[doc(hidden)]
+    pub const fn code(self) -> &'static str {
+        match self {
+            RedirectKind::Ask(_) => "ASK",
+            RedirectKind::Moved(_) => "MOVED",
+            RedirectKind::Redirect => "REDIRECT",
+        }
+    }
+
     /// Returns the slot in the reply. `REDIRECT` has none.
     pub const fn slot(self) -> Option<HashSlot> {
         match self {

@@ -7,9 +7,9 @@ mod text;
 pub(super) use fault::{describe_far_ends, describe_fault};
 pub(super) use text::{Describe, DescriptionBuffer, append};
 
+pub use rebound_diagnosis::words::{count, short_span};
 use std::fmt::Write;
 
-use rebound_engine::Duration;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::DisplayNames;
@@ -18,19 +18,6 @@ use rebound_sim::valkey::{
     Addr, Epoch, FailoverEnd, FailoverState, Redirect, RedirectKind, ReplId, ReplOffset,
     ReplicationStatus, Reply, ReplyValuesRef, Role, StoredValue, WriteId,
 };
-
-/// Formats a count with its noun: `1 redirect`, `2 redirects`.
-pub fn count(n: u64, one: &str) -> String {
-    format!("{} {one}{}", grouped(n), if n == 1 { "" } else { "s" })
-}
-
-/// Formats a duration with three significant digits.
-#[doc(hidden)]
-pub fn short_span(nanos: u64) -> String {
-    let digits = nanos.max(1).ilog10();
-    let step = 10_u64.pow(digits.saturating_sub(2));
-    Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
-}
 
 /// Joins names as `a`, `a and b` or `a, b and c`. More than six become five and a count.
 #[doc(hidden)]

@@ -2,39 +2,41 @@
 
 use std::collections::BTreeMap;
 
+use crate::events::{Annotation, Event, Record};
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
-use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Annotation, Event, Record};
-use rebound_sim::valkey::{CommandKind, ErrorKind, LinkState, Message, NodeId, Reply, ServerEvent};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{
+    CommandKind, ErrorKind, LinkState, Message, NodeId, Reply, ServerEvent,
+};
 
 /// The most distinct lines that are kept of one process.
 const MAX_LINES: usize = 64;
 
 /// A replica's attempts to sync with one node, since its link was last up.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct SyncAttempts {
-    pub(super) dials: u64,
+pub(crate) struct SyncAttempts {
+    pub(crate) dials: u64,
     /// An attempt has included `AUTH`.
-    pub(super) has_sent_password: bool,
+    pub(crate) has_sent_password: bool,
     /// The last error, and the number of attempts that got it and no resync.
-    pub(super) rejected: Option<(ErrorKind, u64)>,
-    pub(super) granted: u64,
+    pub(crate) rejected: Option<(ErrorKind, u64)>,
+    pub(crate) granted: u64,
     is_current_rejected: bool,
 }
 
 /// An [`Annotation::Complaint`], with the last time at which it was logged.
 #[derive(Clone)]
-pub(super) struct LoggedComplaint {
+pub(crate) struct LoggedComplaint {
     at: Time,
-    pub(super) host: HostId,
-    pub(super) line: String,
-    pub(super) gives_reason: bool,
+    pub(crate) host: HostId,
+    pub(crate) line: String,
+    pub(crate) gives_reason: bool,
 }
 
 /// The refusals of a run.
 #[derive(Default)]
-pub(super) struct Refusals {
+pub(crate) struct Refusals {
     /// By the hosts of the replica and its primary.
     syncs: BTreeMap<(HostId, HostId), SyncAttempts>,
     /// By host: its distinct complaints.
@@ -44,7 +46,7 @@ pub(super) struct Refusals {
 }
 
 impl Refusals {
-    pub(super) fn observe(&mut self, plan: &Plan, record: &Record) {
+    pub(crate) fn observe(&mut self, plan: &Plan, record: &Record) {
         match record.event {
             Event::Net(TcpEvent::Dialled { from, to, .. }) => {
                 if plan
@@ -93,7 +95,7 @@ impl Refusals {
         }
     }
 
-    pub(super) fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+    pub(crate) fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
         if let Annotation::LookupChanged(name, answer) = annotation {
             let is_missing = answer
                 .as_ref()
@@ -114,7 +116,7 @@ impl Refusals {
         }
     }
 
-    pub(super) fn sync_attempts(
+    pub(crate) fn sync_attempts(
         &self,
         plan: &Plan,
         replica: NodeId,
@@ -125,7 +127,7 @@ impl Refusals {
     }
 
     /// Returns the last complaint of one of `hosts` in a period. One that gives a reason is preferred.
-    pub(super) fn last_complaint(
+    pub(crate) fn last_complaint(
         &self,
         hosts: &[HostId],
         since: Time,
@@ -137,7 +139,7 @@ impl Refusals {
     }
 
     /// Returns whether the last lookup of `name` by `host` up to `time` found no record.
-    pub(super) fn lacked_record(&self, host: HostId, name: &str, time: Time) -> bool {
+    pub(crate) fn lacked_record(&self, host: HostId, name: &str, time: Time) -> bool {
         (self.lookups.iter())
             .rfind(|(at, asker, asked, _)| *at <= time && *asker == host && asked == name)
             .is_some_and(|(.., is_missing)| *is_missing)

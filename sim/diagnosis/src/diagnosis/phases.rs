@@ -1,20 +1,20 @@
 //! Splits an outage into phases, by replaying the recorded events and client states in order.
 
+use std::ops::Range;
+
+use crate::events::ClientOutage;
+use rebound_client::{CommandOutcome, WaitReason};
 use rebound_engine::{Duration, Time};
-use rebound_sim::client::{CommandOutcome, WaitReason};
-use rebound_sim::results::ReadOrWrite;
-use rebound_sim::trace::ClientOutage;
-use rebound_sim::valkey::NodeId;
+use rebound_scenario::results::ReadOrWrite;
+use rebound_server::valkey::NodeId;
 
 use super::attempts::{AttemptFailure, Attempts, ReplyWait};
-use super::nanos_between;
-use super::recording::{ClientChange, OpenCommand, OutageRecorder};
-use super::report::{ExplainedOutage, Obstacle, OutagePhase, OutagePhaseCause};
-use super::traffic::TrafficEvent;
+use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::view::{AbleServers, ClientView};
+use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
+use crate::state::traffic::TrafficEvent;
 
-use super::state::DeploymentState;
-use crate::verify::RunSpec;
+use crate::state::DeploymentState;
 
 /// The round trips within which a healthy system answers, including a new connection.
 const ROUND_TRIPS: u64 = 8;
@@ -70,81 +70,76 @@ fn has_retried(
             .any(|command| command.waiting_since > since)
 }
 
-/// Splits `outage` into phases. Its start moves back to the time at which service was lost.
-pub(super) fn explain(
-    case: &RunSpec,
-    recorder: &OutageRecorder<'_>,
-    outage: &ClientOutage,
-) -> ExplainedOutage {
-    let plan = &*case.plan;
-    let changes = &recorder.clients[&outage.client].changes;
-    let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
-    let shard = shard.unwrap_or(NodeId(0));
-    let mut segments = obstacle_segments(case, recorder, outage, shard);
-    let group = &plan.groups[plan.group_of(outage.client.0).0];
-    attribute_idle_time(&mut segments, &group.name);
-    let is_served = |it: &Segment| {
-        let cause = it.obstacle.as_ref().map(|it| it.cause);
-        it.is_served
-            || matches!(
-                cause,
-                None | Some(OutagePhaseCause::RedirectLoop)
-                    | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
-            )
-    };
-    let noticed = segments.partition_point(|it| it.since < outage.since);
-    let lost = segments[..noticed].iter().rposition(is_served);
-    let segments = &segments[lost.map_or(0, |last| last + 1)..];
+/// An outage of one client, split into phases.
+pub struct DiagnosedOutage {
+    pub(crate) outage: ClientOutage,
+    pub(crate) shard: NodeId,
+    /// The time at which service was lost. The client may have noticed later.
+    pub(crate) since: Time,
+    pub(crate) not_retried: bool,
+    pub(crate) phases: Vec<(Range<Time>, Obstacle)>,
+}
 
-    let mut phases: Vec<OutagePhase> = Vec::new();
-    let ends = segments.iter().skip(1).map(|it| it.since);
-    for (segment, until) in segments.iter().zip(ends.chain([outage.until])) {
-        let length_ns = nanos_between(segment.since, until);
-        let Some(obstacle) = segment.obstacle.as_ref().filter(|_| length_ns > 0) else {
-            continue;
-        };
-        match phases.last_mut() {
-            Some(last) if last.why == obstacle.why => last.length_ns += length_ns,
-            Some(_) | None => phases.push(OutagePhase {
-                since_ns: segment.since.nanos(),
-                length_ns,
-                cause: obstacle.cause,
-                why: obstacle.why.clone(),
-                setting: obstacle.setting.map(str::to_owned),
-            }),
-        }
+impl DiagnosedOutage {
+    pub fn length_ns(&self) -> u64 {
+        self.outage.until.0.saturating_sub(self.since.0)
     }
-    let unserved = phases
-        .iter()
-        .rfind(|phase| phase.cause == OutagePhaseCause::NoPrimary);
-    let able_since = unserved.map_or(outage.since, |phase| {
-        Time(phase.since_ns + phase.length_ns).max(outage.since)
-    });
-    let not_retried = !outage.has_ended
-        && able_since < outage.until
-        && !has_retried(changes, outage, shard, able_since);
-    ExplainedOutage {
-        group: group.name.clone(),
-        client: plan.client_name(outage.client),
-        of_writes: outage.kind == ReadOrWrite::Write,
-        shard: (plan.cluster.as_ref()).map(|_| plan.node_name(shard).to_owned()),
-        since_ns: segments.first().map_or(outage.since, |it| it.since).nanos(),
-        until_ns: outage.until.nanos(),
-        ended: outage.has_ended,
-        not_retried,
-        phases,
+
+    /// Splits `outage`, which `recorder` must have watched.
+    pub fn new(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> DiagnosedOutage {
+        let changes = &recorder.clients[&outage.client].changes;
+        let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
+        let shard = shard.unwrap_or(NodeId(0));
+        let mut segments = obstacle_segments(recorder, outage, shard);
+        attribute_idle_time(&mut segments);
+        let is_served = |it: &Segment| {
+            let cause = it.obstacle.as_ref().map(Obstacle::cause);
+            it.is_served
+                || matches!(
+                    cause,
+                    None | Some(OutagePhaseCause::RedirectLoop)
+                        | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
+                )
+        };
+        let noticed = segments.partition_point(|it| it.since < outage.since);
+        let lost = segments[..noticed].iter().rposition(is_served);
+        let segments = &segments[lost.map_or(0, |last| last + 1)..];
+
+        let mut phases: Vec<(Range<Time>, Obstacle)> = Vec::new();
+        let ends = segments.iter().skip(1).map(|it| it.since);
+        for (segment, until) in segments.iter().zip(ends.chain([outage.until])) {
+            let Some(obstacle) = segment.obstacle.as_ref().filter(|_| segment.since < until) else {
+                continue;
+            };
+            match phases.last_mut() {
+                Some((period, last)) if last == obstacle => period.end = until,
+                Some(_) | None => phases.push((segment.since..until, obstacle.clone())),
+            }
+        }
+        let unserved =
+            (phases.iter()).rfind(|(_, obstacle)| obstacle.cause() == OutagePhaseCause::NoPrimary);
+        let able_since = unserved.map_or(outage.since, |(period, _)| period.end.max(outage.since));
+        let not_retried = !outage.has_ended
+            && able_since < outage.until
+            && !has_retried(changes, outage, shard, able_since);
+        DiagnosedOutage {
+            outage: *outage,
+            shard,
+            since: segments.first().map_or(outage.since, |first| first.since),
+            not_retried,
+            phases,
+        }
     }
 }
 
 /// Gives an obstacle to the segments in which the client sent nothing. If its next command goes to
 /// the wrong node, an earlier one would have gone there too.
-fn attribute_idle_time(segments: &mut [Segment], client: &str) {
-    let why = format!("{client} had not sent its next command");
-    let idle = Obstacle::new(OutagePhaseCause::ClientDelay, why);
+fn attribute_idle_time(segments: &mut [Segment]) {
+    let idle = Obstacle::Delay(ClientActivity::Idle);
     let mut next: Option<&Obstacle> = None;
     for segment in segments.iter_mut().rev() {
         let stale =
-            next.filter(|next| next.cause == OutagePhaseCause::StaleClient && !segment.is_served);
+            next.filter(|next| next.cause() == OutagePhaseCause::StaleClient && !segment.is_served);
         let obstacle = (segment.obstacle).get_or_insert_with(|| stale.unwrap_or(&idle).clone());
         next = Some(obstacle);
     }
@@ -153,12 +148,11 @@ fn attribute_idle_time(segments: &mut [Segment], client: &str) {
 /// Returns the obstacles from the client's last success before `outage` until its end. One segment
 /// starts with the outage.
 fn obstacle_segments(
-    case: &RunSpec,
     recorder: &OutageRecorder<'_>,
     outage: &ClientOutage,
     shard: NodeId,
 ) -> Vec<Segment> {
-    let plan = &*case.plan;
+    let plan = recorder.plan;
     let changes = &recorder.clients[&outage.client].changes[..];
     let (group, _) = plan.group_of(outage.client.0);
     let is_success = |change: &ClientChange| {
@@ -181,14 +175,13 @@ fn obstacle_segments(
     let attempts = Attempts::scan(plan, changes, outage, shard, first, latency);
     let mut waits = &attempts.waits[..];
     let mut client = ClientView::new(plan, outage, shard, &attempts, latency);
-    let mut state = DeploymentState::new(plan);
-    let (mut events, mut changes) = (&recorder.events[..], changes);
-
-    let mut facts = &recorder.annotations[..];
-    let (mut servers, mut able_since) = (state.servers_of(client.requests), Time::ZERO);
+    let (mut cursor, mut changes) = (recorder.cursor(), changes);
+    let (mut servers, mut able_since) = (cursor.state.servers_of(client.requests), Time::ZERO);
     let mut segments: Vec<Segment> = Vec::new();
     for now in times {
-        if state.advance(now, &mut events, &mut facts) {
+        let (has_changed, state) = (cursor.advance(now), &cursor.state);
+        client.now = now;
+        if has_changed {
             let before = std::mem::replace(&mut servers, state.servers_of(client.requests));
             if before.ok().map(|it| it[0]) != servers.as_ref().ok().map(|it| it[0]) {
                 able_since = now;
@@ -197,7 +190,7 @@ fn obstacle_segments(
         let (due, later) = changes.split_at(changes.partition_point(|it| it.0 <= now));
         changes = later;
         for (at, change) in due {
-            client.apply(&state, shard, *at, change);
+            client.apply(state, shard, *at, change);
         }
         if let Some((last, _)) = due.last() {
             client.is_stalled =
@@ -208,25 +201,20 @@ fn obstacle_segments(
         }
         let mut is_served = false;
         let obstacle = match &servers {
-            Err(obstacle) => Some(obstacle.clone()),
+            Err(obstacle) => Some(Obstacle::Servers(obstacle.clone())),
             Ok(nodes) => {
                 let able = AbleServers {
                     nodes,
                     since: able_since,
                 };
-                is_served = now < outage.since && client.could_be_served(&state, &able);
+                is_served = now < outage.since && client.could_be_served(state, &able);
                 if client.policy.is_some() {
                     let command = representative_command(client.open, outage.kind, shard);
                     let wait = command
                         .map(|command| (command, wait_length(changes, command, outage.until)));
-                    modelled_obstacle(&client, &state, &able, now, wait)
+                    modelled_obstacle(&client, state, &able, now, wait)
                 } else {
-                    // The settings of the presets do not apply to it.
-                    let obstacle = external_obstacle(&client, &state, &able, now, waits);
-                    obstacle.map(|obstacle| Obstacle {
-                        setting: None,
-                        ..obstacle
-                    })
+                    external_obstacle(&client, state, &able, now, waits)
                 }
             }
         };
@@ -246,7 +234,7 @@ fn obstacle_segments(
 /// of its wait.
 fn modelled_obstacle(
     client: &ClientView<'_>,
-    state: &DeploymentState<'_>,
+    state: &DeploymentState,
     able: &AbleServers<'_>,
     now: Time,
     wait: Option<(&OpenCommand, Duration)>,
@@ -254,9 +242,7 @@ fn modelled_obstacle(
     let failure = client.standing_failure(state, able, now);
     let charge = |failure| client.failure_obstacle(state, able, failure);
     let Some((command, length)) = wait else {
-        return failure
-            .map(charge)
-            .or_else(|| client.pause_obstacle(state, now));
+        return failure.map(charge).or_else(|| client.pause_obstacle());
     };
     let is_backoff = matches!(
         command.wait_reason,
@@ -277,17 +263,13 @@ fn modelled_obstacle(
 /// Explains a real client that a node could serve. `waits` begins with its oldest unfinished wait.
 fn external_obstacle(
     client: &ClientView<'_>,
-    state: &DeploymentState<'_>,
+    state: &DeploymentState,
     able: &AbleServers<'_>,
     now: Time,
     waits: &[ReplyWait],
 ) -> Option<Obstacle> {
     let begun = waits.iter().take_while(|wait| wait.since <= now);
     let mut current = begun.filter(|wait| now < wait.until);
-    let in_progress = || {
-        let why = format!("{} was connecting or sending", client.name);
-        Obstacle::new(OutagePhaseCause::ClientDelay, why)
-    };
     current
         .find_map(|wait| client.reply_obstacle(state, able, wait))
         .or_else(|| {
@@ -295,10 +277,10 @@ fn external_obstacle(
         })
         .or_else(|| {
             (!client.is_stalled && (client.last_contact.is_some() || !client.peers.is_empty()))
-                .then(in_progress)
+                .then_some(Obstacle::Delay(ClientActivity::ConnectingOrSending))
         })
         .or_else(|| client.preparation_obstacle(state, able))
-        .or_else(|| client.pause_obstacle(state, now))
+        .or_else(|| client.pause_obstacle())
 }
 
 /// Returns for how long `command` waits for one thing in all, given the client's `later` changes.
@@ -308,5 +290,5 @@ fn wait_length(later: &[(Time, ClientChange)], command: &OpenCommand, end: Time)
     let is_over = |(_, change): &&(Time, ClientChange)| matches!(change, ClientChange::Open(open) if !open.contains(command));
     let over = later.iter().take(LOOKAHEAD).find(is_over);
     let until = over.map_or(end, |(at, _)| end.min(*at));
-    Duration(nanos_between(command.waiting_since, until))
+    Duration(until.0.saturating_sub(command.waiting_since.0))
 }

@@ -1,7 +1,32 @@
-//! Phrases that the explanations of several checks share.
+//! Phrases that several explanations share.
+
+use rebound_engine::Duration;
+use rebound_server::text::grouped;
+
+/// Formats a count with its noun: `1 redirect`, `2 redirects`.
+pub fn count(n: u64, one: &str) -> String {
+    format!("{} {one}{}", grouped(n), if n == 1 { "" } else { "s" })
+}
+
+/// Formats a duration with three significant digits.
+#[doc(hidden)]
+pub fn short_span(nanos: u64) -> String {
+    let digits = nanos.max(1).ilog10();
+    let step = 10_u64.pow(digits.saturating_sub(2));
+    Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
+}
+
+/// Formats a number of occurrences.
+pub(super) fn times(number: u64) -> String {
+    match number {
+        1 => "once".to_owned(),
+        2 => "twice".to_owned(),
+        _ => format!("{} times", grouped(number)),
+    }
+}
 
 /// Joins names as `a`, `a and b`, or `a, b and c`.
-pub(super) fn join_with_and<S: AsRef<str>>(names: &[S]) -> String {
+pub fn join_with_and<S: AsRef<str>>(names: &[S]) -> String {
     let Some((last, others)) = names.split_last() else {
         return String::new();
     };
@@ -13,7 +38,7 @@ pub(super) fn join_with_and<S: AsRef<str>>(names: &[S]) -> String {
 }
 
 /// Like [`join_with_and`], for one entry per node. More than eight become five and a count.
-pub(super) fn join_nodes<S: AsRef<str>>(entries: &[S]) -> String {
+pub fn join_nodes<S: AsRef<str>>(entries: &[S]) -> String {
     const MAX_LISTED: usize = 8;
     const NAMED: usize = 5;
     if entries.len() <= MAX_LISTED {
@@ -24,7 +49,7 @@ pub(super) fn join_nodes<S: AsRef<str>>(entries: &[S]) -> String {
     format!("{} and {others} other nodes", named.join(", "))
 }
 
-pub(super) fn count_votes(votes: usize) -> String {
+pub fn count_votes(votes: usize) -> String {
     match votes {
         0 => "no vote".to_owned(),
         1 => "1 vote".to_owned(),

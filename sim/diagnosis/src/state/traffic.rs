@@ -2,36 +2,36 @@
 
 use std::collections::BTreeMap;
 
+use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
-use rebound_sim::client::CommandOutcome;
-use rebound_sim::results::ReadOrWrite;
-use rebound_sim::valkey::{CommandKind, Message, NodeId, Reply, Request, RequestTag};
+use rebound_scenario::results::ReadOrWrite;
+use rebound_server::valkey::{CommandKind, Message, NodeId, Reply, Request, RequestTag};
 
 /// A command of the application. Resends keep its number.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct IssuedCommand {
-    pub(super) number: u32,
-    pub(super) kind: ReadOrWrite,
-    pub(super) shard: NodeId,
-    pub(super) is_blocking: bool,
-    pub(super) issued_at: Time,
+pub(crate) struct IssuedCommand {
+    pub(crate) number: u32,
+    pub(crate) kind: ReadOrWrite,
+    pub(crate) shard: NodeId,
+    pub(crate) is_blocking: bool,
+    pub(crate) issued_at: Time,
 }
 
 /// A connection of the client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct PeerConnection {
-    pub(super) id: ConnId,
-    pub(super) peer: HostId,
-    pub(super) dialled_at: Time,
+pub(crate) struct PeerConnection {
+    pub(crate) id: ConnId,
+    pub(crate) peer: HostId,
+    pub(crate) dialled_at: Time,
     /// Its last request is `ASKING`, or directly follows one.
-    pub(super) is_asking: bool,
+    pub(crate) is_asking: bool,
 }
 
 /// An event at the client's end. A message without a command is the library's own, such as a
 /// handshake or a query for the primary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum TrafficEvent {
+pub(crate) enum TrafficEvent {
     Dialled(PeerConnection),
     Connected(PeerConnection),
     ConnectFailed(HostId, ConnectFailure),
@@ -48,9 +48,9 @@ pub(super) enum TrafficEvent {
 
 /// The commands and connections of a client, by which trace records become [`TrafficEvent`]s.
 #[derive(Default)]
-pub(super) struct TrafficDecoder {
+pub(crate) struct TrafficDecoder {
     /// The open commands, by number.
-    pub(super) commands: BTreeMap<u32, IssuedCommand>,
+    pub(crate) commands: BTreeMap<u32, IssuedCommand>,
     /// By slot of the connection table, so that a new connection replaces a closed one.
     connections: BTreeMap<u32, ConnectionHistory>,
 }
@@ -64,7 +64,7 @@ struct ConnectionHistory {
 }
 
 /// Returns the host that observes `event`.
-pub(super) fn observing_host(event: &TcpEvent<Message>) -> HostId {
+pub(crate) fn observing_host(event: &TcpEvent<Message>) -> HostId {
     match *event {
         TcpEvent::Dialled { from, .. }
         | TcpEvent::Connected { from, .. }
@@ -91,7 +91,7 @@ impl TrafficDecoder {
         self.commands.get(&tag.number()?).copied()
     }
 
-    pub(super) fn decode_request(
+    pub(crate) fn decode_request(
         &mut self,
         conn: ConnId,
         to: HostId,
@@ -102,7 +102,7 @@ impl TrafficDecoder {
         TrafficEvent::Sent(self.connection(conn, to), self.command(request.tag))
     }
 
-    pub(super) fn decode(&mut self, at: Time, event: &TcpEvent<Message>) -> Option<TrafficEvent> {
+    pub(crate) fn decode(&mut self, at: Time, event: &TcpEvent<Message>) -> Option<TrafficEvent> {
         Some(match *event {
             TcpEvent::Dialled { conn, to, .. } => {
                 self.connections.insert(

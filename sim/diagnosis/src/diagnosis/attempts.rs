@@ -1,22 +1,23 @@
 //! The failed attempts and the long waits of a client during one outage, found in its traffic.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
+use crate::events::ClientOutage;
+use rebound_client::{CommandOutcome, WaitReason};
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_net::{ConnId, ConnectFailure, HostId};
-use rebound_sim::client::{CommandOutcome, WaitReason};
-use rebound_sim::results::ReadOrWrite;
-use rebound_sim::scenario::Plan;
-use rebound_sim::trace::ClientOutage;
-use rebound_sim::valkey::{ErrorKind, NodeId, Reply};
+use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ErrorKind, NodeId, Reply};
 
-use super::recording::{ClientChange, OpenCommand};
 use super::redirects::{FollowedRedirects, RedirectLeg};
-use super::traffic::{IssuedCommand, PeerConnection, TrafficEvent};
+use crate::state::recording::{ClientChange, OpenCommand};
+use crate::state::traffic::{IssuedCommand, PeerConnection, TrafficEvent};
 
 /// The way in which an attempt failed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum AttemptFailure {
+pub(crate) enum AttemptFailure {
     /// The host refused a connection.
     Refused(HostId),
     /// The host did not answer a connection attempt in time.
@@ -45,11 +46,11 @@ pub(super) struct FailedAttempt {
 }
 
 /// The number of attempts that failed in one way.
-#[derive(Copy, Clone, Debug, Default)]
-pub(super) struct FailureCount {
-    pub(super) all: u64,
-    pub(super) reads: u64,
-    pub(super) writes: u64,
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct FailureCount {
+    pub(crate) all: u64,
+    pub(crate) reads: u64,
+    pub(crate) writes: u64,
 }
 
 /// A wait for the reply to a command, longer than a healthy system needs.
@@ -70,6 +71,8 @@ pub(super) struct Attempts {
     pub(super) counts: BTreeMap<AttemptFailure, FailureCount>,
     /// In order of their start.
     pub(super) waits: Vec<ReplyWait>,
+    /// The periods between a failed dial of a Sentinel and the next, in which it contacted no other.
+    pub(super) sentinel_redials: Vec<(HostId, Range<Time>)>,
     /// The time at which the client learned of the last failure.
     pub(super) last_failure_at: Time,
 }
@@ -98,6 +101,8 @@ struct AttemptScan<'a> {
     commands: BTreeMap<u32, CommandProgress>,
     /// An external client's dials and own requests, as the failures that they are without an answer.
     unanswered: BTreeMap<ConnId, (Time, AttemptFailure)>,
+    /// The last contact with a Sentinel, if that was a failed dial.
+    failed_sentinel_dial: Option<(HostId, Time)>,
     found: Attempts,
 }
 
@@ -120,6 +125,7 @@ impl Attempts {
             open: &[],
             commands: BTreeMap::new(),
             unanswered: BTreeMap::new(),
+            failed_sentinel_dial: None,
             found: Attempts::default(),
         };
         for (at, change) in changes.iter().take_while(|(at, _)| *at <= outage.until) {
@@ -227,6 +233,19 @@ impl<'a> AttemptScan<'a> {
     }
 
     fn on_traffic(&mut self, at: Time, event: TrafficEvent) {
+        let is_sentinel = |host| self.plan.node_at(host).is_none();
+        if let TrafficEvent::ConnectFailed(peer, _) = event
+            && is_sentinel(peer)
+        {
+            self.failed_sentinel_dial = Some((peer, at));
+        } else if let TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, _) = event
+            && is_sentinel(over.peer)
+            && let Some((peer, since)) = self.failed_sentinel_dial.take()
+            && peer == over.peer
+            && event == TrafficEvent::Dialled(over)
+        {
+            self.found.sentinel_redials.push((peer, since..at));
+        }
         match event {
             TrafficEvent::Dialled(over) => {
                 self.expect_answer(at, over, AttemptFailure::NotAccepted(over.peer))

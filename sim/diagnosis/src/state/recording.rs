@@ -1,18 +1,22 @@
 //! Records the events and the client states from which outages are explained.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use crate::events::{Annotation, ClientOutage, Event, Record, Sink, TraceLevel};
+use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
 use rebound_engine::{CompactSort, Time};
-use rebound_net::{HostId, OutgoingMessage};
-use rebound_sim::client::{ClientEvent, ClientId, PendingCommandInfo, WaitReason};
-use rebound_sim::dns::DnsAnswer;
-use rebound_sim::results::ReadOrWrite;
-use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Annotation, ClientOutage, Event, Record, Sink, TraceLevel};
-use rebound_sim::valkey::{Addr, Gate, GateVerdict, HashSlot, Message, NodeId, ServerEvent};
+use rebound_net::{HostId, OutgoingMessage, TcpEvent};
+use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{
+    Addr, Gate, HashSlot, Message, NodeId, RedirectKind, Reply, ServerEvent,
+};
 
+use super::node::closed_gate;
 use super::refusals::Refusals;
 use super::traffic::{IssuedCommand, TrafficDecoder, TrafficEvent, observing_host};
+use super::{ClientKnowledge, DeploymentState};
 
 /// The most open commands of a client that are examined after one input.
 const MAX_EXAMINED_COMMANDS: usize = 256;
@@ -22,18 +26,18 @@ const LEAD_ENTRIES: usize = 2_048;
 
 /// The oldest open command of one kind for one shard.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct OpenCommand {
-    pub(super) kind: ReadOrWrite,
-    pub(super) shard: NodeId,
-    pub(super) wait_reason: WaitReason,
+pub(crate) struct OpenCommand {
+    pub(crate) kind: ReadOrWrite,
+    pub(crate) shard: NodeId,
+    pub(crate) wait_reason: WaitReason,
     /// The time since which it has had this `wait_reason`.
-    pub(super) waiting_since: Time,
-    pub(super) number: u32,
+    pub(crate) waiting_since: Time,
+    pub(crate) number: u32,
 }
 
 impl OpenCommand {
     /// Returns the address at which it waits.
-    pub(super) fn address(&self) -> Option<Addr> {
+    pub(crate) fn address(&self) -> Option<Addr> {
         match self.wait_reason {
             WaitReason::Reply(to)
             | WaitReason::Element(to)
@@ -48,18 +52,18 @@ impl OpenCommand {
 
 /// A change in the state of a watched client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum ClientChange {
+pub(crate) enum ClientChange {
     /// Only modelled clients report their open commands.
     Open(Vec<OpenCommand>),
     Traffic(TrafficEvent),
-    /// It has looked up a name, and has had this answer or none.
-    Lookup(Addr, Option<DnsAnswer>),
+    /// It has looked up a name.
+    Lookup(Addr),
 }
 
 /// The history of a watched client.
 #[derive(Default)]
-pub(super) struct ClientHistory {
-    pub(super) changes: Vec<(Time, ClientChange)>,
+pub(crate) struct ClientHistory {
+    pub(crate) changes: Vec<(Time, ClientChange)>,
     /// The start of its first outage, and the end of its last one.
     period: (Time, Time),
     traffic: TrafficDecoder,
@@ -80,20 +84,52 @@ impl ClientHistory {
 }
 
 /// A sink for the second run.
-pub(super) struct OutageRecorder<'a> {
-    plan: &'a Plan,
-    /// The events of servers, Sentinels and faults.
-    pub(super) events: Vec<Record>,
-    pub(super) clients: BTreeMap<ClientId, ClientHistory>,
-    pub(super) refusals: Refusals,
-    pub(super) annotations: Vec<(Time, HostId, Annotation)>,
+pub struct OutageRecorder<'a> {
+    pub(crate) plan: &'a Arc<Plan>,
+    /// The events of servers, Sentinels and faults, and the news that reaches the watched clients.
+    pub(crate) events: Vec<Record>,
+    pub(crate) clients: BTreeMap<ClientId, ClientHistory>,
+    pub(crate) refusals: Refusals,
+    pub(crate) annotations: Vec<(Time, HostId, Annotation)>,
     /// By node: the gate that has stopped the last write of any client.
     write_gates: Vec<Option<Gate>>,
+    /// By host and number: the last redirect of each open command.
+    redirects: BTreeMap<(HostId, u32), RedirectKind>,
+    /// The commands that have failed with a redirect, by its error code.
+    pub redirect_errors: BTreeMap<String, u64>,
+}
+
+/// A position in a recording.
+pub(crate) struct RecordingCursor<'a> {
+    pub(crate) state: DeploymentState,
+    events: &'a [Record],
+    annotations: &'a [(Time, HostId, Annotation)],
+}
+
+impl RecordingCursor<'_> {
+    /// Applies the events and the annotations up to `now` in order. Returns whether there were any.
+    pub(crate) fn advance(&mut self, now: Time) -> bool {
+        let before = self.events.len() + self.annotations.len();
+        loop {
+            let event = self.events.first().filter(|record| record.at <= now);
+            if let [(at, host, annotation), later @ ..] = self.annotations
+                && *at <= event.map_or(now, |record| record.at)
+            {
+                self.state.annotate(*at, *host, annotation);
+                self.annotations = later;
+            } else if let Some(record) = event {
+                self.state.observe(record);
+                self.events = &self.events[1..];
+            } else {
+                return self.events.len() + self.annotations.len() < before;
+            }
+        }
+    }
 }
 
 impl<'a> OutageRecorder<'a> {
-    pub(super) fn new<'o>(
-        plan: &'a Plan,
+    pub fn new<'o>(
+        plan: &'a Arc<Plan>,
         outages: impl Iterator<Item = &'o ClientOutage>,
     ) -> OutageRecorder<'a> {
         let mut clients = BTreeMap::new();
@@ -112,6 +148,45 @@ impl<'a> OutageRecorder<'a> {
             refusals: Refusals::default(),
             annotations: Vec::new(),
             write_gates: vec![None; plan.nodes.len()],
+            redirects: BTreeMap::new(),
+            redirect_errors: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn cursor(&self) -> RecordingCursor<'_> {
+        RecordingCursor {
+            state: DeploymentState::new(self.plan, self.plan.behaviour),
+            events: &self.events,
+            annotations: &self.annotations,
+        }
+    }
+
+    /// Returns whether the state needs `event`.
+    fn record_net(&mut self, at: Time, event: TcpEvent<Message>) -> bool {
+        if let Some(history) = self.history_at(observing_host(&event))
+            && let Some(event) = history.traffic.decode(at, &event)
+        {
+            history.push(at, ClientChange::Traffic(event));
+        }
+        match event {
+            TcpEvent::Delivered {
+                from,
+                to,
+                message: Message::Reply { tag, reply },
+                ..
+            } => {
+                if let (Some(number), Reply::Redirect(redirect)) = (tag.number(), reply) {
+                    self.redirects.insert((to, number), redirect.kind);
+                }
+                ClientKnowledge::is_news(self.plan.names().role(from), reply)
+                    && self.history_at(to).is_some()
+            }
+            TcpEvent::Dialled { from, to, .. } | TcpEvent::Connected { from, to, .. } => {
+                self.plan.node_at(from).is_some() && self.plan.node_at(to).is_none()
+            }
+            TcpEvent::Delivered { .. }
+            | TcpEvent::ConnectFailed { .. }
+            | TcpEvent::Closed { .. } => false,
         }
     }
 
@@ -120,6 +195,19 @@ impl<'a> OutageRecorder<'a> {
     }
 
     fn record_client(&mut self, at: Time, client: ClientId, event: ClientEvent) {
+        if let ClientEvent::Ended {
+            command, outcome, ..
+        } = event
+            && let Some(kind) = self
+                .redirects
+                .remove(&(self.plan.client_host(client), command))
+            && outcome == CommandOutcome::Redirect
+        {
+            *self
+                .redirect_errors
+                .entry(kind.code().to_owned())
+                .or_default() += 1;
+        }
         let Some(history) = self.clients.get_mut(&client) else {
             return;
         };
@@ -160,14 +248,6 @@ impl<'a> OutageRecorder<'a> {
     }
 }
 
-/// Returns the gate that has postponed or rejected a command.
-pub(super) fn closed_gate(verdict: GateVerdict) -> Option<Gate> {
-    match verdict {
-        GateVerdict::Postponed(gate) | GateVerdict::Rejected(gate, _) => Some(gate),
-        GateVerdict::Passed | GateVerdict::Redirected(..) => None,
-    }
-}
-
 impl Sink for OutageRecorder<'_> {
     fn wants(&self) -> TraceLevel {
         TraceLevel::Sendings
@@ -188,24 +268,18 @@ impl Sink for OutageRecorder<'_> {
             if !matches!(annotation, Annotation::Complaint { .. }) {
                 self.annotations.push((at, host, annotation.clone()));
             }
-        } else if let (Some(history), Annotation::Lookup(name, answer)) =
+        } else if let (Some(history), Annotation::Lookup(name, _)) =
             (self.history_at(host), annotation)
         {
-            history.push(at, ClientChange::Lookup(*name, answer.clone()));
+            history.push(at, ClientChange::Lookup(*name));
+            self.annotations.push((at, host, annotation.clone()));
         }
     }
 
     fn record(&mut self, record: &Record) {
         self.refusals.observe(self.plan, record);
         let is_kept = match record.event {
-            Event::Net(event) => {
-                if let Some(history) = self.history_at(observing_host(&event))
-                    && let Some(event) = history.traffic.decode(record.at, &event)
-                {
-                    history.push(record.at, ClientChange::Traffic(event));
-                }
-                false
-            }
+            Event::Net(event) => self.record_net(record.at, event),
             Event::Client(client, event) => {
                 self.record_client(record.at, client, event);
                 false

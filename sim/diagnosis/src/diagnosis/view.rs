@@ -2,21 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use crate::events::ClientOutage;
+use rebound_client::{CommandOutcome, Policy};
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnectFailure, HostId};
-use rebound_sim::client::{CommandOutcome, Policy};
-use rebound_sim::dns::DnsAnswer;
-use rebound_sim::results::ReadOrWrite;
-use rebound_sim::scenario::{HostRole, Plan};
-use rebound_sim::sentinel::{SentinelId, SentinelReply};
-use rebound_sim::trace::ClientOutage;
-use rebound_sim::valkey::{Addr, NodeId, Reply};
+use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, NodeId, Reply};
 
 use super::attempts::Attempts;
-use super::recording::{ClientChange, OpenCommand};
 use super::servers::Requests;
-use super::state::DeploymentState;
-use super::traffic::TrafficEvent;
+use crate::state::DeploymentState;
+use crate::state::recording::{ClientChange, OpenCommand};
+use crate::state::traffic::TrafficEvent;
 
 /// The outcome of a step that precedes an attempt: a dial, a request of the library, or a redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -28,8 +26,7 @@ pub(super) enum ContactOutcome {
 
 /// A client at one instant.
 pub(super) struct ClientView<'a> {
-    /// The name of its group.
-    pub(super) name: &'a str,
+    pub(super) now: Time,
     /// An external client has none.
     pub(super) policy: Option<&'a Policy>,
     pub(super) attempts: &'a Attempts,
@@ -51,14 +48,10 @@ pub(super) struct ClientView<'a> {
     pub(super) last_contact: Option<(HostId, ContactOutcome)>,
     /// Its next event is further from its last one than a healthy system takes to answer.
     pub(super) is_stalled: bool,
-    /// The last answer of a Sentinel.
-    pub(super) last_advice: Option<(SentinelId, Reply)>,
     /// The name that it has last looked up.
     pub(super) last_lookup: Option<Addr>,
     /// It has sent no command for the shard since that lookup.
     pub(super) is_lookup_unused: bool,
-    /// The answer to its last lookup of each name, if one came.
-    pub(super) lookups: BTreeMap<Addr, Option<&'a DnsAnswer>>,
 }
 
 /// The nodes that can serve the client.
@@ -79,7 +72,7 @@ impl<'a> ClientView<'a> {
     ) -> ClientView<'a> {
         let group = &plan.groups[plan.group_of(outage.client.0).0];
         ClientView {
-            name: &group.name,
+            now: Time::ZERO,
             policy: (!plan.is_external(outage.client)).then_some(&group.policy),
             attempts,
             requests: Requests {
@@ -96,19 +89,13 @@ impl<'a> ClientView<'a> {
             dialled_at: Time::ZERO,
             last_contact: None,
             is_stalled: false,
-            last_advice: None,
             last_lookup: None,
             is_lookup_unused: false,
-            lookups: BTreeMap::new(),
         }
     }
 
     /// Returns whether the node that has last served the client would serve or redirect it now.
-    pub(super) fn could_be_served(
-        &self,
-        state: &DeploymentState<'_>,
-        able: &AbleServers<'_>,
-    ) -> bool {
+    pub(super) fn could_be_served(&self, state: &DeploymentState, able: &AbleServers<'_>) -> bool {
         let needs_primary =
             self.requests.kind == ReadOrWrite::Write && state.plan.cluster.is_none();
         self.last_server
@@ -122,7 +109,7 @@ impl<'a> ClientView<'a> {
     /// Applies a change. Commands for other shards than `shard` are ignored.
     pub(super) fn apply(
         &mut self,
-        state: &DeploymentState<'_>,
+        state: &DeploymentState,
         shard: NodeId,
         at: Time,
         change: &'a ClientChange,
@@ -133,8 +120,7 @@ impl<'a> ClientView<'a> {
                 let mut own = commands.iter().filter(|command| command.shard == shard);
                 self.last_address = own.find_map(OpenCommand::address).or(self.last_address);
             }
-            ClientChange::Lookup(name, answer) => {
-                self.lookups.insert(*name, answer.as_ref());
+            ClientChange::Lookup(name) => {
                 if state
                     .resolve(*name)
                     .is_some_and(|node| state.node(node).shard == self.requests.shard)
@@ -149,7 +135,7 @@ impl<'a> ClientView<'a> {
 
     fn apply_traffic(
         &mut self,
-        state: &DeploymentState<'_>,
+        state: &DeploymentState,
         shard: NodeId,
         at: Time,
         event: TrafficEvent,
@@ -187,16 +173,6 @@ impl<'a> ClientView<'a> {
                     command.shard == shard && matches!(reply, Reply::Redirect(_))
                 }) {
                     self.last_contact = Some((over.peer, ContactOutcome::Answered(at, reply)));
-                }
-                if let HostRole::Sentinel(sentinel) = state.plan.names().role(over.peer)
-                    && matches!(
-                        reply,
-                        Reply::Sentinel(SentinelReply::Primary { .. })
-                            | Reply::Module(_)
-                            | Reply::Array(_)
-                    )
-                {
-                    self.last_advice = Some((sentinel, reply));
                 }
             }
             TrafficEvent::Ended(command, outcome) if command.shard == shard => {

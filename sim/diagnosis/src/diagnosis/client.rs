@@ -1,0 +1,383 @@
+//! The reason why a client is not served although a node could serve it.
+
+use crate::events::FaultKind;
+use rebound_client::{CommandOutcome, Policy, RefreshPolicy, RefreshTrigger, WaitReason};
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::ReadOrWrite;
+use rebound_server::sentinel::SentinelReply;
+use rebound_server::valkey::{Addr, FailoverState, Gate, NodeId, Reply};
+
+use super::attempts::{AttemptFailure, FailureCount};
+use super::obstacle::Obstacle::{self, Delay, Stale, Unreachable};
+use super::obstacle::{
+    ClientActivity, HoldReason, LookupProblem, PathProblem, StaleTarget, Staleness, StayReason,
+    WrongAdvice,
+};
+use super::view::{AbleServers, ClientView, ContactOutcome};
+use crate::state::recording::OpenCommand;
+use crate::state::{ClientKnowledge, DeploymentState, RoleLogEntry, RoleTransition};
+
+impl ClientView<'_> {
+    /// Says why `command` is not being served. `length` is the time for which it goes on waiting
+    /// for the same thing.
+    pub(super) fn find_obstacle(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        command: &OpenCommand,
+        length: Duration,
+    ) -> Obstacle {
+        let address = match command.wait_reason {
+            WaitReason::Primary => return self.discovery_obstacle(state, able),
+            WaitReason::Topology => return Delay(ClientActivity::FetchingSlotMap),
+            WaitReason::Redirect { .. } => return Delay(ClientActivity::RedirectBackoff),
+            WaitReason::Reply(to)
+            | WaitReason::Element(to)
+            | WaitReason::Connection(to)
+            | WaitReason::Turn(to)
+            | WaitReason::Retry { to, .. }
+            | WaitReason::Redial { to, .. } => to,
+        };
+        let target = self.target_node(state, address, command);
+        if target.is_some_and(|node| able.nodes.contains(&node))
+            && let Some(obstacle) = self.dns_obstacle(state, address, command)
+        {
+            return obstacle;
+        }
+        let reads_replicas =
+            self.policy.is_some_and(|policy| policy.readonly) && command.kind == ReadOrWrite::Read;
+        match target {
+            Some(node) if able.nodes.contains(&node) => {
+                self.at_server(state, node, command, length)
+            }
+            Some(node)
+                if (reads_replicas && state.node(node).is.primary.is_some())
+                    || self.may_have_taken_slot(state, node) =>
+            {
+                state.obstacle_at(node, self.requests).map_or_else(
+                    || self.at_server(state, node, command, length),
+                    Obstacle::Servers,
+                )
+            }
+            Some(_) | None => self.misrouted_obstacle(state, able, address, command, length),
+        }
+    }
+
+    /// Returns whether `node` is the current primary of another shard, to which the slot may have moved.
+    pub(super) fn may_have_taken_slot(&self, state: &DeploymentState, node: NodeId) -> bool {
+        let shard = state.node(node).shard;
+        shard != self.requests.shard
+            && state.plan.moves_slots()
+            && state.primaries(shard).first() == Some(&node)
+    }
+
+    /// Returns what was wrong with the last lookup of `address`, if `command` lacks a connection.
+    fn dns_obstacle(
+        &self,
+        state: &DeploymentState,
+        address: Addr,
+        command: &OpenCommand,
+    ) -> Option<Obstacle> {
+        let is_dialing = matches!(
+            command.wait_reason,
+            WaitReason::Connection(_) | WaitReason::Redial { .. } | WaitReason::Retry { .. }
+        );
+        self.lookup_obstacle(state, address).filter(|_| is_dialing)
+    }
+
+    pub(super) fn lookup_obstacle(&self, state: &DeploymentState, name: Addr) -> Option<Obstacle> {
+        Some(Obstacle::Lookup(name, self.lookup_problem(state, name)?))
+    }
+
+    fn knowledge<'s>(&self, state: &'s DeploymentState) -> Option<&'s ClientKnowledge> {
+        state.clients.get(&self.requests.from)
+    }
+
+    /// Returns what was wrong with the last lookup of `name`.
+    fn lookup_problem(&self, state: &DeploymentState, name: Addr) -> Option<LookupProblem> {
+        let Some(answer) = self.knowledge(state)?.lookups.get(&name)? else {
+            return Some(LookupProblem::Unanswered);
+        };
+        let is_current = |found: &Addr| state.resolve(*found) == state.resolve(name);
+        if answer.addresses.is_empty() {
+            Some(LookupProblem::NoRecord)
+        } else if !answer.addresses.iter().any(is_current) {
+            Some(LookupProblem::OldAddress)
+        } else {
+            (answer.latency > self.latency).then_some(LookupProblem::Slow)
+        }
+    }
+
+    /// Returns the node at which `command` waits. An open connection stays with its node when the
+    /// host name that it was made to leads elsewhere.
+    fn target_node(
+        &self,
+        state: &DeploymentState,
+        address: Addr,
+        command: &OpenCommand,
+    ) -> Option<NodeId> {
+        let is_connected = matches!(
+            command.wait_reason,
+            WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
+        );
+        let peer = self.peers.get(&command.number).filter(|_| is_connected);
+        peer.and_then(|host| state.plan.node_at(*host))
+            .or_else(|| state.resolve(address))
+    }
+
+    pub(super) fn unless_misled(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        otherwise: Obstacle,
+    ) -> Obstacle {
+        (self.wrong_advice(state, able))
+            .map_or(otherwise, |advice| Stale(Staleness::Misled(advice)))
+    }
+
+    fn wrong_advice(&self, state: &DeploymentState, able: &AbleServers<'_>) -> Option<WrongAdvice> {
+        let (id, reply) = self.knowledge(state)?.advice?;
+        let sentinel = &state.sentinels[usize::from(id.0)];
+        let named = sentinel.monitored.filter(|_| sentinel.is_running)?;
+        let mut is_reported_down = sentinel.sdown_nodes.contains(&named);
+        if let Reply::Sentinel(SentinelReply::Primary { node, down, .. }) = reply {
+            if node != named {
+                return None;
+            }
+            is_reported_down &= down;
+        }
+        if able.nodes.contains(&named) {
+            let mut all = state.running_sentinels();
+            let alone = all.any(|(_, other)| !other.sdown_nodes.contains(&named));
+            let refusal = state.refusal_by(state.plan.node_host(named));
+            is_reported_down.then(|| WrongAdvice::MarkedDown(alone.then_some(id), named, refusal))
+        } else if sentinel.primary == Some(named) {
+            let history = state.node(named).history;
+            let demoted_at = history
+                .demoted_at
+                .filter(|at| *at == history.reconfigured_at);
+            let demotion = history.reconfigured_by.zip(demoted_at);
+            Some(WrongAdvice::OldPrimary(id, named, demotion))
+        } else {
+            Some(WrongAdvice::LeaderNotSwitched(id, named))
+        }
+    }
+
+    fn discovery_obstacle(&self, state: &DeploymentState, able: &AbleServers<'_>) -> Obstacle {
+        if self.policy.is_none_or(|policy| policy.sentinel.is_none()) {
+            return Stale(Staleness::Searching);
+        }
+        let is_cut = |(id, _)| state.is_cut(self.requests.from, state.plan.sentinel_host(id));
+        let obstacle = match self.last_contact {
+            Some((peer, ContactOutcome::Pending)) if self.is_stalled => {
+                Unreachable(PathProblem::UnansweredDiscovery(peer))
+            }
+            _ if state.running_sentinels().all(is_cut) => Unreachable(PathProblem::NoSentinel),
+            _ if self.is_stalled => Delay(ClientActivity::SentinelBackoff),
+            _ => Delay(ClientActivity::AskingSentinels),
+        };
+        self.unless_misled(state, able, obstacle)
+    }
+
+    pub(super) fn lacks_timeout(&self) -> bool {
+        (self.policy).is_some_and(|policy| policy.command_timeout.is_none())
+    }
+
+    /// Explains a command that is directed at a node which can serve it.
+    fn at_server(
+        &self,
+        state: &DeploymentState,
+        to: NodeId,
+        command: &OpenCommand,
+        length: Duration,
+    ) -> Obstacle {
+        let (from, lacks_timeout) = (self.requests.from, self.lacks_timeout());
+        let was_disrupted = state.was_disrupted(from, to, command.waiting_since);
+        match command.wait_reason {
+            WaitReason::Connection(_) | WaitReason::Redial { .. }
+                if state.node(to).has_fault(FaultKind::Refuse) =>
+            {
+                Unreachable(PathProblem::RefusesConnections(to))
+            }
+            WaitReason::Redial { .. } => Delay(ClientActivity::DialBackoff(to)),
+            WaitReason::Retry { .. } => Delay(ClientActivity::RetryBackoff),
+            _ if state.is_slow(from, to) => Unreachable(PathProblem::Slow(to)),
+            _ if length <= self.latency => Delay(ClientActivity::Sending(to)),
+            WaitReason::Connection(_) if was_disrupted => Unreachable(PathProblem::MissedDial(to)),
+            _ if was_disrupted => Unreachable(PathProblem::Retransmitting { to, lacks_timeout }),
+            WaitReason::Connection(_) if state.is_lossy(from, to) => {
+                Unreachable(PathProblem::LossyDial(to))
+            }
+            WaitReason::Connection(_) => Delay(ClientActivity::Connecting(to)),
+            WaitReason::Turn(_) => Delay(ClientActivity::InTransaction),
+            WaitReason::Reply(_)
+            | WaitReason::Element(_)
+            | WaitReason::Redirect { .. }
+            | WaitReason::Primary
+            | WaitReason::Topology => self.late_reply_obstacle(state, to),
+        }
+    }
+
+    /// Explains a long wait for a node that has no reason to hold the command.
+    pub(super) fn late_reply_obstacle(&self, state: &DeploymentState, id: NodeId) -> Obstacle {
+        if state.is_lossy(self.requests.from, id) {
+            return Unreachable(PathProblem::LossyReply(id));
+        }
+        let changes = state
+            .shard_members(self.requests.shard)
+            .filter_map(|(node, own)| {
+                let (became, at) = match own.reported()?.primary {
+                    Some(_) => (RoleTransition::Replica, own.history.demoted_at?),
+                    None => (RoleTransition::Primary, own.history.reconfigured_at),
+                };
+                (at > Time::ZERO).then_some(RoleLogEntry { at, node, became })
+            });
+        Obstacle::Unknown(id, Vec::from_iter(changes.max_by_key(|change| change.at)))
+    }
+
+    /// Explains a command that is directed at an address where it cannot be served.
+    fn misrouted_obstacle(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        address: Addr,
+        command: &OpenCommand,
+        length: Duration,
+    ) -> Obstacle {
+        let (target, since) = (
+            self.target_node(state, address, command),
+            command.waiting_since,
+        );
+        let host = target.map(|node| state.plan.node_host(node));
+        let old = host.map_or(StaleTarget::Vacant(address), StaleTarget::Host);
+        let is_silent = target.is_none_or(|node| state.is_silent(self.requests.from, node, since));
+        // The client has had no occasion to choose a node since the right one is there.
+        let is_trapped = is_silent && since < able.since;
+        let answering = target.filter(|node| !is_silent && state.is_running(*node));
+        let is_brief = since + length <= since.max(able.since) + self.latency;
+        match (answering, command.wait_reason) {
+            (_, WaitReason::Connection(_)) if is_trapped => Stale(Staleness::DiallingSilent(old)),
+            (_, WaitReason::Reply(_) | WaitReason::Element(_)) if is_trapped => {
+                let lacks_timeout = self.lacks_timeout();
+                Stale(Staleness::AwaitingSilent { old, lacks_timeout })
+            }
+            (Some(node), _) if is_brief && state.node(node).shard == self.requests.shard => {
+                Delay(ClientActivity::StillUsing(node))
+            }
+            (Some(node), _) if is_brief => Delay(ClientActivity::Sending(node)),
+            (Some(node), WaitReason::Reply(_)) => self.held_obstacle(state, node),
+            // Until it is connected, the client cannot learn that the node is the wrong one.
+            (Some(node), WaitReason::Connection(_)) => (self.lookup_obstacle(state, address))
+                .unwrap_or_else(|| self.at_server(state, node, command, length)),
+            _ => self.stale_obstacle(state, able, old, None),
+        }
+    }
+
+    /// Explains a long wait for a reply from a running node that cannot serve the client.
+    pub(super) fn held_obstacle(&self, state: &DeploymentState, id: NodeId) -> Obstacle {
+        let node = state.node(id);
+        let reason = if node.failover != FailoverState::NoFailover {
+            Some(HoldReason::Failover)
+        } else if node.write_gate == Some(Gate::ClientPause) || node.manual_failover() {
+            Some(HoldReason::Pause)
+        } else if state.is_lossy(self.requests.from, id) {
+            return Unreachable(PathProblem::LossyReply(id));
+        } else {
+            node.is.primary.map(|_| HoldReason::Replica)
+        };
+        Stale(Staleness::Held(id, reason))
+    }
+
+    /// Says why the client stays at `old`, which cannot serve it.
+    pub(super) fn stale_obstacle(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        old: StaleTarget,
+        evidence: Option<(AttemptFailure, FailureCount)>,
+    ) -> Obstacle {
+        let node = match old {
+            StaleTarget::Host(host) => state.plan.node_at(host),
+            StaleTarget::Vacant(_) => None,
+        };
+        let is_rejected = matches!(evidence, Some((AttemptFailure::Rejected(..), _)));
+        let reason = self.stay_reason(state, able, node);
+        // Only an error can have told the client of the demotion.
+        let reason = reason.filter(|reason| is_rejected || *reason != StayReason::IgnoresDemotion);
+        Stale(Staleness::Stays {
+            old,
+            evidence,
+            reason,
+        })
+    }
+
+    fn stay_reason(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        old: Option<NodeId>,
+    ) -> Option<StayReason> {
+        let is_replica =
+            old.is_some_and(|node| state.is_running(node) && state.node(node).is.primary.is_some());
+        let known = self.knowledge(state);
+        if let Some(advice) = self.wrong_advice(state, able) {
+            return Some(StayReason::Misled(advice));
+        }
+        if let Some(policy) = self.policy.filter(|_| state.plan.cluster.is_some()) {
+            if known.and_then(|known| known.slot_map_at) > Some(able.since) {
+                return Some(StayReason::UselessSlotMap);
+            }
+            let ignored = self
+                .last_outcome
+                .filter(|outcome| skips_refresh(policy, *outcome));
+            return Some(StayReason::OldSlotMap(ignored));
+        }
+        if let Some(name) = self.last_address.or(self.last_lookup)
+            && state.plan.dns_name_at(name).is_some()
+            && let Some(current) = state.name_target(name)
+        {
+            return if old.is_some_and(|node| current.nodes.contains(&node)) {
+                Some(StayReason::NameLeadsThere(name))
+            } else if self.dialled_at > current.since
+                && let Some(problem) = self.lookup_problem(state, name)
+            {
+                Some(StayReason::Lookup(name, problem))
+            } else {
+                Some(StayReason::KeptConnection { name, is_replica })
+            };
+        }
+        let announced = known.and_then(|known| known.announced_primary);
+        let mut redials = self.attempts.sentinel_redials.iter();
+        let redial = redials.find(|(_, period)| period.contains(&self.now));
+        Some(match (&self.policy?.sentinel, redial) {
+            (Some(sentinel), _) if sentinel.on_switch.is_none() => StayReason::IgnoresSwitches,
+            (Some(_), _) if announced.is_none_or(|node| !able.nodes.contains(&node)) => {
+                StayReason::SwitchNotReceived
+            }
+            (Some(_), Some((host, period))) => {
+                StayReason::SentinelRedial(*host, period.end.since(period.start))
+            }
+            (Some(_), None) => StayReason::SwitchNotApplied,
+            (None, _) if is_replica => StayReason::IgnoresDemotion,
+            (None, _) if state.node(able.nodes[0]).promoted_at > Time::ZERO => {
+                StayReason::NoDiscovery
+            }
+            (None, _) => return None,
+        })
+    }
+}
+
+/// Returns whether `outcome` is a reason to fetch a slot map, and `policy` does not.
+fn skips_refresh(policy: &Policy, outcome: CommandOutcome) -> bool {
+    let trigger = match outcome {
+        CommandOutcome::Disconnected => RefreshTrigger::LostConnection,
+        CommandOutcome::Unreachable => RefreshTrigger::Unreachable,
+        CommandOutcome::TimedOut => RefreshTrigger::Timeout,
+        CommandOutcome::Served | CommandOutcome::Error(_) | CommandOutcome::Redirect => {
+            return false;
+        }
+    };
+    (policy.cluster.as_ref()).is_none_or(|policy| {
+        policy.on_trouble == RefreshPolicy::Never || !policy.trouble.contains(&trigger)
+    })
+}

@@ -1,0 +1,232 @@
+//! Charges the time between a client's attempts to its last failure.
+
+use crate::events::FaultKind;
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ErrorKind, NodeId, Reply};
+
+use super::attempts::{AttemptFailure, FailedAttempt, ReplyWait};
+use super::obstacle::Obstacle::{self, Delay, Stale, Unreachable};
+use super::obstacle::{ClientActivity, PathProblem, StaleTarget, Staleness, StayReason};
+use super::view::{AbleServers, ClientView, ContactOutcome};
+use crate::state::DeploymentState;
+
+/// Returns the code of an error reply. The trace does not have that of an unknown error.
+pub(crate) fn error_code(error: ErrorKind) -> &'static str {
+    match error.text().split_once("because of: ") {
+        _ if error == ErrorKind::Other => "an error",
+        Some((_, reason)) => reason.split(' ').next().unwrap_or(reason),
+        None => error.code(),
+    }
+}
+
+impl AttemptFailure {
+    /// Returns whether it is an error reply with this code.
+    fn is_error(&self, code: &str) -> bool {
+        matches!(self, AttemptFailure::Rejected(_, error) if error_code(*error) == code)
+    }
+
+    /// Returns the hosts whose state caused it.
+    pub(crate) fn hosts(&self, plan: &Plan) -> Vec<HostId> {
+        match self {
+            AttemptFailure::Refused(host)
+            | AttemptFailure::NotAccepted(host)
+            | AttemptFailure::Unanswered(host)
+            | AttemptFailure::Disconnected(host)
+            | AttemptFailure::Rejected(host, _) => vec![*host],
+            AttemptFailure::Redirected(leg) => vec![plan.node_host(leg.from)],
+            AttemptFailure::Looped(legs) => {
+                legs.iter().map(|leg| plan.node_host(leg.from)).collect()
+            }
+            AttemptFailure::Unsent => Vec::new(),
+        }
+    }
+
+    pub(crate) fn is_dial(&self) -> bool {
+        matches!(self, Self::Refused(_) | Self::NotAccepted(_))
+    }
+
+    pub(crate) fn is_silence(&self) -> bool {
+        matches!(self, Self::NotAccepted(_) | Self::Unanswered(_))
+    }
+}
+
+impl<'a> ClientView<'a> {
+    /// Returns the last failed attempt and the next one.
+    pub(super) fn failures_around(&self, now: Time) -> [Option<&'a FailedAttempt>; 2] {
+        let failed = &self.attempts.failed;
+        let (past, future) = failed.split_at(failed.partition_point(|attempt| attempt.at <= now));
+        [past.last(), future.first()]
+    }
+
+    /// Returns the failure that an attempt would meet now: the last one, unless the deployment has
+    /// changed since and it does not recur.
+    pub(super) fn standing_failure(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        now: Time,
+    ) -> Option<&'a AttemptFailure> {
+        let changed_at = able.since.max(state.routing_changed_at);
+        let [last, next] = self.failures_around(now);
+        let is_current = |attempt: &&FailedAttempt| {
+            let hosts = attempt.failure.hosts(&state.plan).into_iter();
+            let nodes = hosts.filter_map(|host| state.plan.node_at(host));
+            let changes = nodes.map(|node| state.node(node).history.reconfigured_at);
+            attempt.decided_at >= changes.fold(changed_at, Time::max)
+        };
+        let next = next.filter(is_current).filter(|next| {
+            next.at <= now + self.latency || last.is_some_and(|last| last.failure == next.failure)
+        });
+        // `UNBLOCKED` ends a wait that had already begun, so a new attempt would not get it.
+        let last = last.filter(|attempt| !attempt.failure.is_error("UNBLOCKED"));
+        Some(&last.filter(is_current).or(next)?.failure)
+    }
+
+    /// Explains the time during which attempts end in `failure`.
+    pub(super) fn failure_obstacle(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        failure: &AttemptFailure,
+    ) -> Obstacle {
+        let total = self.attempts.counts[failure];
+        if let AttemptFailure::Looped(legs) = failure {
+            return Obstacle::Loop(total.all, state.diagnose_loop(legs));
+        }
+        let [host] = failure.hosts(&state.plan)[..] else {
+            return self.unless_misled(
+                state,
+                able,
+                Delay(ClientActivity::FailingUnsent(total.all)),
+            );
+        };
+        let name = self.last_lookup.filter(|_| failure.is_dial());
+        let lookup = name.and_then(|name| self.lookup_obstacle(state, name));
+        if let Some(obstacle) =
+            lookup.or_else(|| self.obstacle_beside_primary(state, host, failure))
+        {
+            return obstacle;
+        }
+        let able_node = state
+            .plan
+            .node_at(host)
+            .filter(|id| able.nodes.contains(id));
+        let has_moved = |id: NodeId| {
+            state.node(id).moved_to.is_some() && !state.node(id).has_fault(FaultKind::Refuse)
+        };
+        let (old, evidence) = (StaleTarget::Host(host), Some((failure.clone(), total)));
+        match (failure, able_node) {
+            (_, Some(id)) if failure.is_dial() && has_moved(id) => {
+                Stale(Staleness::OldAddress(host))
+            }
+            (AttemptFailure::Redirected(leg), _) => {
+                let is_unlisted = |id: &NodeId| {
+                    state.node(*id).is.primary.is_none() && state.node(*id).membership.is_empty
+                };
+                let reason =
+                    (state.resolve(leg.to).filter(is_unlisted)).map(StayReason::UnlistedTarget);
+                Stale(Staleness::Stays {
+                    old,
+                    evidence,
+                    reason,
+                })
+            }
+            // In a cluster, a node of any role can report that nobody serves the slot.
+            (AttemptFailure::Rejected(..), _)
+                if able_node.is_some() || state.plan.cluster.is_some() =>
+            {
+                Obstacle::Rejected(failure.clone(), total)
+            }
+            (_, Some(_)) => Unreachable(PathProblem::Failing(failure.clone(), total)),
+            (_, None) => {
+                // A modelled client's wait for a silent node has the same explanation.
+                let evidence = evidence.filter(|_| !failure.is_silence() || self.policy.is_none());
+                self.stale_obstacle(state, able, old, evidence)
+            }
+        }
+    }
+
+    /// Explains a failure at a node that the client may rightly use: a replica for reads, or the new
+    /// owner of a slot.
+    fn obstacle_beside_primary(
+        &self,
+        state: &DeploymentState,
+        host: HostId,
+        failure: &AttemptFailure,
+    ) -> Option<Obstacle> {
+        let id = state.plan.node_at(host)?;
+        let node = state.node(id);
+        if self.may_have_taken_slot(state, id) {
+            return state.obstacle_at(id, self.requests).map(Obstacle::Servers);
+        }
+        node.is
+            .primary
+            .filter(|_| self.requests.kind == ReadOrWrite::Read)?;
+        if failure.is_error("MASTERDOWN") {
+            let times = self.attempts.counts[failure].all;
+            return Some(Stale(Staleness::UnsyncedReplica(id, times)));
+        }
+        self.policy.filter(|policy| policy.readonly)?;
+        let obstacle = state.obstacle_at(id, self.requests)?;
+        Some(Stale(Staleness::UnavailableReplica(id, obstacle)))
+    }
+
+    /// Explains the time after a failure whose cause is gone.
+    pub(super) fn pause_obstacle(&self) -> Option<Obstacle> {
+        let last = self.failures_around(self.now)[0]?.failure.clone();
+        Some(Delay(ClientActivity::IdleAfter(last)))
+    }
+
+    /// Explains an external client's long wait for a reply.
+    pub(super) fn reply_obstacle(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+        wait: &ReplyWait,
+    ) -> Option<Obstacle> {
+        let (from, to) = (self.requests.from, state.plan.node_at(wait.peer)?);
+        let (old, lacks_timeout) = (StaleTarget::Host(wait.peer), self.lacks_timeout());
+        let is_silent = state.is_silent(from, to, wait.since);
+        Some(match (able.nodes.contains(&to), is_silent) {
+            (false, true) => Stale(Staleness::AwaitingSilent { old, lacks_timeout }),
+            (false, false) => self.held_obstacle(state, to),
+            (true, true) => Unreachable(PathProblem::Retransmitting { to, lacks_timeout }),
+            _ if wait.is_blocking => return None,
+            _ if state.is_slow(from, to) => Unreachable(PathProblem::Slow(to)),
+            _ if wait.until <= able.since + self.latency => Delay(ClientActivity::Sending(to)),
+            _ => self.late_reply_obstacle(state, to),
+        })
+    }
+
+    /// Explains the time in which an external client only prepares its next attempt.
+    pub(super) fn preparation_obstacle(
+        &self,
+        state: &DeploymentState,
+        able: &AbleServers<'_>,
+    ) -> Option<Obstacle> {
+        if let Some(obstacle) = self
+            .last_lookup
+            .filter(|_| self.is_lookup_unused)
+            .and_then(|name| self.lookup_obstacle(state, name))
+        {
+            return Some(obstacle);
+        }
+        let (peer, step) = self.last_contact?;
+        let obstacle = match step {
+            ContactOutcome::Pending => Unreachable(PathProblem::Unanswered(peer)),
+            ContactOutcome::Refused => Unreachable(PathProblem::LastRefused(peer)),
+            ContactOutcome::Answered(at, _) if at < able.since => return None,
+            ContactOutcome::Answered(_, Reply::Redirect(_)) => {
+                Delay(ClientActivity::RedirectBackoff)
+            }
+            ContactOutcome::Answered(_, Reply::Error(error)) => {
+                Delay(ClientActivity::FailedHandshake(peer, error))
+            }
+            ContactOutcome::Answered(..) => Delay(ClientActivity::OnlyHandshakes),
+        };
+        Some(self.unless_misled(state, able, obstacle))
+    }
+}

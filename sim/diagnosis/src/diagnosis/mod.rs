@@ -1,0 +1,24 @@
+//! Typed conclusions about a run. Each is constructed only from the facts that prove it.
+//!
+//! At each instant of an outage, `phases` asks what prevents the next request from succeeding. Either
+//! no primary can serve it (`servers`, which asks `sentinel` or `cluster` why none has taken over), or
+//! the client does not know that primary or cannot reach it (`client`).
+//!
+//! Only a modelled client reports what it waits for. Every client has traffic, in which `attempts`
+//! finds the failed attempts and the loops of `redirects`. The time between two attempts is charged
+//! to the first one (`failures`).
+
+pub(crate) mod attempts;
+mod client;
+pub(crate) mod cluster;
+pub(crate) mod failures;
+pub(crate) mod obstacle;
+pub mod origins;
+mod phases;
+pub(crate) mod redirects;
+pub(crate) mod sentinel;
+pub(crate) mod servers;
+mod view;
+
+pub use obstacle::OutagePhaseCause;
+pub use phases::DiagnosedOutage;

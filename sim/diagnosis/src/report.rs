@@ -1,0 +1,146 @@
+//! The stored form of diagnosed outages and origins.
+
+use rebound_scenario::results::{ReadOrWrite, RunReport};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use crate::diagnosis::OutagePhaseCause;
+use crate::diagnosis::{DiagnosedOutage, origins};
+use crate::state::recording::OutageRecorder;
+use crate::words::Wording;
+
+/// The party that caused a bad state of the servers, and the reason why the state lasted.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct FindingOrigin {
+    /// The index in `findings`.
+    pub finding: usize,
+    /// The state as a clause, if it lasts until the end of the run and no outage shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub final_state: Option<String>,
+    /// The explanation, in sentences.
+    pub why: String,
+}
+
+/// An outage of one client, split into phases.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ExplainedOutage {
+    /// The client's group.
+    pub group: String,
+    /// The client, as `group/number`.
+    pub client: String,
+    /// True for an outage of writes, and false for one of reads.
+    pub of_writes: bool,
+    /// In a cluster, the first primary of the affected shard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<String>,
+    /// The virtual time at which service was lost, in nanoseconds. The client may have noticed
+    /// later.
+    pub since_ns: u64,
+    /// The virtual time at which a command was served again, or else the end of the run.
+    pub until_ns: u64,
+    /// False if the outage lasted until the end of the run.
+    pub ended: bool,
+    /// True if a node could serve the client again, but the client sent no further command of this
+    /// kind to the shard. The run does not show whether such a client would have recovered.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub not_retried: bool,
+    /// Consecutive phases that cover the whole outage.
+    pub phases: Vec<OutagePhase>,
+}
+
+impl ExplainedOutage {
+    /// Returns the length in nanoseconds.
+    pub fn length_ns(&self) -> u64 {
+        self.until_ns.saturating_sub(self.since_ns)
+    }
+
+    /// Returns the first phase of each explanation, with the total length of all phases that have
+    /// it and their number.
+    pub fn totals(&self) -> Vec<(&OutagePhase, u64, u64)> {
+        let mut totals: Vec<(&OutagePhase, u64, u64)> = Vec::new();
+        for phase in &self.phases {
+            match totals.iter_mut().find(|(first, ..)| first.why == phase.why) {
+                Some((_, nanos, count)) => {
+                    (*nanos, *count) = (*nanos + phase.length_ns, *count + 1)
+                }
+                None => totals.push((phase, phase.length_ns, 1)),
+            }
+        }
+        totals
+    }
+}
+
+/// A part of an outage in which one thing prevented the next request from succeeding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct OutagePhase {
+    /// The virtual time at which it began, in nanoseconds.
+    pub since_ns: u64,
+    /// Its length in nanoseconds.
+    pub length_ns: u64,
+    /// The kind of obstacle.
+    pub cause: OutagePhaseCause,
+    /// The party that was being waited for and the reason, as a clause.
+    pub why: String,
+    /// The setting of the servers or the parameter of the client that governs its length.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setting: Option<String>,
+}
+
+impl DiagnosedOutage {
+    /// Words the outage for a report.
+    pub fn explain(&self, wording: Wording<'_>) -> ExplainedOutage {
+        let (plan, client) = (wording.0, self.outage.client);
+        let group = &plan.groups[plan.group_of(client.0).0].name;
+        let phases = self.phases.iter().map(|(period, obstacle)| {
+            let clause = wording.obstacle(group, obstacle);
+            // The parameters of the presets do not apply to a real client.
+            let applies = !plan.is_external(client) || obstacle.is_of_servers();
+            OutagePhase {
+                since_ns: period.start.nanos(),
+                length_ns: period.end.since(period.start).as_nanos(),
+                cause: obstacle.cause(),
+                why: clause.text,
+                setting: clause.setting.filter(|_| applies).map(str::to_owned),
+            }
+        });
+        ExplainedOutage {
+            group: group.clone(),
+            client: plan.client_name(client),
+            of_writes: self.outage.kind == ReadOrWrite::Write,
+            shard: (plan.cluster.as_ref()).map(|_| plan.node_name(self.shard).to_owned()),
+            since_ns: self.since.nanos(),
+            until_ns: self.outage.until.nanos(),
+            ended: self.outage.has_ended,
+            not_retried: self.not_retried,
+            phases: phases.collect(),
+        }
+    }
+}
+
+impl FindingOrigin {
+    /// Returns the origins of the findings, as far as the run shows them and `outages` do not.
+    pub fn all(
+        recorder: &OutageRecorder<'_>,
+        report: &RunReport,
+        outages: &[DiagnosedOutage],
+    ) -> Vec<FindingOrigin> {
+        let wording = Wording(recorder.plan);
+        let explain = |(index, finding)| {
+            let (state, facts) = origins::find(recorder, finding, report, outages)?;
+            Some(FindingOrigin {
+                finding: index,
+                final_state: state.map(|state| wording.final_state(&state)),
+                why: Vec::from_iter(facts.iter().map(|fact| wording.origin(fact))).join(" "),
+            })
+        };
+        (0..).zip(&report.findings).filter_map(explain).collect()
+    }
+}

@@ -1,0 +1,326 @@
+//! The clauses for the phases of an outage. `name` is always that of the client's group.
+
+use rebound_client::CommandOutcome;
+use rebound_engine::Time;
+use rebound_server::valkey::Addr;
+
+use super::phrases::{count, short_span, times};
+use super::{PhaseClause, Wording, clause, only_if};
+use crate::diagnosis::attempts::{AttemptFailure, FailureCount};
+use crate::diagnosis::failures::error_code;
+use crate::diagnosis::obstacle::{
+    ClientActivity, HoldReason, LookupProblem, Obstacle, PathProblem, StaleTarget, Staleness,
+    StayReason, WrongAdvice,
+};
+use crate::diagnosis::redirects::{DiagnosedLeg, LegReason};
+use crate::state::ReplicaOfSender;
+
+fn hopeless_wait(name: &str, awaited: &str, lacks_timeout: bool) -> PhaseClause {
+    let why = only_if(lacks_timeout, ", because it has no timeout");
+    clause!("{name} waited for {awaited}{why}").governed_by("command_timeout")
+}
+
+impl Wording<'_> {
+    pub(crate) fn obstacle(self, name: &str, obstacle: &Obstacle) -> PhaseClause {
+        match obstacle {
+            Obstacle::Servers(obstacle) => self.server_obstacle(obstacle),
+            Obstacle::Rejected(failure, total) => clause!("{}", self.failure(failure, total.all)),
+            Obstacle::Loop(commands, legs) => {
+                let reasons = Vec::from_iter(legs.iter().map(|leg| self.leg(name, leg)));
+                let reuses = |leg: &DiagnosedLeg| leg.detour.iter().any(|(end, _)| end.is_reused);
+                let is_own = self.0.cluster.is_some() && matches!(&legs[..], [leg] if reuses(leg));
+                PhaseClause {
+                    text: count(*commands, "command") + " looped: " + &reasons.join("; "),
+                    setting: is_own.then_some("cluster.own_address"),
+                }
+            }
+            Obstacle::Lookup(address, problem) => self.lookup(*address, *problem),
+            Obstacle::Stale(staleness) => self.staleness(name, staleness),
+            Obstacle::Unreachable(problem) => self.path_problem(name, problem),
+            Obstacle::Delay(activity) => self.activity(name, activity),
+            Obstacle::Unknown(id, nearby) => {
+                let nearby = self
+                    .role_changes(nearby)
+                    .map(|text| format!(", after {text}"));
+                let (node, nearby) = (self.node(*id), nearby.unwrap_or_default());
+                clause!("{name} waited for {node}, for an unknown reason{nearby}")
+            }
+        }
+    }
+
+    /// Says what a host did in `attempts` attempts.
+    fn deed(self, failure: &AttemptFailure, attempts: u64) -> String {
+        use AttemptFailure::*;
+        let deed = match failure {
+            Refused(_) => "refused the connection".to_owned(),
+            NotAccepted(_) | Unanswered(_) => return "did not answer".to_owned(),
+            Disconnected(_) => "disconnected".to_owned(),
+            Rejected(_, error) => format!("answered {}", error_code(*error)),
+            Redirected(leg) => format!("answered {} {}", leg.code, self.0.names().host_at(leg.to)),
+            Looped(_) => "a redirect loop".to_owned(),
+            Unsent => "a command failed".to_owned(),
+        };
+        deed + only_if(attempts > 1, &format!(" {}", times(attempts)))
+    }
+
+    fn failure(self, failure: &AttemptFailure, attempts: u64) -> String {
+        let deed = self.deed(failure, attempts);
+        match (failure, &failure.hosts(self.0)[..]) {
+            (AttemptFailure::Looped(_), _) | (_, []) => deed,
+            (_, [host, ..]) => format!("{} {deed}", self.host(*host)),
+        }
+    }
+
+    fn lookup(self, address: Addr, problem: LookupProblem) -> PhaseClause {
+        let host = &self.0.addresses.entry(address).host;
+        match problem {
+            LookupProblem::Unanswered => clause!("the lookup of {host} got no answer"),
+            LookupProblem::Slow => clause!("the lookup of {host} was slow"),
+            LookupProblem::NoRecord => clause!("{host} did not resolve"),
+            LookupProblem::OldAddress => clause!("{host} had resolved to an old address"),
+        }
+    }
+
+    fn activity(self, name: &str, activity: &ClientActivity) -> PhaseClause {
+        use ClientActivity::*;
+        match *activity {
+            Idle => clause!("{name} had not sent its next command"),
+            IdleAfter(ref last) => {
+                clause!("{name} had not tried again since {}", self.failure(last, 1))
+            }
+            ConnectingOrSending => clause!("{name} was connecting or sending"),
+            Connecting(id) => clause!("{name} was connecting to {}", self.node(id)),
+            Sending(id) => clause!("a command of {name} was on its way to {}", self.node(id)),
+            StillUsing(id) => clause!("{name} was still using {}", self.node(id)),
+            FetchingSlotMap => clause!("{name} was fetching a slot map"),
+            AskingSentinels => clause!("{name} was asking the Sentinels for the primary"),
+            SentinelBackoff => clause!("{name} waited before it asked the Sentinels again"),
+            RedirectBackoff => {
+                clause!("{name} waited before following a redirect").governed_by("redirect_delay")
+            }
+            RetryBackoff => clause!("{name} waited before it retried"),
+            DialBackoff(id) => clause!(
+                "{name} waited before it connected to {} again",
+                self.node(id)
+            )
+            .governed_by("dial_backoff"),
+            InTransaction => clause!("{name} waited for its transaction to end"),
+            FailingUnsent(commands) => clause!(
+                "the library of {name} failed {} that it had not sent",
+                count(commands, "command")
+            ),
+            FailedHandshake(host, error) => clause!(
+                "{} had answered a handshake or query of {name} with {}",
+                self.host(host),
+                error_code(error)
+            ),
+            OnlyHandshakes => clause!("{name} sent only handshakes and queries"),
+        }
+    }
+
+    fn path_problem(self, name: &str, problem: &PathProblem) -> PhaseClause {
+        use PathProblem::*;
+        const LOSS: &str = "over a path with packet loss, where TCP must resend lost segments";
+        match *problem {
+            NoSentinel => clause!("{name} could reach no Sentinel"),
+            UnansweredDiscovery(host) => clause!(
+                "{name} was looking for the primary, and {} did not answer",
+                self.host(host)
+            ),
+            Unanswered(host) => clause!("{name} had no answer from {}", self.host(host)),
+            LastRefused(host) => clause!(
+                "{name} had last tried {}, which refused the connection",
+                self.host(host)
+            ),
+            RefusesConnections(id) => clause!("{} refused connections", self.node(id)),
+            Failing(ref failure, total) => clause!("{}", self.failure(failure, total.all)),
+            Slow(id) => clause!("{} or the path to it was slow", self.node(id)),
+            LossyDial(id) => clause!("{name} was still connecting to {} {LOSS}", self.node(id)),
+            LossyReply(id) => clause!("{name} waited for a reply from {} {LOSS}", self.node(id)),
+            MissedDial(id) => clause!(
+                "{name} waited for a connection attempt that {} had missed",
+                self.node(id)
+            )
+            .governed_by("dial_timeout"),
+            Retransmitting { to, lacks_timeout } => {
+                let awaited = format!("TCP to resume with {}", self.node(to));
+                hopeless_wait(name, &awaited, lacks_timeout)
+            }
+        }
+    }
+
+    fn staleness(self, name: &str, staleness: &Staleness) -> PhaseClause {
+        use Staleness::*;
+        let called = |target: StaleTarget| match target {
+            StaleTarget::Host(host) => self.host(host),
+            StaleTarget::Vacant(address) => self.0.names().listener(address),
+        };
+        let silent = |target| format!("the unresponsive {}", called(target));
+        let reading = |replica| format!("{name} read from the replica {}, ", self.node(replica));
+        match *staleness {
+            Searching => clause!("{name} was looking for the primary"),
+            Misled(ref advice) => self.advice(advice),
+            DiallingSilent(old) => clause!("{name} was still connecting to {}", silent(old))
+                .governed_by("dial_timeout"),
+            AwaitingSilent { old, lacks_timeout } => {
+                hopeless_wait(name, &silent(old), lacks_timeout)
+            }
+            Held(id, reason) => {
+                let state = reason.map_or("", |reason| match reason {
+                    HoldReason::Failover => ", whose FAILOVER had not ended",
+                    HoldReason::Pause => ", which had paused its clients",
+                    HoldReason::Replica => ", a replica",
+                });
+                clause!("{name} waited for a reply from {}{state}", self.node(id))
+            }
+            OldAddress(host) => clause!(
+                "{name} could not connect to {}, which had moved to a new address",
+                self.host(host)
+            ),
+            UnsyncedReplica(id, errors) => clause!(
+                "which answered MASTERDOWN {}, because it was not in sync",
+                times(errors)
+            )
+            .after(&reading(id))
+            .governed_by("replica-serve-stale-data"),
+            UnavailableReplica(id, ref why) => {
+                clause!("{}and {}", reading(id), self.server_obstacle(why).text)
+            }
+            Stays {
+                old,
+                ref evidence,
+                ref reason,
+            } => {
+                let old = called(old);
+                let start = match (evidence, reason) {
+                    (Some((failure, total)), _) => self.habit(name, &old, failure, *total),
+                    (None, Some(StayReason::OldSlotMap(ignored))) => {
+                        return old_slot_map(*ignored).after(name);
+                    }
+                    (None, _) => format!("{name} kept using {old}"),
+                };
+                let reason = reason.as_ref().map(|reason| self.stay_reason(&old, reason));
+                reason.unwrap_or(clause!("")).after(&start)
+            }
+        }
+    }
+
+    fn habit(self, name: &str, old: &str, failure: &AttemptFailure, total: FailureCount) -> String {
+        let activity = match total.all {
+            1 => "had last used",
+            _ if failure.is_dial() => "kept connecting to",
+            all if all == total.writes => "kept writing to",
+            all if all == total.reads => "kept reading from",
+            _ => "kept using",
+        };
+        let deed = self.deed(failure, total.all);
+        format!("{name} {activity} {old}, which {deed}")
+    }
+
+    fn stay_reason(self, old: &str, reason: &StayReason) -> PhaseClause {
+        use StayReason::*;
+        let host = |name| self.0.names().host_at(name);
+        match *reason {
+            Misled(ref advice) => self.advice(advice).after(": "),
+            OldSlotMap(ignored) => old_slot_map(ignored).after(", and"),
+            UselessSlotMap => {
+                clause!(", although it had fetched another slot map").governed_by("cluster.every")
+            }
+            UnlistedTarget(id) => {
+                clause!(": {} had no slots, so it was in no slot map", self.node(id))
+            }
+            NameLeadsThere(name) => clause!(": the name {} still led to {old}", host(name)),
+            Lookup(name, problem) => self.lookup(name, problem).after(": "),
+            KeptConnection { name, is_replica } => clause!(
+                ": it kept its connection to {old}, although {} led elsewhere",
+                host(name)
+            )
+            .governed_by(if is_replica {
+                "on_readonly"
+            } else {
+                "on_timeout"
+            }),
+            IgnoresSwitches => clause!(": this client does not listen for +switch-master")
+                .governed_by("sentinel.on_switch"),
+            SwitchNotReceived => clause!(": no +switch-master had reached it"),
+            SwitchNotApplied => {
+                clause!(", and had not acted on a +switch-master").governed_by("sentinel.on_switch")
+            }
+            SentinelRedial(sentinel, wait) => clause!(
+                ": its refresh of the primary waited {} to redial {}",
+                short_span(wait.as_nanos()),
+                self.host(sentinel)
+            )
+            .governed_by("dial_backoff"),
+            IgnoresDemotion => clause!(": {old} was a replica").governed_by("on_readonly"),
+            NoDiscovery => clause!(": nothing told it of the new primary"),
+        }
+    }
+
+    fn advice(self, advice: &WrongAdvice) -> PhaseClause {
+        let naming =
+            |by, old: &str| format!("{} still named {old} as the primary", self.sentinel(by));
+        match *advice {
+            WrongAdvice::MarkedDown(by, id, ref refusal) => {
+                let subject = by.map_or("the Sentinels".to_owned(), |by| self.sentinel(by));
+                clause!("{subject} had {} marked down", self.node(id))
+                    .with_detail(refusal.as_ref().map(|refusal| self.refusal(refusal)))
+            }
+            WrongAdvice::OldPrimary(by, id, None) => clause!("{}", naming(by, self.node(id))),
+            WrongAdvice::OldPrimary(by, id, Some((sender, at))) => {
+                let sender = match sender {
+                    ReplicaOfSender::Operator => "the operator".to_owned(),
+                    ReplicaOfSender::Sentinel { by, .. } => self.sentinel(by),
+                };
+                let (old, naming) = (self.node(id), naming(by, "it"));
+                clause!("{sender}'s REPLICAOF had demoted {old} at {at}, and {naming}")
+            }
+            WrongAdvice::LeaderNotSwitched(by, id) => clause!(
+                "{}, until it had reconfigured the replicas and switched",
+                naming(by, self.node(id))
+            ),
+        }
+    }
+
+    fn leg(self, name: &str, diagnosed: &DiagnosedLeg) -> String {
+        let (leg, node) = (diagnosed.leg, self.node(diagnosed.leg.from));
+        let answer = self.deed(&AttemptFailure::Redirected(leg), 1);
+        let text = match diagnosed.reason {
+            LegReason::Migrating => format!("{node} was migrating the slot, and {answer}"),
+            LegReason::Replica(None) => format!("{node}, a replica, {answer}"),
+            LegReason::Replica(Some(at)) => format!("{node}, a replica since {at}, {answer}"),
+            LegReason::NotImporting => format!("{node} was not importing it, and {answer}"),
+            LegReason::WithoutAsking => {
+                format!("{node} got the command without ASKING, and {answer}")
+            }
+            LegReason::SlotMap => format!("{node} {answer}, the owner in its own slot map"),
+        };
+        let Some((arrival, target)) = &diagnosed.detour else {
+            return text;
+        };
+        let reached = self.node(arrival.node);
+        if target.nodes.contains(&arrival.node) {
+            return format!("{text}, a name that led to {reached}");
+        }
+        let since = format!(" since {}", target.since);
+        let target = self.nodes(&target.nodes) + only_if(target.since > Time::ZERO, &since);
+        let mistake = if arrival.is_reused {
+            "reused its connection"
+        } else {
+            "still connected"
+        };
+        format!("{text}, a name that had led to {target}, but {name} {mistake} to {reached}")
+    }
+}
+
+fn old_slot_map(ignored: Option<CommandOutcome>) -> PhaseClause {
+    let events = ignored.map(|outcome| match outcome {
+        CommandOutcome::Disconnected => "lost connections",
+        CommandOutcome::Unreachable => "failed connections",
+        CommandOutcome::TimedOut => "timeouts",
+        CommandOutcome::Served | CommandOutcome::Error(_) | CommandOutcome::Redirect => "replies",
+    });
+    clause!(" kept its old slot map")
+        .with_detail(events.map(|events| format!("this client does not refresh it after {events}")))
+        .governed_by("cluster.every")
+}

@@ -1,0 +1,252 @@
+//! The clauses for obstacles on the side of the servers.
+
+use rebound_server::valkey::{CannotFailOver, NodeId};
+
+use super::{PhaseClause, Wording, clause, only_if};
+use crate::diagnosis::cluster::{ClusterDownReason, ClusterStage};
+use crate::diagnosis::sentinel::{
+    ElectionHandicap, ReplicaObjection, SentinelRefusal, SentinelStage,
+};
+use crate::diagnosis::servers::{FailoverStage, NodeCondition, ServerObstacle, WritePause};
+use crate::state::SentinelStall;
+
+impl Wording<'_> {
+    pub(super) fn server_obstacle(self, obstacle: &ServerObstacle) -> PhaseClause {
+        use ServerObstacle::*;
+        let names = self.0.names();
+        let no_primary = |why: String| clause!("{why}, so there was no primary");
+        match *obstacle {
+            Unavailable(id, condition, ref stage) => {
+                self.unavailable(id, condition, stage.as_ref())
+            }
+            ClusterDown(id, ref reason) => self.cluster_down(reason).after(self.node(id)),
+            Paused(id, pause) => self
+                .pause(pause)
+                .after(&format!("{} paused writes ", self.node(id))),
+            TooFewReplicas(id) => clause!(" refused writes, because too few replicas were current")
+                .after(self.node(id))
+                .governed_by("min-replicas-to-write"),
+            HandOver(old, new) => clause!("{}", self.hand_over(old, &names.listener(new))),
+            ReplicationCycle(ref nodes) => no_primary(match nodes[..] {
+                [only] => format!("{} replicated itself", self.node(only)),
+                _ => format!("{} replicated each other", self.nodes(nodes)),
+            }),
+            Demoted(id, primary) => no_primary(format!(
+                "{} was a replica of {}",
+                self.node(id),
+                names.listener(primary)
+            )),
+            EmptyShard => no_primary("the shard had no nodes".to_owned()),
+        }
+    }
+
+    pub(super) fn hand_over(self, old: NodeId, new: &str) -> String {
+        format!(
+            "{} had demoted itself for a failover that was still in progress, and {new} had not \
+             promoted itself yet",
+            self.node(old)
+        )
+    }
+
+    fn unavailable(
+        self,
+        id: NodeId,
+        condition: NodeCondition,
+        stage: Option<&FailoverStage>,
+    ) -> PhaseClause {
+        let name = self.node(id);
+        let condition = match condition {
+            NodeCondition::Down => format!("{name} was down"),
+            NodeCondition::Starting => format!("{name} was starting"),
+            NodeCondition::Stopped => format!("{name} was stopped"),
+            NodeCondition::Loading => format!("{name} was loading its dataset"),
+            NodeCondition::CutOff => format!("the client could not reach {name}"),
+        };
+        let Some(stage) = stage else {
+            return clause!("{condition}");
+        };
+        let stage = match stage {
+            FailoverStage::NotNeeded => {
+                return clause!("{condition}, which no other node replaced");
+            }
+            FailoverStage::Manual => clause!("no replica had been promoted"),
+            FailoverStage::LoadingCountsAsAlive => {
+                clause!("Sentinel counts a loading primary as alive")
+                    .governed_by("master-reboot-down-after-period")
+            }
+            FailoverStage::Cluster(stage) => self.cluster_stage(stage),
+            FailoverStage::Sentinel(stage, refusal) => (self.sentinel_stage(stage))
+                .with_detail(refusal.as_ref().map(|refusal| self.refusal(refusal))),
+        };
+        stage.after(&format!("{condition}, and "))
+    }
+
+    fn pause(self, pause: WritePause) -> PhaseClause {
+        match pause {
+            WritePause::Failover(target) => {
+                let target = target.map_or("a replica".into(), |to| self.0.names().listener(to));
+                clause!("for FAILOVER until {target} acknowledged its offset")
+            }
+            WritePause::ManualFailover(id) => {
+                clause!("for the manual failover of {}", self.node(id))
+                    .governed_by("cluster-manual-failover-timeout")
+            }
+            WritePause::Shutdown => clause!("to let its replicas catch up before it shut down")
+                .governed_by("shutdown-timeout"),
+            WritePause::ClientPause => clause!("for CLIENT PAUSE"),
+        }
+    }
+
+    fn cluster_down(self, reason: &ClusterDownReason) -> PhaseClause {
+        use ClusterDownReason::*;
+        let because = |why: &str| clause!(" answered CLUSTERDOWN, because {why}");
+        match reason {
+            LostVolume => clause!(" had no volume, and had started with a new ID and no slots")
+                .governed_by("persistence"),
+            JustStarted => clause!(" had just started, and waited for news of a failover"),
+            Uncovered(Some(owner)) => because(&self.server_obstacle(owner).text)
+                .governed_by("cluster-require-full-coverage"),
+            Uncovered(None) => because("it knew no working owner of some slots")
+                .governed_by("cluster-require-full-coverage"),
+            Minority => because("it had lost a majority of the primaries")
+                .governed_by("cluster-node-timeout"),
+        }
+    }
+
+    fn cluster_stage(self, stage: &ClusterStage) -> PhaseClause {
+        use ClusterStage::*;
+        let barred = |id: NodeId, why: CannotFailOver, state: &str| {
+            let setting = if why == CannotFailOver::Empty {
+                "cluster-replica-no-failover"
+            } else {
+                "cluster-replica-validity-factor"
+            };
+            clause!("{} could not fail over, because it {state}", self.node(id))
+                .governed_by(setting)
+        };
+        match *stage {
+            NoReplica => clause!("it had no running replica"),
+            TooFewVoters { running, all } => clause!(
+                "{running} of {all} primaries with slots could vote, while a failover needs {}",
+                all / 2 + 1
+            ),
+            Forgotten(ref voters) => clause!(
+                "CLUSTER FORGET had removed it from {}, which cost its replica their votes",
+                self.nodes(voters)
+            ),
+            OptedOut => clause!("its replicas were not allowed to fail over")
+                .governed_by("cluster-replica-no-failover"),
+            NotMarkedFailed => clause!("the other primaries had not yet marked it as failed")
+                .governed_by("cluster-node-timeout"),
+            NotStarted(id) => clause!("{} had not started an election yet", self.node(id)),
+            Standing(id) => clause!("{} was standing for election", self.node(id)),
+            Lost(id) => clause!("{} had not won its last election", self.node(id))
+                .governed_by("cluster-node-timeout"),
+            Refused(id, (voter, why)) => {
+                let (name, voter, why) = (self.node(id), self.node(voter), why.describe());
+                clause!("{voter} had refused to vote for {name}, because {why}")
+                    .governed_by("cluster-node-timeout")
+            }
+            Barred(id, why) => barred(id, why, "had no recent data"),
+            Resyncing(id, why) => barred(id, why, "had not finished a full resync"),
+        }
+    }
+
+    fn sentinel_stage(self, stage: &SentinelStage) -> PhaseClause {
+        use SentinelStage::*;
+        let (all, quorum) = (self.0.sentinels().count(), self.0.lowest_quorum());
+        let only = |running: usize| match running {
+            1 => format!("only 1 of {all} Sentinels was running"),
+            _ => format!("only {running} of {all} Sentinels were running"),
+        };
+        match *stage {
+            ImpossibleQuorum => {
+                clause!("the quorum of {quorum} exceeds the number of Sentinels, {all}")
+                    .governed_by("quorum")
+            }
+            BelowQuorum { running } => {
+                clause!("{}, fewer than the quorum of {quorum}", only(running))
+                    .governed_by("quorum")
+            }
+            BelowMajority { running } => clause!("{}, too few to elect a leader", only(running)),
+            Unmonitored => clause!("no Sentinel monitored it as the primary"),
+            NotMarkedDown => clause!("too few Sentinels had marked it down")
+                .governed_by("down-after-milliseconds"),
+            AwaitingReports => {
+                clause!("the Sentinels had marked it down, but lacked each other's reports")
+            }
+            Tilt(None) => clause!("Sentinel was in TILT mode"),
+            Tilt(Some(SentinelStall::Stopped)) => {
+                clause!("Sentinel was in TILT mode, after its process had been stopped")
+            }
+            Tilt(Some(SentinelStall::UnansweredLookup)) => clause!(
+                "Sentinel was in TILT mode, after a DNS lookup without an answer had blocked it"
+            ),
+            Electing(handicap) => {
+                clause!("the Sentinels were electing a leader").with_detail(self.handicap(handicap))
+            }
+            NotElected(handicap) => {
+                clause!("the Sentinels had elected no leader, and waited before the next attempt")
+                    .with_detail(self.handicap(handicap))
+                    .governed_by("failover-timeout")
+            }
+            Backoff => clause!("the Sentinels waited after an earlier failover attempt")
+                .governed_by("failover-timeout"),
+            Selecting => clause!("Sentinel was looking for a replica"),
+            NoRunningReplica => clause!("no replica was running for Sentinel to promote"),
+            OnlyPriorityZero => {
+                clause!("every running replica had priority 0").governed_by("replica-priority")
+            }
+            OutdatedReplicas => {
+                clause!("its replicas had been disconnected for too long to be promoted")
+                    .governed_by("down-after-milliseconds")
+            }
+            NoGoodReplica(leader, ref objections) => {
+                let reasons = objections.iter().map(|(id, why)| self.objection(*id, *why));
+                let reasons = Vec::from_iter(reasons).join(", and ");
+                let view = format!("the leader {} {reasons}", self.sentinel(leader));
+                clause!("Sentinel had found no replica that it could promote")
+                    .with_detail((!objections.is_empty()).then_some(view))
+            }
+            Promoting => clause!("Sentinel was promoting a replica"),
+            PromotionRefused => clause!("Sentinel waited for a promotion"),
+            ChosenReplicaIsDown(id) => clause!(
+                "Sentinel waited for {}, the replica that it had chosen",
+                self.node(id)
+            )
+            .governed_by("failover-timeout"),
+        }
+    }
+
+    fn handicap(self, handicap: Option<ElectionHandicap>) -> Option<String> {
+        Some(match handicap? {
+            ElectionHandicap::CutOff(id) => self.sentinel(id) + " was cut off from a majority",
+            ElectionHandicap::StaleIds { of, known, reached } => format!(
+                "{} had known {known} Sentinel IDs, of which it could reach only {reached}",
+                self.sentinel(of)
+            ),
+        })
+    }
+
+    fn objection(self, id: NodeId, objection: ReplicaObjection) -> String {
+        use ReplicaObjection::*;
+        let name = self.node(id);
+        match objection {
+            MarkedDown { has_moved } => format!("still had {}", self.marked_down(id, has_moved)),
+            Unlisted => format!("did not list {name} as a replica"),
+            NeverSynced => format!("knew {name}, which had not synced since its restart"),
+        }
+    }
+
+    pub(super) fn marked_down(self, id: NodeId, has_moved: bool) -> String {
+        let (name, place) = (self.node(id), only_if(has_moved, " at a new address"));
+        format!("{name} marked down, although {name} ran{place}")
+    }
+
+    pub(super) fn refusal(self, SentinelRefusal(host, error): &SentinelRefusal) -> String {
+        format!(
+            "{} had answered Sentinel with \"{error}\"",
+            self.host(*host)
+        )
+    }
+}
