@@ -12,6 +12,7 @@ pub(crate) mod attempts;
 mod client;
 pub(crate) mod cluster;
 pub(crate) mod failures;
+pub mod findings;
 pub(crate) mod obstacle;
 pub mod origins;
 mod phases;

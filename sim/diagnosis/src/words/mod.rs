@@ -2,6 +2,7 @@
 
 mod annotations;
 mod client;
+mod findings;
 mod origins;
 mod phrases;
 mod servers;

@@ -8,6 +8,7 @@ use super::redirects::RedirectChainAnalysis;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId};
+use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_scenario::results::{RedirectChainHop, RedirectEndpoints};
 use rebound_scenario::scenario::Plan;
@@ -68,7 +69,7 @@ impl BounceCheck {
         let cause = reason.cause();
         findings.mark_affected(cause, client);
         findings.add(cause, || {
-            let mut why = redirects.describe(&reason);
+            let mut why = Wording(&self.plan).redirect_chain(&chain.hops, &reason);
             if issued.is_none() {
                 why.push_str(" The command is unfinished.");
             }

@@ -4,28 +4,10 @@ use std::collections::VecDeque;
 
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId};
+pub(crate) use rebound_diagnosis::diagnosis::findings::TrackedRedirect;
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Addr, CommandKind, NodeId, RedirectKind, ReplicationStatus};
-
-/// One redirect that a command received.
-#[derive(Copy, Clone, Debug)]
-pub(crate) struct TrackedRedirect {
-    pub(super) at: Time,
-    pub(super) from: NodeId,
-    pub(super) to: Addr,
-    pub(super) via: RedirectKind,
-    pub(super) bounce: bool,
-    pub(super) status: ReplicationStatus,
-}
-
-impl TrackedRedirect {
-    /// Returns whether two hops differ only in time.
-    pub(super) fn same_except_time(&self, other: &TrackedRedirect) -> bool {
-        let what = |hop: &TrackedRedirect| (hop.from, hop.to, hop.via, hop.bounce, hop.status);
-        what(self) == what(other)
-    }
-}
+use rebound_server::valkey::CommandKind;
 
 /// The redirects of one command.
 #[derive(Debug)]

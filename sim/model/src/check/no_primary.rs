@@ -9,6 +9,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
+use rebound_diagnosis::words::Wording;
 use rebound_diagnosis::words::join_nodes;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
@@ -161,14 +162,14 @@ impl NoPrimaryCheck {
         let allowed = self.allowed_duration;
         let mut why = format!("{origin} {span}; {allowed} is allowed.");
         if self.plan.cluster.is_some() {
-            why += &ShardElections {
+            let elections = ShardElections {
                 plan: &self.plan,
                 state,
                 shard,
                 since,
                 until,
-            }
-            .describe();
+            };
+            why += &Wording(&self.plan).elections(&elections.diagnose());
         }
         if !affected.is_empty() {
             let (names, pronoun) = self.idle_nodes(affected);

@@ -1,12 +1,11 @@
 //! Diagnosis of a redirect chain, from its hops and from the roles and slot owners at the time.
 
+use super::CheckState;
 use super::chains::TrackedRedirect;
 use super::role_log::{RoleLogEntry, RoleTransition};
-use super::{Cause, CheckState};
-use rebound_diagnosis::words::join_with_and;
+use rebound_diagnosis::diagnosis::findings::{RedirectLoopDiagnosis, SlotOwner};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::text::grouped;
 use rebound_server::valkey::{
     ClusterEvent, Command, FailoverState, HashSlot, NodeId, RedirectKind, Role,
 };
@@ -20,62 +19,10 @@ pub(super) struct RedirectChainAnalysis<'a> {
     pub(super) issued_at: Option<Time>,
 }
 
-/// One owner of a slot. The initial owner has no epoch.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(super) struct SlotOwner {
-    node: NodeId,
-    since: Time,
-    epoch: Option<u64>,
-}
-
-/// The reason why a command kept being redirected.
-pub(super) enum RedirectLoopDiagnosis<'a> {
-    /// This redirect named a DNS name by which the client returned to the redirecting node.
-    OwnName(&'a TrackedRedirect),
-    /// The first node had demoted itself, and the second had not promoted itself yet.
-    HandOver(NodeId, NodeId),
-    /// The two nodes were replicas of each other.
-    MutualReplicas(NodeId, NodeId),
-    /// One node sent these consecutive redirects, of which there are at least two.
-    Repeated(&'a [TrackedRedirect]),
-    /// Roles changed while the command was being redirected.
-    RoleChanges(Vec<RoleLogEntry>),
-    /// Every redirecting node was a replica.
-    ReplicaChain,
-    /// The slot was migrating away from this node.
-    SlotMigration(HashSlot, NodeId),
-    /// Each of the two nodes considered the other the owner of the slot.
-    OwnersDisagree(HashSlot, NodeId, NodeId),
-    /// The scenario has a `CLUSTER SETSLOT` for this slot.
-    SetSlot(HashSlot),
-    /// This redirect named a node that no longer owned the slot.
-    LateNews(HashSlot, &'a TrackedRedirect, SlotOwner),
-    /// Every redirect was correct when it was sent. Holds the slot's latest new owner, if any.
-    SlotMoved(HashSlot, Option<SlotOwner>),
-}
-
-impl RedirectLoopDiagnosis<'_> {
-    pub(super) const fn cause(&self) -> Cause {
-        match self {
-            RedirectLoopDiagnosis::OwnName(_) => Cause::OwnName,
-            RedirectLoopDiagnosis::HandOver(..) => Cause::HandOver,
-            RedirectLoopDiagnosis::MutualReplicas(..) => Cause::MutualReplicas,
-            RedirectLoopDiagnosis::Repeated(_) => Cause::RepeatedRedirect,
-            RedirectLoopDiagnosis::RoleChanges(_) => Cause::RoleChanges,
-            RedirectLoopDiagnosis::ReplicaChain => Cause::ReplicaChain,
-            RedirectLoopDiagnosis::SlotMigration(..) => Cause::SlotMigration,
-            RedirectLoopDiagnosis::OwnersDisagree(..) => Cause::OwnersDisagree,
-            RedirectLoopDiagnosis::SetSlot(_) => Cause::SetSlot,
-            RedirectLoopDiagnosis::LateNews(..) => Cause::LateNews,
-            RedirectLoopDiagnosis::SlotMoved(..) => Cause::SlotMoved,
-        }
-    }
-}
-
 impl<'a> RedirectChainAnalysis<'a> {
     pub(super) fn diagnose(&self) -> RedirectLoopDiagnosis<'a> {
         if let Some(hop) = self.redirect_to_own_name() {
-            return RedirectLoopDiagnosis::OwnName(hop);
+            return RedirectLoopDiagnosis::OwnName(hop, self.other_target_of_name(hop));
         }
         let mut pairs = self.back_and_forth();
         match self.hops[0].via.slot() {
@@ -84,168 +31,55 @@ impl<'a> RedirectChainAnalysis<'a> {
                 .find_map(|(one, other)| self.diagnose_pair(one, other))
                 .or_else(|| {
                     self.longest_repeated_series()
-                        .map(RedirectLoopDiagnosis::Repeated)
+                        .map(|series| self.repeated(series))
                 })
+                .or_else(|| self.dead_target())
                 .unwrap_or_else(|| self.diagnose_role_changes()),
         }
     }
 
-    /// Describes the length of the chain and its diagnosis.
-    pub(super) fn describe(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
-        let hops = self.hops;
-        let bounces = match hops.iter().filter(|hop| hop.bounce).count() {
-            0 => "none".to_owned(),
-            bounces => grouped(bounces as u64),
-        };
-        format!(
-            "The command got {} redirects in a row, {bounces} of them back to a node that had already redirected it. {}",
-            grouped(hops.len() as u64),
-            self.describe_one(why)
-        )
+    /// Returns the node to which the name in `hop` led, and since when, unless it led to the sender.
+    fn other_target_of_name(&self, hop: &TrackedRedirect) -> Option<(NodeId, Time)> {
+        let initial = &self.plan.names[self.plan.dns_name_at(hop.to)?];
+        let changed = self.state.role_log.name_targets(hop.to, hop.at);
+        let (since, targets) = changed.unwrap_or_else(|| (Time::ZERO, initial.to_vec()));
+        (!targets.contains(&hop.from)).then(|| (targets[0], since))
     }
 
-    fn describe_one(&self, why: &RedirectLoopDiagnosis<'_>) -> String {
-        match why {
-            RedirectLoopDiagnosis::OwnName(hop) => self.describe_own_name(hop),
-            RedirectLoopDiagnosis::HandOver(old, new) => format!(
-                "{} had demoted itself for a failover that was still in progress, and {} had not promoted itself yet: both were replicas, and each sent the client to the other.",
-                self.name(*old),
-                self.name(*new)
-            ),
-            RedirectLoopDiagnosis::MutualReplicas(one, other) => format!(
-                "{} and {} were replicas of each other outside any failover, so each sent the client to the other.",
-                self.name(*one),
-                self.name(*other)
-            ),
-            RedirectLoopDiagnosis::Repeated(hops) => self.describe_repeated(hops),
-            RedirectLoopDiagnosis::RoleChanges(entries) => {
-                let described: Vec<String> = entries
-                    .iter()
-                    .map(|entry| self.describe_role_change(entry))
-                    .collect();
-                format!("Meanwhile {}.", join_with_and(&described))
-            }
-            RedirectLoopDiagnosis::ReplicaChain => {
-                "Each of these nodes was a replica, and sent the client to its primary.".to_owned()
-            }
-            RedirectLoopDiagnosis::SlotMigration(slot, from) => format!(
-                "Slot {} was being moved from {}, which redirected commands for keys that it did not have (ASK).{}",
-                slot.0,
-                self.name(*from),
-                self.describe_refused_ask().unwrap_or_default()
-            ),
-            RedirectLoopDiagnosis::OwnersDisagree(slot, one, other) => {
-                let (slot, one, other) = (slot.0, self.name(*one), self.name(*other));
-                format!(
-                    "{one} considered {other} the owner of slot {slot}, and {other} considered {one} the owner."
-                )
-            }
-            RedirectLoopDiagnosis::SetSlot(slot) => format!(
-                "Slots were being migrated with CLUSTER SETSLOT, possibly including slot {}.",
-                slot.0
-            ),
-            RedirectLoopDiagnosis::LateNews(slot, hop, owner) => {
-                let under = owner
-                    .epoch
-                    .map_or(String::new(), |epoch| format!(" under epoch {epoch}"));
-                format!(
-                    "{} sent the client to {}, though {} had owned slot {} since {}{under}: its slot map was out of date.",
-                    self.name(hop.from),
-                    self.plan.names().listener(hop.to),
-                    self.name(owner.node),
-                    slot.0,
-                    owner.since
-                )
-            }
-            RedirectLoopDiagnosis::SlotMoved(slot, Some(owner)) => format!(
-                "Each redirect was correct when it was sent: {} took slot {} at {}.",
-                self.name(owner.node),
-                slot.0,
-                owner.since
-            ),
-            RedirectLoopDiagnosis::SlotMoved(_, None) => {
-                "Each redirect was correct when it was sent.".to_owned()
+    /// Returns the death of the node that `hop` named, if it was still down then.
+    fn death_of_target(&self, hop: &TrackedRedirect) -> Option<RoleLogEntry> {
+        let mut changes = self.state.role_log.changes_of(self.target(hop)?);
+        let last = changes.rfind(|entry| entry.at <= hop.at)?;
+        (last.became == RoleTransition::Dead).then_some(*last)
+    }
+
+    fn repeated(&self, series: &'a [TrackedRedirect]) -> RedirectLoopDiagnosis<'a> {
+        let death = self.death_of_target(&series[series.len() - 1]);
+        RedirectLoopDiagnosis::Repeated(series, death.map(|entry| entry.at))
+    }
+
+    /// The last redirect does not count, because it has caused no further one.
+    fn dead_target(&self) -> Option<RedirectLoopDiagnosis<'a>> {
+        let (_, earlier) = self.hops.split_last()?;
+        let death = earlier.iter().find_map(|hop| self.death_of_target(hop))?;
+        let mut senders = Vec::new();
+        for hop in self.hops {
+            if !senders.contains(&hop.from) && self.death_of_target(hop) == Some(death) {
+                senders.push(hop.from);
             }
         }
+        Some(RedirectLoopDiagnosis::DeadTarget(senders, death))
     }
 
-    fn describe_own_name(&self, hop: &TrackedRedirect) -> String {
-        let (from, name) = (self.name(hop.from), self.plan.names().address(hop.to));
-        let initial = || {
-            Some((
-                Time::ZERO,
-                self.plan.names[self.plan.dns_name_at(hop.to)?].to_vec(),
-            ))
-        };
-        match self
-            .state
-            .role_log
-            .name_targets(hop.to, hop.at)
-            .or_else(initial)
-        {
-            Some((since, targets)) if !targets.contains(&hop.from) => format!(
-                "{from} sent the client to {name}, which had led to {} since {since}, but the client came back to {from}.",
-                self.name(targets[0])
-            ),
-            Some(_) | None => {
-                format!("{from} sent the client to {name}, which resolved to {from} itself.")
-            }
-        }
-    }
-
-    /// Describes the redirect with which the target of an `ASK` sent the client back.
-    fn describe_refused_ask(&self) -> Option<String> {
-        let (ask, back) = self.back_and_forth().find(|(ask, back)| {
-            matches!(
-                (ask.via, back.via),
-                (RedirectKind::Ask(_), RedirectKind::Moved(_))
-            )
-        })?;
-        let role = if back.status.role == Role::Replica {
-            "replica"
-        } else {
-            "primary"
-        };
-        Some(format!(
-            " The target {} was a {role}, and answered MOVED {}.",
-            self.name(back.from),
-            self.name(ask.from)
-        ))
-    }
-
-    fn describe_repeated(&self, hops: &[TrackedRedirect]) -> String {
-        let last = &hops[hops.len() - 1];
-        let down = self.target(last).and_then(|target| {
-            let entry = self
-                .state
+    fn unknown(&self) -> RedirectLoopDiagnosis<'a> {
+        let end = self.hops[self.hops.len() - 1].at;
+        let mut changes = Vec::from_iter(
+            self.state
                 .role_log
-                .changes_of(target)
-                .rfind(|it| it.at <= last.at)?;
-            (entry.became == RoleTransition::Dead)
-                .then(|| format!(", which had been down since {}", entry.at))
-        });
-        format!(
-            "The client retried at {}, which sent {} consecutive redirects, the last one to {}{}.",
-            self.name(last.from),
-            grouped(hops.len() as u64),
-            self.plan.names().listener(last.to),
-            down.unwrap_or_default()
-        )
-    }
-
-    fn describe_role_change(&self, entry: &RoleLogEntry) -> String {
-        let name = self.name(entry.node);
-        let became = match entry.became {
-            RoleTransition::Primary => "became a primary",
-            RoleTransition::Replica => "became a replica",
-            RoleTransition::Forced => "forced a failover",
-            RoleTransition::Dead => "died",
-        };
-        format!("{name} {became} at {}", entry.at)
-    }
-
-    fn name(&self, node: NodeId) -> &str {
-        self.plan.node_name(node)
+                .changes_between(Time::ZERO, end)
+                .copied(),
+        );
+        RedirectLoopDiagnosis::Unknown(changes.split_off(changes.len().saturating_sub(3)))
     }
 
     fn target(&self, hop: &TrackedRedirect) -> Option<NodeId> {
@@ -303,10 +137,12 @@ impl<'a> RedirectChainAnalysis<'a> {
             .changes_between(since, last)
             .copied()
             .collect();
-        if changes.is_empty() {
+        if !changes.is_empty() {
+            RedirectLoopDiagnosis::RoleChanges(changes)
+        } else if self.hops.iter().all(|hop| hop.status.role == Role::Replica) {
             RedirectLoopDiagnosis::ReplicaChain
         } else {
-            RedirectLoopDiagnosis::RoleChanges(changes)
+            self.unknown()
         }
     }
 
@@ -317,7 +153,9 @@ impl<'a> RedirectChainAnalysis<'a> {
     ) -> RedirectLoopDiagnosis<'a> {
         let asks = |hop: &&TrackedRedirect| matches!(hop.via, RedirectKind::Ask(_));
         if let Some(hop) = self.hops.iter().find(asks) {
-            return RedirectLoopDiagnosis::SlotMigration(slot, hop.from);
+            let refusal = (self.back_and_forth())
+                .find_map(|(ask, back)| (asks(&ask) && !asks(&back)).then_some(back));
+            return RedirectLoopDiagnosis::SlotMigration(slot, hop.from, refusal);
         }
         if let Some((one, other)) = back
             && (one.bounce || self.hops.len() > 2)
@@ -327,7 +165,8 @@ impl<'a> RedirectChainAnalysis<'a> {
         let mut by_hand = self.plan.operators_commands();
         if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(set, _) if *set == slot))
         {
-            RedirectLoopDiagnosis::SetSlot(slot)
+            self.dead_target()
+                .unwrap_or(RedirectLoopDiagnosis::SetSlot(slot))
         } else {
             self.diagnose_owners(slot)
         }
@@ -337,7 +176,8 @@ impl<'a> RedirectChainAnalysis<'a> {
     /// sent.
     fn diagnose_owners(&self, slot: HashSlot) -> RedirectLoopDiagnosis<'a> {
         let owners = self.successive_owners(slot);
-        let mut given_since = self.issued_at.unwrap_or(self.hops[0].at);
+        let start = self.issued_at.unwrap_or(self.hops[0].at);
+        let mut given_since = start;
         for hop in self.hops {
             let owned = |owner: &&SlotOwner| owner.since <= hop.at;
             let at_follow = owners.iter().rev().find(owned);
@@ -361,10 +201,14 @@ impl<'a> RedirectChainAnalysis<'a> {
             .longest_repeated_series()
             .filter(|series| series.len() == self.hops.len())
         {
-            return RedirectLoopDiagnosis::Repeated(series);
+            return self.repeated(series);
         }
-        let taken = |owner: &&SlotOwner| owner.epoch.is_some() && owner.since <= last;
-        RedirectLoopDiagnosis::SlotMoved(slot, owners.iter().rfind(taken).copied())
+        let is_checked = self.hops.iter().all(|hop| self.target(hop).is_some());
+        let new_owner =
+            (owners.iter()).rfind(|owner| is_checked && start < owner.since && owner.since <= last);
+        self.dead_target()
+            .or(new_owner.map(|owner| RedirectLoopDiagnosis::SlotMoved(slot, *owner)))
+            .unwrap_or_else(|| self.unknown())
     }
 
     /// Returns the successive owners of `slot`. A failover moves all slots of a shard.

@@ -330,6 +330,11 @@ pub enum Cause {
     StrayKeys,
     /// A node's `nodes.conf` differs from its view of the slots, or from its own role.
     UnsavedSlots,
+    /// Nodes redirected to a node that was down.
+    DeadTarget,
+    /// The run does not show why a command was redirected again.
+    #[strum(serialize = "unknown")]
+    UnknownRedirects,
 }
 
 impl From<StallReason> for Cause {
@@ -365,6 +370,8 @@ impl Cause {
             | Cause::OwnersDisagree
             | Cause::SetSlot
             | Cause::LateNews
+            | Cause::DeadTarget
+            | Cause::UnknownRedirects
             | Cause::SlotMoved => CheckId::Bounce,
             Cause::TwoHistories
             | Cause::Promotion

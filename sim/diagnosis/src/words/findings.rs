@@ -1,0 +1,149 @@
+//! The sentences for redirect chains and elections.
+
+use rebound_server::text::grouped;
+use rebound_server::valkey::NodeId;
+
+use super::phrases::{count, count_votes, join_nodes};
+use super::{Wording, only_if};
+use crate::diagnosis::findings::{
+    Candidacy, ElectionResult, RedirectLoopDiagnosis, TrackedRedirect,
+};
+
+impl Wording<'_> {
+    /// Describes the length of a chain and its diagnosis.
+    pub fn redirect_chain(self, hops: &[TrackedRedirect], why: &RedirectLoopDiagnosis) -> String {
+        let bounces = match hops.iter().filter(|hop| hop.bounce).count() {
+            0 => "none".to_owned(),
+            bounces => grouped(bounces as u64),
+        };
+        format!(
+            "The command got {} redirects in a row, {bounces} of them back to a node that had \
+             already redirected it. {}.",
+            grouped(hops.len() as u64),
+            self.redirect_cause(why)
+        )
+    }
+
+    fn redirect_cause(self, why: &RedirectLoopDiagnosis) -> String {
+        use RedirectLoopDiagnosis::*;
+        let names = self.0.names();
+        let down_since = |at| format!(", which had been down since {at}");
+        match *why {
+            OwnName(hop, elsewhere) => {
+                let (from, name) = (self.node(hop.from), names.address(hop.to));
+                let fate = elsewhere.map_or(format!("resolved to {from} itself"), |(id, since)| {
+                    let to = self.node(id);
+                    format!("had led to {to} since {since}, but the client came back to {from}")
+                });
+                format!("{from} sent the client to {name}, which {fate}")
+            }
+            HandOver(old, new) => {
+                self.hand_over(old, self.node(new))
+                    + ": both were replicas, and each sent the client to the other"
+            }
+            MutualReplicas(one, other) => format!(
+                "{} were replicas of each other outside any failover, so each sent the client to \
+                 the other",
+                self.nodes(&[one, other])
+            ),
+            Repeated(hops, death) => format!(
+                "The client retried at {}, which sent {} consecutive redirects, the last one to \
+                 {}{}",
+                self.node(hops[0].from),
+                grouped(hops.len() as u64),
+                names.listener(hops[hops.len() - 1].to),
+                death.map(down_since).unwrap_or_default()
+            ),
+            DeadTarget(ref senders, death) => {
+                let (senders, target) = (self.nodes(senders), self.node(death.node));
+                format!("{senders} redirected to {target}{}", down_since(death.at))
+            }
+            RoleChanges(ref all) => {
+                format!("Meanwhile {}", self.role_changes(all).unwrap_or_default())
+            }
+            ReplicaChain => {
+                "Each of these nodes was a replica, and sent the client to its primary".to_owned()
+            }
+            SlotMigration(slot, from, refusal) => {
+                let refusal = refusal.map_or(String::new(), |back| {
+                    let (target, to) = (self.node(back.from), names.listener(back.to));
+                    let role = back.status.role.name();
+                    format!(". The target {target} was a {role}, and answered MOVED {to}")
+                });
+                format!(
+                    "Slot {} was being moved from {}, which redirected commands for keys that it \
+                     did not have (ASK){refusal}",
+                    slot.0,
+                    self.node(from)
+                )
+            }
+            OwnersDisagree(slot, one, other) => {
+                let (slot, one, other) = (slot.0, self.node(one), self.node(other));
+                format!(
+                    "{one} considered {other} the owner of slot {slot}, and {other} considered \
+                     {one} the owner"
+                )
+            }
+            SetSlot(slot) => format!(
+                "Slots were being migrated with CLUSTER SETSLOT, possibly including slot {}",
+                slot.0
+            ),
+            LateNews(slot, hop, owner) => format!(
+                "{} sent the client to {}, though {} had owned slot {} since {}{}: its slot map \
+                 was out of date",
+                self.node(hop.from),
+                names.listener(hop.to),
+                self.node(owner.node),
+                slot.0,
+                owner.since,
+                (owner.epoch).map_or(String::new(), |epoch| format!(" under epoch {epoch}"))
+            ),
+            SlotMoved(slot, owner) => format!(
+                "Each redirect was correct when it was sent: {} took slot {} at {}",
+                self.node(owner.node),
+                slot.0,
+                owner.since
+            ),
+            Unknown(ref nearby) => match self.role_changes(nearby) {
+                Some(changes) => format!("The cause is unknown. Before the last one, {changes}"),
+                None => "The cause is unknown. No node had changed its role".to_owned(),
+            },
+        }
+    }
+
+    /// Describes what each replica of a shard did. Each sentence has a leading space.
+    pub fn elections(self, replicas: &[(NodeId, Candidacy)]) -> String {
+        use Candidacy::*;
+        let sentences = replicas.iter().map(|(id, candidacy)| {
+            let name = self.node(*id);
+            let deed = match candidacy {
+                Down => "was down".to_owned(),
+                RestartedAsPrimary(at) => format!("came back as a primary at {at}"),
+                OptedOut => "is not allowed to fail over (cluster-replica-no-failover)".to_owned(),
+                Barred(why) => format!("did not start an election: {}", why.describe()),
+                NotMarkedFailed => "had not marked its primary as failed (FAIL)".to_owned(),
+                NotStarted => "did not start an election".to_owned(),
+                Scheduled(at) => format!("had scheduled an election for {at}"),
+                Stood(results, later) => {
+                    let results = results.iter().map(|result| self.election(result));
+                    let more = format!(". It tried {}", count(*later as u64, "more time"));
+                    Vec::from_iter(results).join(&format!(". {name} ")) + only_if(*later > 0, &more)
+                }
+            };
+            format!(" {name} {deed}.")
+        });
+        String::from_iter(sentences) + only_if(replicas.is_empty(), " It has no replica.")
+    }
+
+    fn election(self, result: &ElectionResult) -> String {
+        let (epoch, votes) = (result.epoch, count_votes(result.votes));
+        if result.is_won {
+            return format!("won the election of epoch {epoch}");
+        }
+        let voters = (result.refusals.iter())
+            .map(|(voter, why)| format!("{} ({})", self.node(*voter), why.describe()));
+        let voters = join_nodes(&Vec::from_iter(voters));
+        let refused = only_if(!voters.is_empty(), ", refused by ");
+        format!("did not win the election of epoch {epoch}: {votes}{refused}{voters}")
+    }
+}
