@@ -1,6 +1,6 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
-use super::programs::ProgramFaultUndo;
+use super::process_faults::AnyProcessId;
 use super::slowdown::Slowdown;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real::Input;
@@ -10,7 +10,7 @@ use rebound_net::{Direction, HostId};
 use rebound_scenario::scenario::{
     DiskFault, DnsFault, PathFault, Paths, Plan, TimelineAction, fault_names,
 };
-use rebound_server::sentinel::{InstanceId, SentinelId};
+use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::NodeId;
 
 /// A fault that has begun. It stays in the list after it ends, so indices are stable.
@@ -25,13 +25,11 @@ pub(super) struct InjectedFault {
 pub(super) enum FaultUndo {
     Paths(Paths, PathFault),
     /// The number is the generation of the stopped process.
-    Continue(NodeId, u32),
-    RestoreSpeed(NodeId, u32, Slowdown),
-    HostUp(NodeId),
+    Continue(AnyProcessId, u16),
+    RestoreSpeed(NodeId, u16, Slowdown),
+    HostUp(AnyProcessId),
     Listen(NodeId),
-    Program(usize, ProgramFaultUndo),
-    ContinueSentinel(SentinelId, u16),
-    SentinelHostUp(SentinelId),
+    RestartProgram(usize),
     RestoreDisk(InstanceId, DiskFault),
     RestoreDns(DnsFault),
 }
@@ -176,13 +174,13 @@ impl ActiveRun<'_> {
     }
 
     /// Carries out a fault or an operator's action.
-    #[expect(clippy::too_many_lines, reason = "one arm for each action")]
     pub(super) fn apply_action(
         &mut self,
         action: &TimelineAction,
         lasts: Option<Duration>,
         sched: &mut Scheduler,
     ) {
+        let of_node = |id| AnyProcessId::Server(InstanceId::Node(id));
         match *action {
             TimelineAction::Operator(node, ref commands) => {
                 for command in commands {
@@ -217,14 +215,7 @@ impl ActiveRun<'_> {
             // These faults hit a running process, and do not carry over to the next one.
             TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..)
                 if !self.node_mut(id).has_process(sched.now()) => {}
-            TimelineAction::Pause(id, own) => {
-                self.trace_node_fault(FaultKind::Pause, FaultKind::Pause, id, sched);
-                self.process(InstanceId::Node(id)).pause(self, sched.now());
-                let node = self.node_mut(id);
-                node.stop_faults += 1;
-                let undo = FaultUndo::Continue(id, node.generation);
-                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
-            }
+            TimelineAction::Pause(id, own) => self.pause(of_node(id), lasts.unwrap_or(own), sched),
             TimelineAction::Refuse(id, own) => {
                 self.trace_node_fault(FaultKind::Refuse, FaultKind::Refuse, id, sched);
                 self.state.nodes[usize::from(id.0)].refuse_faults += 1;
@@ -238,22 +229,16 @@ impl ActiveRun<'_> {
                 let slowdown = Slowdown { factor, until };
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.slowdowns.push(slowdown);
-                let undo = FaultUndo::RestoreSpeed(id, node.generation, slowdown);
+                let undo = FaultUndo::RestoreSpeed(id, node.life.generation, slowdown);
                 self.schedule_undo(undo, lasts, sched);
             }
             TimelineAction::Crash(node, restart) => {
-                self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, node, sched);
-                self.kill(node, sched);
+                self.crash(of_node(node), sched);
                 if let Some(after) = restart {
                     self.start_later(node, lasts.unwrap_or(after), sched);
                 }
             }
-            TimelineAction::HostDown(id, own) => {
-                self.power_off(id, sched);
-                if own != TimelineAction::FOR_GOOD {
-                    self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
-                }
-            }
+            TimelineAction::HostDown(id, own) => self.power_off(of_node(id), own, lasts, sched),
             TimelineAction::Restart(node) => self.restart(node, sched),
             TimelineAction::Send(process, ref commands) => {
                 for index in commands.clone() {
@@ -291,18 +276,6 @@ impl ActiveRun<'_> {
                 self.send_input(process, Input::JumpClock(nanos), sched);
             }
         }
-    }
-
-    /// Takes a node's host down. Its connections end without a packet.
-    fn power_off(&mut self, id: NodeId, sched: &mut Scheduler) {
-        self.trace_node_fault(FaultKind::HostDown, FaultKind::HostDown, id, sched);
-        self.state.nodes[usize::from(id.0)].down_faults += 1;
-        for host in self.hosts_of(id) {
-            self.state.net.set_host_up(sched, host, false);
-            self.state.net.abort_all(sched, host, |_, _| {});
-        }
-        self.discard_node_process(id, sched.now());
-        self.send_input(InstanceId::Node(id), Input::PowerLoss, sched);
     }
 
     /// Returns whether any fault is in effect.
@@ -349,20 +322,11 @@ impl ActiveRun<'_> {
             .injected_faults
             .iter()
             .filter(|active| !active.has_ended);
-        let odds = lasting.filter_map(|active| match &active.undo {
-            FaultUndo::Paths(paths, PathFault::Loss(odds)) if plan.joins(paths, from, to) => {
-                Some(*odds)
-            }
-            FaultUndo::Paths(..)
-            | FaultUndo::Continue(..)
-            | FaultUndo::RestoreSpeed(..)
-            | FaultUndo::HostUp(_)
-            | FaultUndo::Listen(_)
-            | FaultUndo::Program(..)
-            | FaultUndo::ContinueSentinel(..)
-            | FaultUndo::RestoreDisk(..)
-            | FaultUndo::RestoreDns(_)
-            | FaultUndo::SentinelHostUp(_) => None,
+        let odds = lasting.filter_map(|active| {
+            let FaultUndo::Paths(paths, PathFault::Loss(odds)) = &active.undo else {
+                return None;
+            };
+            plan.joins(paths, from, to).then_some(*odds)
         });
         let worst = odds.max();
         if worst.is_some() {
@@ -401,61 +365,29 @@ impl ActiveRun<'_> {
                 }
                 self.trace_path_fault(FaultKind::Healed, kind_of(fault), &pairs, sched);
             }
-            FaultUndo::Continue(id, generation) => {
-                let node = &mut self.state.nodes[usize::from(id.0)];
-                if node.generation == generation {
-                    node.stop_faults -= 1;
-                    // `boot` does nothing while the process is stopped, so a boot that fell due
-                    // during the pause happens now.
-                    let is_boot_due = node.is_boot_due(sched.now());
-                    self.trace_node_fault(FaultKind::Healed, FaultKind::Pause, id, sched);
-                    if is_boot_due {
-                        self.boot(id, true, sched);
-                    } else {
-                        self.send_input(InstanceId::Node(id), Input::Continue, sched);
-                    }
-                }
-            }
+            FaultUndo::Continue(process, generation) => self.resume(process, generation, sched),
             FaultUndo::Listen(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.refuse_faults -= 1;
-                let listens = node.alive && node.refuse_faults == 0;
+                let listens = node.life.alive && node.refuse_faults == 0;
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
                 self.trace_node_fault(FaultKind::Healed, FaultKind::Refuse, id, sched);
             }
             FaultUndo::RestoreSpeed(id, generation, slowdown) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
-                if node.generation == generation {
+                if node.life.generation == generation {
                     if let Some(index) = node.slowdowns.iter().position(|each| *each == slowdown) {
                         node.slowdowns.swap_remove(index);
                     }
                     self.trace_node_fault(FaultKind::Healed, FaultKind::Slow, id, sched);
                 }
             }
-            FaultUndo::HostUp(id) => {
-                let node = &mut self.state.nodes[usize::from(id.0)];
-                node.down_faults -= 1;
-                if node.down_faults == 0 {
-                    node.forget_past_launches(sched.now());
-                    self.trace_node_fault(FaultKind::HostUp, FaultKind::HostDown, id, sched);
-                    for host in self.hosts_of(id) {
-                        // The host is back before its process, and refuses connections until that
-                        // has booted.
-                        self.state.net.listen(host, false);
-                        self.state.net.set_host_up(sched, host, true);
-                    }
-                    self.start_later(id, Duration::ZERO, sched);
-                }
-            }
-            FaultUndo::Program(program, undo) => self.end_program_fault(program, undo, sched),
-            FaultUndo::ContinueSentinel(id, generation) => {
-                self.continue_sentinel(id, generation, sched)
-            }
+            FaultUndo::HostUp(process) => self.power_on(process, sched),
+            FaultUndo::RestartProgram(program) => self.start_program(program, sched),
             FaultUndo::RestoreDisk(process, fault) => {
                 self.send_input(process, Input::DiskFaultEnds(fault), sched);
             }
             FaultUndo::RestoreDns(fault) => self.state.resolver.end_fault(fault),
-            FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, sched),
         }
     }
 

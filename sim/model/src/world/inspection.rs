@@ -65,7 +65,7 @@ impl ActiveRun<'_> {
             let written = StoredValue::Text(rebound_server::valkey::WriteId::NONE);
             let nodes = (0..).map(NodeId).zip(&state.nodes);
             for ((id, node), model) in nodes.zip(&state.modelled_servers) {
-                if !node.alive || model.server.data().get(key) != written {
+                if !node.life.alive || model.server.data().get(key) != written {
                     wait.lacking.push(id);
                 }
             }
@@ -129,7 +129,7 @@ pub(super) fn nodes_at_end<'a>(
         data,
         dropped,
         is_primary,
-        is_alive: node.alive,
+        is_alive: node.life.alive,
     });
     ends.collect()
 }
@@ -139,7 +139,7 @@ fn living_servers<'a>(
     servers: &'a [ModelledServer],
 ) -> impl Iterator<Item = (NodeId, &'a ModelledServer)> {
     let servers = (0..).map(NodeId).zip(servers);
-    servers.filter(|(id, _)| nodes[usize::from(id.0)].alive)
+    servers.filter(|(id, _)| nodes[usize::from(id.0)].life.alive)
 }
 
 fn compare_with_primary<'a>(

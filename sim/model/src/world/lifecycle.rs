@@ -1,8 +1,9 @@
 //! Simulates `SIGTERM`, and restarts of a server with another version or at another address.
 
+use super::process_faults::AnyProcessId::Server;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real::Input;
-use crate::trace::{Event as TraceEvent, FaultKind};
+use crate::trace::Event as TraceEvent;
 use rebound_engine::{Duration, Time};
 use rebound_net::ConnId;
 use rebound_scenario::scenario::{RestartChanges, RestartVersion, VacatedAddressMode};
@@ -10,19 +11,6 @@ use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{Addr, AddressBook, NodeId, ProcessEvent, ServerEvent};
 
 impl ActiveRun<'_> {
-    /// Returns the generation of a process, unless it is dead or booting.
-    fn generation(&self, process: InstanceId) -> Option<u32> {
-        match process {
-            InstanceId::Node(id) => {
-                let node = &self.state.nodes[usize::from(id.0)];
-                node.alive.then_some(node.generation)
-            }
-            InstanceId::Sentinel(id) => {
-                self.state.sentinels[usize::from(id.0)].running_generation()
-            }
-        }
-    }
-
     pub(super) fn trace_process(&mut self, id: NodeId, event: ProcessEvent, sched: &Scheduler) {
         self.emit(
             sched.now(),
@@ -37,7 +25,7 @@ impl ActiveRun<'_> {
         grace: Duration,
         sched: &mut Scheduler,
     ) {
-        let Some(generation) = self.generation(process) else {
+        let Some(generation) = self.life(Server(process)).running_generation() else {
             return;
         };
         let index = self.state.terminated.len() as u16;
@@ -53,17 +41,11 @@ impl ActiveRun<'_> {
     #[cold]
     pub(super) fn end_grace_period(&mut self, index: u16, sched: &mut Scheduler) {
         let (process, generation) = self.state.terminated[usize::from(index)];
-        if self.generation(process) != Some(generation) {
+        if self.life(Server(process)).running_generation() != Some(generation) {
             return;
         }
         self.send_input(process, Input::GraceOver, sched);
-        match process {
-            InstanceId::Node(id) => {
-                self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, id, sched);
-                self.kill(id, sched);
-            }
-            InstanceId::Sentinel(id) => self.kill_sentinel(id, sched),
-        }
+        self.crash(Server(process), sched);
     }
 
     /// Applies `changes` to a dead process and starts it. `changes` must be part of the plan.
@@ -78,9 +60,9 @@ impl ActiveRun<'_> {
                 self.address_holder(id, Some(changes), sched.now())
                     .is_none()
                     && !self.node_mut(id).has_process(sched.now())
-                    && self.node_mut(id).down_faults == 0
+                    && !self.node_mut(id).life.is_down()
             }
-            InstanceId::Sentinel(id) => self.state.sentinels[usize::from(id.0)].can_start(),
+            InstanceId::Sentinel(id) => self.state.sentinels[usize::from(id.0)].life.can_start(),
         };
         if !can_start {
             return;

@@ -32,6 +32,7 @@ mod outages;
 mod playback;
 mod prefetch;
 mod process;
+mod process_faults;
 mod program_sockets;
 mod programs;
 mod progress;

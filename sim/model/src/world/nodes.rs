@@ -1,5 +1,6 @@
 //! The state that the world keeps of each node, whether its server is modelled or real.
 
+use super::process_faults::{AnyProcessId, ProcessLife};
 use super::sequence::NodeReadiness;
 use super::slowdown::{Slowdown, slowed_length};
 use super::{ActiveRun, ScheduledEvent, Scheduler};
@@ -14,23 +15,16 @@ use rebound_server::valkey::{Command, Config, NodeId, Role, ServerEvent};
 pub(super) struct NodeHost {
     /// The scenario's configuration. `CONFIG SET` changes it only on a modelled server.
     pub(super) config: Config,
-    /// `true` from the end of the boot time until the process dies.
-    pub(super) alive: bool,
+    pub(super) life: ProcessLife,
     /// The launch times of the current process and of the planned ones, in no order.
     launches: Vec<Time>,
     /// The role that the process reported last.
     pub(super) role: Option<Role>,
     pub(super) readiness: NodeReadiness,
-    /// The number of faults that keep the process stopped (`SIGSTOP`).
-    pub(super) stop_faults: u32,
     /// The active `slow` faults.
     pub(super) slowdowns: Vec<Slowdown>,
-    /// The generation of the process. Faults of an earlier generation are void.
-    pub(super) generation: u32,
     /// The number of faults that make it refuse connections.
     pub(super) refuse_faults: u32,
-    /// The number of faults that keep the host down.
-    pub(super) down_faults: u32,
 }
 
 impl NodeHost {
@@ -38,32 +32,29 @@ impl NodeHost {
     pub(super) fn new(plan: &Plan, id: NodeId) -> NodeHost {
         NodeHost {
             config: plan.nodes[usize::from(id.0)].config.clone(),
-            alive: false,
+            life: ProcessLife::default(),
             launches: Vec::new(),
             role: None,
             readiness: NodeReadiness::new(plan.root_of(id)),
-            stop_faults: 0,
             slowdowns: Vec::new(),
-            generation: 0,
             refuse_faults: 0,
-            down_faults: 0,
         }
     }
 
     /// Returns whether the process is alive and not stopped.
     #[inline]
     pub(super) fn is_running(&self) -> bool {
-        self.alive && self.stop_faults == 0
+        self.life.alive && !self.life.is_stopped()
     }
 
     /// Returns whether a process is running or booting.
     pub(super) fn has_process(&self, now: Time) -> bool {
-        self.alive || (self.down_faults == 0 && self.launches.iter().any(|at| *at <= now))
+        self.life.alive || (!self.life.is_down() && self.launches.iter().any(|at| *at <= now))
     }
 
     /// Returns whether a launched process has reached the end of its boot time.
     pub(super) fn is_boot_due(&self, now: Time) -> bool {
-        !self.alive && self.launches.iter().any(|at| *at + self.config.boot <= now)
+        !self.life.alive && self.launches.iter().any(|at| *at + self.config.boot <= now)
     }
 
     /// Returns the end of the boot time that is running at `now`, if one is.
@@ -73,6 +64,14 @@ impl NodeHost {
             .map(|at| *at + self.config.boot)
             .min()
             .filter(|end| *end > now)
+    }
+
+    /// Drops the state that ends with the process.
+    pub(super) fn forget_process(&mut self, now: Time) {
+        self.forget_past_launches(now);
+        self.role = None;
+        self.readiness.forget_process();
+        self.slowdowns.clear();
     }
 
     /// Voids the launches up to `now`. A restart that is planned for later still happens.
@@ -102,13 +101,13 @@ impl ActiveRun<'_> {
         let node = self.node_mut(id);
         // The event of a process that was killed while it booted is still in the queue.
         let is_stale = restarted && !node.is_boot_due(sched.now());
-        if is_stale || node.alive || node.down_faults > 0 || node.stop_faults > 0 {
+        if is_stale || node.life.alive || node.life.is_down() || node.life.is_stopped() {
             return;
         }
         if restarted && !self.reclaim_address(id, sched) {
             return;
         }
-        self.node_mut(id).alive = true;
+        self.node_mut(id).life.alive = true;
         if restarted {
             self.state
                 .resolver
@@ -122,7 +121,7 @@ impl ActiveRun<'_> {
     /// Starts a dead process, which accepts connections after its `boot` time.
     pub(super) fn restart(&mut self, id: NodeId, sched: &mut Scheduler) {
         let node = self.node_mut(id);
-        if !node.has_process(sched.now()) && node.down_faults == 0 {
+        if !node.has_process(sched.now()) && !node.life.is_down() {
             self.start_later(id, Duration::ZERO, sched);
         }
     }
@@ -135,42 +134,16 @@ impl ActiveRun<'_> {
         sched.schedule(begins + node.config.boot, ScheduledEvent::Boot(id).into());
     }
 
-    /// Kills a process. Its kernel survives and closes its connections.
-    pub(super) fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let process = self.process(InstanceId::Node(id));
-        for host in self.hosts_of(id) {
-            self.state.net.listen(host, false);
-            process.close_sockets(self, host, sched);
-        }
-        self.discard_node_process(id, sched.now());
-    }
-
     /// Handles a server's panic. The process is not restarted.
     pub(super) fn on_server_panicked(&mut self, id: NodeId, sched: &mut Scheduler) {
-        self.kill(id, sched);
+        self.kill(AnyProcessId::Server(InstanceId::Node(id)), sched);
         self.trace_node_fault(FaultKind::Crash, FaultKind::Crash, id, sched);
     }
 
     /// Handles an orderly exit. The process is not restarted.
     pub(super) fn on_server_exited(&mut self, id: NodeId, sched: &mut Scheduler) {
-        self.kill(id, sched);
+        self.kill(AnyProcessId::Server(InstanceId::Node(id)), sched);
         self.trace_node_fault(FaultKind::Crash, FaultKind::Shutdown, id, sched);
-    }
-
-    /// Ends a process, and the faults that apply to it. The caller deals with its connections.
-    pub(super) fn discard_node_process(&mut self, id: NodeId, now: Time) {
-        self.state
-            .resolver
-            .set_running(now, InstanceId::Node(id), false);
-        let node = self.node_mut(id);
-        let was_alive = std::mem::take(&mut node.alive);
-        node.forget_past_launches(now);
-        node.role = None;
-        node.readiness.forget_process();
-        node.stop_faults = 0;
-        node.slowdowns.clear();
-        node.generation += 1;
-        self.process(InstanceId::Node(id)).kill(self, was_alive);
     }
 
     /// Runs an operator's command on a node that is alive.
@@ -180,7 +153,7 @@ impl ActiveRun<'_> {
         command: Command,
         sched: &mut Scheduler,
     ) {
-        if self.node_mut(id).alive {
+        if self.node_mut(id).life.alive {
             self.send_input(InstanceId::Node(id), Input::Command(command), sched);
         }
     }

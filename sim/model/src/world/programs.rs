@@ -7,6 +7,7 @@ use rebound_scenario::scenario::programs::{ProgramEvent, ProgramInput};
 use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
 
 use super::faults::FaultUndo;
+use super::process_faults::{AnyProcessId, ProcessLife};
 use super::steps::TimelineStepProblem;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::check::RawFinding;
@@ -18,22 +19,7 @@ const MACHINE_SEEDS: u64 = 1 << 32;
 /// The machine of a program.
 pub(super) struct ProgramHost {
     stream: StreamId,
-    is_running: bool,
-    /// The number of starts so far.
-    generation: u32,
-    /// The number of active pauses of the running program.
-    stop_faults: u32,
-    /// The number of active faults that keep the machine down.
-    down_faults: u32,
-}
-
-/// The end of a program's fault.
-#[derive(Copy, Clone, Debug)]
-pub(super) enum ProgramFaultUndo {
-    /// The number is the generation that was paused.
-    Continue(u32),
-    Restart,
-    HostUp,
+    pub(super) life: ProcessLife,
 }
 
 impl ProgramHost {
@@ -50,10 +36,7 @@ impl ProgramHost {
     fn new(stream: StreamId) -> ProgramHost {
         ProgramHost {
             stream,
-            is_running: false,
-            generation: 0,
-            stop_faults: 0,
-            down_faults: 0,
+            life: ProcessLife::default(),
         }
     }
 
@@ -79,11 +62,10 @@ impl ActiveRun<'_> {
     #[cold]
     pub(super) fn start_program(&mut self, program: usize, sched: &mut Scheduler) {
         let host = &mut self.state.programs[program];
-        if host.is_running || host.down_faults > 0 {
+        if !host.life.can_start() {
             return;
         }
-        (host.is_running, host.stop_faults) = (true, 0);
-        host.generation += 1;
+        host.life.alive = true;
         let seed = sched
             .chooser
             .below(host.stream, "machine-seed", MACHINE_SEEDS);
@@ -113,7 +95,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    fn log_program(&mut self, program: usize, text: &str, sched: &Scheduler) {
+    pub(super) fn log_program(&mut self, program: usize, text: &str, sched: &Scheduler) {
         let host = self.program_host(program);
         self.state.recorder.hash.absorb_log(sched.now(), host, text);
         self.sink.log(sched.now(), host, text);
@@ -135,7 +117,7 @@ impl ActiveRun<'_> {
             ProgramEvent::DnsQuery { socket, bytes } => {
                 self.answer_program_query(program, socket, &bytes, sched)
             }
-            ProgramEvent::Exited => self.state.programs[program].is_running = false,
+            ProgramEvent::Exited => _ = self.state.programs[program].life.end(),
             ProgramEvent::Failed { by_signal, why } => {
                 let cause = if by_signal {
                     Cause::FatalSignal
@@ -191,9 +173,9 @@ impl ActiveRun<'_> {
             .map(|it| &self.state.programs[it]);
         let state = match host {
             None => "is not a program",
-            Some(host) => match (required? == RequiredProcessState::Dead, host.is_running) {
+            Some(host) => match (required? == RequiredProcessState::Dead, host.life.alive) {
                 (true, true) => "was still running",
-                (true, false) if host.down_faults > 0 => "was on a host that was down",
+                (true, false) if host.life.is_down() => "was on a host that was down",
                 (false, false) => "was not running",
                 (true, false) | (false, true) => return None,
             },
@@ -213,77 +195,24 @@ impl ActiveRun<'_> {
         let Some(program) = self.program_of_group(group) else {
             return;
         };
-        let host = &mut self.state.programs[program];
-        let (text, input, undo) = match action {
-            ProgramAction::Restart => return self.start_program(program, sched),
-            ProgramAction::Pause(_) | ProgramAction::Crash(_) | ProgramAction::Terminate(_)
-                if !host.is_running =>
-            {
-                return;
-            }
-            ProgramAction::Pause(own) => {
-                host.stop_faults += 1;
-                let undo = ProgramFaultUndo::Continue(host.generation);
-                ("is paused", ProgramInput::Pause, Some((undo, own)))
-            }
+        let process = AnyProcessId::Program(program);
+        match action {
+            ProgramAction::Restart => self.start_program(program, sched),
+            ProgramAction::HostDown(own) => self.power_off(process, own, lasts, sched),
+            _ if !self.state.programs[program].life.alive => {}
+            ProgramAction::Pause(own) => self.pause(process, lasts.unwrap_or(own), sched),
             ProgramAction::Terminate(grace) => {
-                ("receives SIGTERM", ProgramInput::Terminate(grace), None)
+                self.log_program(program, "receives SIGTERM", sched);
+                self.control_program(program, ProgramInput::Terminate(grace), sched);
             }
             ProgramAction::Crash(restart_after) => {
-                host.is_running = false;
-                let undo = restart_after.map(|own| (ProgramFaultUndo::Restart, own));
-                ("is killed", ProgramInput::Kill, undo)
-            }
-            ProgramAction::HostDown(own) => {
-                host.is_running = false;
-                host.down_faults += 1;
-                let machine = self.program_host(program);
-                self.state.net.set_host_up(sched, machine, false);
-                self.state.net.abort_all(sched, machine, |_, _| {});
-                (
-                    "goes down with its host",
-                    ProgramInput::Kill,
-                    Some((ProgramFaultUndo::HostUp, own)),
-                )
-            }
-        };
-        self.log_program(program, text, sched);
-        self.control_program(program, input, sched);
-        if let Some((undo, own)) = undo {
-            self.schedule_undo(
-                FaultUndo::Program(program, undo),
-                lasts.unwrap_or(own),
-                sched,
-            );
-        }
-    }
-
-    #[cold]
-    pub(super) fn end_program_fault(
-        &mut self,
-        program: usize,
-        undo: ProgramFaultUndo,
-        sched: &mut Scheduler,
-    ) {
-        let host = &mut self.state.programs[program];
-        match undo {
-            ProgramFaultUndo::Continue(generation)
-                if host.is_running && host.generation == generation =>
-            {
-                host.stop_faults -= 1;
-                if host.stop_faults == 0 {
-                    self.log_program(program, "continues", sched);
-                    self.control_program(program, ProgramInput::Continue, sched);
-                }
-            }
-            ProgramFaultUndo::Continue(_) => {}
-            ProgramFaultUndo::Restart => self.start_program(program, sched),
-            ProgramFaultUndo::HostUp => {
-                host.down_faults -= 1;
-                if host.down_faults == 0 {
-                    let machine = self.program_host(program);
-                    self.state.net.set_host_up(sched, machine, true);
-                    self.start_program(program, sched);
+                self.crash(process, sched);
+                if let Some(own) = restart_after {
+                    self.schedule_undo(
+                        FaultUndo::RestartProgram(program),
+                        lasts.unwrap_or(own),
+                        sched,
+                    );
                 }
             }
         }

@@ -360,10 +360,10 @@ impl ActiveRun<'_> {
 
     fn is_stopped(&self, process: InstanceId) -> bool {
         match process {
-            InstanceId::Node(node) => self.state.nodes[usize::from(node.0)].stop_faults > 0,
-            InstanceId::Sentinel(sentinel) => {
-                self.state.sentinels[usize::from(sentinel.0)].is_stopped()
-            }
+            InstanceId::Node(node) => self.state.nodes[usize::from(node.0)].life.is_stopped(),
+            InstanceId::Sentinel(sentinel) => self.state.sentinels[usize::from(sentinel.0)]
+                .life
+                .is_stopped(),
         }
     }
 
@@ -537,7 +537,7 @@ impl ActiveRun<'_> {
             }
             Effect::Restart => match process {
                 InstanceId::Node(node) => {
-                    if self.node_mut(node).alive {
+                    if self.node_mut(node).life.alive {
                         self.on_server_panicked(node, sched);
                     }
                     self.restart(node, sched);

@@ -194,7 +194,7 @@ impl Process for SentinelHandle {
                 run.deliver_sentinel_input(id, Input::Command(command), sched);
             }
             // A Sentinel has no replicas to wait for and no data to save.
-            real::Input::Terminate if !run.sentinel_host(id).is_stopped() => {
+            real::Input::Terminate if !run.sentinel_host(id).life.is_stopped() => {
                 run.kill_sentinel(id, sched);
             }
             real::Input::Terminate => run.modelled_sentinel(id).has_pending_sigterm = true,
@@ -307,19 +307,19 @@ impl ActiveRun<'_> {
 
     /// Returns whether a Sentinel is stopped or writing to disk.
     fn is_sentinel_blocked(&mut self, id: SentinelId, now: Time) -> bool {
-        self.sentinel_host(id).is_stopped() || now < self.modelled_sentinel(id).busy_until
+        self.sentinel_host(id).life.is_stopped() || now < self.modelled_sentinel(id).busy_until
     }
 
     /// Returns the end of a Sentinel's latest turn, if it is running and has read all its input.
     pub(super) fn sentinel_idle_at(&mut self, id: SentinelId) -> Option<Time> {
-        let is_stopped = self.sentinel_host(id).is_stopped();
+        let is_stopped = self.sentinel_host(id).life.is_stopped();
         let model = self.modelled_sentinel(id);
         (!is_stopped && model.inbox.is_empty()).then_some(model.busy_until)
     }
 
     /// Handles a Sentinel's timer.
     pub(super) fn wake_sentinel(&mut self, id: SentinelId, generation: u16, sched: &mut Scheduler) {
-        if self.sentinel_host(id).generation != generation {
+        if self.sentinel_host(id).life.generation != generation {
             return;
         }
         if self.is_sentinel_blocked(id, sched.now()) {
@@ -331,7 +331,7 @@ impl ActiveRun<'_> {
 
     /// Hands a Sentinel an input, or queues it while the process is stopped or writing to disk.
     fn deliver_sentinel_input(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
-        if !self.sentinel_host(id).alive {
+        if !self.sentinel_host(id).life.alive {
             return;
         }
         // An input must not overtake those that are still queued.
@@ -351,7 +351,7 @@ impl ActiveRun<'_> {
         generation: u16,
         sched: &mut Scheduler,
     ) {
-        while self.sentinel_host(id).generation == generation
+        while self.sentinel_host(id).life.generation == generation
             && !self.is_sentinel_blocked(id, sched.now())
         {
             let model = self.modelled_sentinel(id);
@@ -366,7 +366,7 @@ impl ActiveRun<'_> {
     /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first. It then
     /// reads socket by socket, so one peer's hello can overtake another's older vote request.
     fn on_sentinel_continued(&mut self, id: SentinelId, sched: &mut Scheduler) {
-        let generation = self.sentinel_host(id).generation;
+        let generation = self.sentinel_host(id).life.generation;
         group_by_socket(&mut self.modelled_sentinel(id).inbox);
         if std::mem::take(&mut self.modelled_sentinel(id).is_late) {
             self.run_sentinel_turn(id, Input::Wake, sched);
@@ -405,7 +405,7 @@ impl ActiveRun<'_> {
         } else {
             model.sentinel.handle(input, &mut context);
         }
-        let generation = state.sentinels[usize::from(id.0)].generation;
+        let generation = state.sentinels[usize::from(id.0)].life.generation;
         let mut end = now;
         for effect in &state.sentinel_effects {
             if let Effect::Write(takes) = effect {
@@ -420,7 +420,7 @@ impl ActiveRun<'_> {
         // so that a nested turn starts with an empty one.
         let mut effects = std::mem::take(&mut self.state.sentinel_effects);
         for effect in effects.drain(..) {
-            if self.sentinel_host(id).generation != generation {
+            if self.sentinel_host(id).life.generation != generation {
                 break;
             }
             match effect {

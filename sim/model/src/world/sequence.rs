@@ -106,11 +106,11 @@ impl ActiveRun<'_> {
             Some(InstanceId::Sentinel(id)) => {
                 let sentinel = &self.state.sentinels[usize::from(id.0)];
                 let host = self.state.plan.sentinel_host(id);
-                match sentinel.running_generation() {
+                match sentinel.life.running_generation() {
                     None => wants_stopped,
                     Some(_) => {
                         !wants_stopped
-                            && !sentinel.is_stopped()
+                            && !sentinel.life.is_stopped()
                             && self.state.net.listening()[host.0 as usize]
                     }
                 }

@@ -176,10 +176,12 @@ impl ActiveRun<'_> {
         let is_started = match process {
             InstanceId::Node(id) => {
                 let node = &self.state.nodes[usize::from(id.0)];
-                if required == RequiredProcessState::Dead && node.down_faults > 0 {
+                if required == RequiredProcessState::Dead && node.life.is_down() {
                     return Some(TimelineStepProblem::HostIsDown(process));
                 }
-                if required == RequiredProcessState::Serving && !node.alive && node.has_process(now)
+                if required == RequiredProcessState::Serving
+                    && !node.life.alive
+                    && node.has_process(now)
                 {
                     return Some(TimelineStepProblem::StillBooting(id));
                 }
@@ -187,7 +189,7 @@ impl ActiveRun<'_> {
             }
             InstanceId::Sentinel(id) => {
                 let host = &self.state.sentinels[usize::from(id.0)];
-                if required == RequiredProcessState::Dead && host.is_down() {
+                if required == RequiredProcessState::Dead && host.life.is_down() {
                     return Some(TimelineStepProblem::HostIsDown(process));
                 }
                 self.state.recorder.steps.is_running(id)

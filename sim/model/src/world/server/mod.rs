@@ -188,7 +188,7 @@ impl Process for ServerHandle {
     }
 
     fn pause(&self, run: &mut ActiveRun<'_>, now: Time) {
-        let alive = run.node_mut(self.0).alive;
+        let alive = run.node_mut(self.0).life.alive;
         let model = run.modelled_server(self.0);
         model.interrupted |= alive && model.busy_until <= now;
     }

@@ -103,7 +103,7 @@ impl SocketOwner for ServerHandle {
                 state.net.set_cookie(conn, side, slot.0);
             }
             // The kernel has completed the handshake, but only the process can reject a connection.
-            None if node.stop_faults > 0 => {
+            None if node.life.is_stopped() => {
                 model.excess_conns.push(conn);
                 state.net.set_cookie(conn, side, EXCESS_COOKIE);
             }
@@ -136,7 +136,10 @@ impl SocketOwner for ServerHandle {
         message: &Message,
         sched: &mut Scheduler,
     ) {
-        assert!(run.node_mut(self.0).alive, "nothing reaches a dead process");
+        assert!(
+            run.node_mut(self.0).life.alive,
+            "nothing reaches a dead process"
+        );
         let model = run.modelled_server(self.0);
         if let Some(awaited) = model.receive(end.side, end.cookie, message, sched.now()) {
             run.fire_trigger(Trigger::Receives(self.0, awaited), sched);
@@ -197,7 +200,7 @@ impl ActiveRun<'_> {
     /// Rejects the connections that exceeded `maxclients` during a pause, unless the process is
     /// still stopped.
     pub(super) fn reject_excess_connections(&mut self, id: NodeId, sched: &mut Scheduler) {
-        if self.node_mut(id).stop_faults > 0 {
+        if self.node_mut(id).life.is_stopped() {
             return;
         }
         for conn in std::mem::take(&mut self.modelled_server(id).excess_conns) {

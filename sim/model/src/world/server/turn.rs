@@ -218,7 +218,7 @@ impl ActiveRun<'_> {
             ..
         } = &mut *self.state;
         let model = &modelled_servers[usize::from(id.0)];
-        if !nodes[usize::from(id.0)].alive {
+        if !nodes[usize::from(id.0)].life.alive {
             // A trigger fired by an earlier effect has killed the process, so the rest is void.
             return None;
         }
