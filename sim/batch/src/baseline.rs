@@ -1,7 +1,7 @@
 //! Classification of findings as new, regressed, ongoing or resolved, against earlier reports.
 //!
-//! Nightly jobs run different seeds each time, so a finding is identified by its signature
-//! ([`FindingSignature`]: check, cause and redirect pattern), not by a seed.
+//! Nightly jobs run different seeds each time, so a finding is identified by its check, its cause,
+//! its redirect pattern and the site of a crash, not by a seed.
 //!
 //! A report from an earlier model version may have no causes, or causes that no longer exist. Such
 //! findings are compared by their check alone.
@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::{
-    Cause, CauseSummary, CheckId, FindingSignature, MODEL, RunReport, SweepReport,
+    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, MODEL, RealServersReport,
+    RunReport, SweepReport,
 };
 use rebound_sim::scenario::quoted;
 
@@ -27,7 +28,7 @@ const UNRECORDED: &str = "an unrecorded cause";
 pub struct FindingsOfReport {
     scenario: String,
     runs: u64,
-    findings: BTreeMap<FindingSignature, FindingFrequency>,
+    findings: BTreeMap<FindingIdentity, FindingFrequency>,
     /// Findings whose cause cannot be compared with a current one.
     unclassified: BTreeSet<FindingSignature>,
 }
@@ -64,16 +65,37 @@ impl FindingsOfReport {
             scenario: scenario.to_owned(),
             runs,
             unclassified: unclassified.cloned().collect(),
-            findings: found,
+            findings: found
+                .into_iter()
+                .map(|(same, seen)| (same.into(), seen))
+                .collect(),
         }
     }
 
+    /// Tells the crashes apart by their sites, if the report has them.
+    fn with_crashes(mut self, servers: Option<&RealServersReport>) -> FindingsOfReport {
+        let Some(servers) = servers.filter(|servers| !servers.crashes.is_empty()) else {
+            return self;
+        };
+        self.findings
+            .retain(|same, _| same.signature.check != CheckId::ServerCrash);
+        for (site, crash) in &servers.crashes {
+            let (runs, of, seed) = (crash.runs, self.runs, crash.first_seed.clone());
+            self.findings.insert(
+                FindingIdentity::of_crash(site),
+                FindingFrequency { runs, of, seed },
+            );
+        }
+        self
+    }
+
     /// Returns whether this report has the finding `same` of the report `source`.
-    fn has_finding(&self, same: &FindingSignature, source: &FindingsOfReport) -> bool {
-        let is_of_check = |other: &FindingSignature| other.check == same.check;
-        self.findings.contains_key(same)
-            || self.unclassified.iter().any(is_of_check)
-            || (source.unclassified.contains(same) && self.findings.keys().any(is_of_check))
+    fn has_finding(&self, same: &FindingIdentity, source: &FindingsOfReport) -> bool {
+        let is_of_check = |other: &FindingSignature| other.check == same.signature.check;
+        let is_unclassified = source.unclassified.contains(&same.signature);
+        self.unclassified.iter().any(is_of_check)
+            || (self.findings.keys())
+                .any(|own| own.matches(same) || (is_unclassified && is_of_check(&own.signature)))
     }
 
     /// Returns the scenario's name.
@@ -98,6 +120,7 @@ impl From<&RunReport> for FindingsOfReport {
             (same, frequency())
         });
         FindingsOfReport::new(&report.scenario, &report.model, 1, found.collect())
+            .with_crashes(report.real_servers.as_ref())
     }
 }
 
@@ -132,6 +155,7 @@ impl From<&SweepReport> for FindingsOfReport {
             }
         }
         FindingsOfReport::new(&report.scenario, &report.model, of, found)
+            .with_crashes(report.real_servers.as_ref())
     }
 }
 
@@ -222,15 +246,14 @@ pub fn check_scenario(reports: &[FindingsOfReport], scenario: &str) -> Result<()
 /// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
 pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<FindingWithStatus> {
     let last = earlier.last();
-    let was_last = |same: &FindingSignature| last.is_some_and(|last| last.has_finding(same, now));
-    let was_ever = |same: &FindingSignature| earlier.iter().any(|one| one.has_finding(same, now));
-    let tracked =
-        |course, (same, seen): (&FindingSignature, &FindingFrequency)| FindingWithStatus {
-            course,
-            same: same.clone(),
-            seen: seen.clone(),
-            runs_now: now.runs,
-        };
+    let was_last = |same: &FindingIdentity| last.is_some_and(|last| last.has_finding(same, now));
+    let was_ever = |same: &FindingIdentity| earlier.iter().any(|one| one.has_finding(same, now));
+    let tracked = |course, (same, seen): (&FindingIdentity, &FindingFrequency)| FindingWithStatus {
+        course,
+        same: same.signature.clone(),
+        seen: seen.clone(),
+        runs_now: now.runs,
+    };
     let present = now.findings.iter().map(|found| {
         let course = match (was_last(found.0), was_ever(found.0)) {
             (true, _) => FindingBaselineStatus::Ongoing,

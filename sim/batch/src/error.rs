@@ -1,5 +1,6 @@
 //! The error type of batch jobs.
 
+use rebound_sim::real::ServerError;
 use rebound_sim::scenario::ScenarioError;
 
 use crate::files::FileError;
@@ -33,6 +34,28 @@ pub enum Error {
     /// The observer stopped the job before there was a result.
     #[error("stopped before the end")]
     Stopped,
+}
+
+/// The reason that one run has no result.
+///
+/// [`Error`] is released without a variant for a server's failure, so it reports one as
+/// [`Error::Input`]. Code that decides by the reason uses this type.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RunError {
+    /// A real server, a script or a program could not continue. The message names the run.
+    #[error("{0}")]
+    Process(ServerError),
+    #[error(transparent)]
+    Job(#[from] Error),
+}
+
+impl From<RunError> for Error {
+    fn from(error: RunError) -> Error {
+        match error {
+            RunError::Process(failure) => Error::Input(failure.to_string()),
+            RunError::Job(error) => error,
+        }
+    }
 }
 
 /// A panic that was caught.

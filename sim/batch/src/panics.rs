@@ -12,8 +12,8 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use crate::error::Error;
 pub use crate::error::Panic;
+use crate::error::{Error, RunError};
 
 #[doc(hidden)]
 pub use crate::compat::panics::*;
@@ -77,23 +77,24 @@ pub(crate) fn catch_run_panic<T>(
     behaviour: &Behaviour,
     seed: u64,
     run: impl FnOnce() -> T,
-) -> Result<T, Error> {
+) -> Result<T, RunError> {
     let what = || {
         format!(
             "while running seed {seed} of {} under {}",
             plan.path, behaviour.name
         )
     };
-    catch_with_context(what, run).map_err(|error| {
-        let Error::Input(message) = error else {
-            return error;
-        };
-        input_error(plan, seed, &message)
+    catch(what, run).map_err(|error| match error {
+        RunError::Process(failure) => process_error(plan, seed, &failure),
+        RunError::Job(_) => error,
     })
 }
 
-pub(crate) fn input_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
-    Error::Input(format!("{}, seed {seed}: {message}", plan.name))
+pub(crate) fn process_error(plan: &Plan, seed: u64, message: &dyn Display) -> RunError {
+    RunError::Process(ServerError::new(format!(
+        "{}, seed {seed}: {message}",
+        plan.name
+    )))
 }
 
 /// Runs `seed` without a trace. `runner` was built from `plan` and `behaviour`.
@@ -107,7 +108,7 @@ pub(crate) fn try_run(
     seed: u64,
 ) -> Result<RunReport, Error> {
     catch_run_panic(plan, behaviour, seed, || runner.try_run(seed, &mut NoTrace))?
-        .map_err(|error| input_error(plan, seed, &error))
+        .map_err(|error| process_error(plan, seed, &error).into())
 }
 
 /// Runs `work`. If it panics, `what` supplies the context for the message.
@@ -118,13 +119,17 @@ pub fn catch_with_context<T>(
     what: impl FnOnce() -> String,
     work: impl FnOnce() -> T,
 ) -> Result<T, Error> {
+    Ok(catch(what, work)?)
+}
+
+fn catch<T>(what: impl FnOnce() -> String, work: impl FnOnce() -> T) -> Result<T, RunError> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
         match payload.downcast_ref::<ServerError>() {
-            Some(error) => Error::Input(error.to_string()),
-            None => Error::Panicked {
+            Some(error) => RunError::Process(error.clone()),
+            None => RunError::Job(Error::Panicked {
                 what: what(),
                 panic: Panic::from_payload(&*payload),
-            },
+            }),
         }
     })
 }

@@ -1,22 +1,30 @@
-//! The seed that an audit or a fault search names in the description of a scenario that it saves.
+//! The seed and the symptom for which an audit or a fault search has saved a scenario.
+
+use std::fmt::Display;
 
 use rebound_sim::scenario::Plan;
+use serde_json::{Value, json};
 
-// Scenarios that releases have saved contain these words, so they cannot change.
-const BEFORE_SEED: &str = "With --seed ";
-const BEFORE_SYMPTOM: &str = " it shows ";
-
-/// Returns the description of a scenario that has `symptom` with `seed`.
-pub(crate) fn describe(seed: u64, symptom: impl std::fmt::Display) -> String {
-    format!("{BEFORE_SEED}{seed}{BEFORE_SYMPTOM}{symptom}.")
+/// Notes in `scenario` that it has `symptom` with `seed`. `shown` is the same for a reader.
+pub(crate) fn write(scenario: &mut Value, seed: u64, symptom: &str, shown: impl Display) {
+    scenario["description"] = json!(format!("With --seed {seed} it shows {shown}."));
+    scenario["reproduces"] = json!({"seed": seed.to_string(), "symptom": symptom});
 }
 
-/// Returns the seed and the symptom, if the description of `plan` has the sentence of [`describe`].
-pub(crate) fn parse(plan: &Plan) -> Option<(u64, &str)> {
+/// Returns the seed and the symptom, if `plan` has them.
+pub(crate) fn read(plan: &Plan) -> Option<(u64, &str)> {
+    let saved = &plan.written["reproduces"];
+    let fields = saved["seed"].as_str().zip(saved["symptom"].as_str());
+    let (seed, symptom) = fields.or_else(|| from_description(plan))?;
+    Some((seed.parse().ok()?, symptom))
+}
+
+/// Releases up to `03f6ffe` wrote only the description.
+fn from_description(plan: &Plan) -> Option<(&str, &str)> {
     let (_, rest) = plan.written["description"]
         .as_str()?
-        .split_once(BEFORE_SEED)?;
-    let (seed, rest) = rest.split_once(BEFORE_SYMPTOM)?;
+        .split_once("With --seed ")?;
+    let (seed, rest) = rest.split_once(" it shows ")?;
     // A fault search adds the order of redirects after a comma.
-    Some((seed.parse().ok()?, rest.split_once(['.', ','])?.0))
+    Some((seed, rest.split_once(['.', ','])?.0))
 }

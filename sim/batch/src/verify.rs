@@ -14,8 +14,8 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::{RunProgress, ScenarioRunner};
 use rebound_view::{RunState, Story, StoryFilter};
 
-use crate::error::Error;
-use crate::panics::{catch_run_panic, input_error};
+use crate::error::{Error, RunError};
+use crate::panics::{catch_run_panic, process_error};
 
 #[doc(hidden)]
 pub use crate::compat::verify::*;
@@ -67,6 +67,10 @@ impl RunSpec {
     /// # Errors
     /// If a program or a real server cannot continue.
     pub fn recorded(&self) -> Result<RunSpec, Error> {
+        Ok(self.try_recorded()?)
+    }
+
+    pub(crate) fn try_recorded(&self) -> Result<RunSpec, RunError> {
         let mut case = self.clone();
         if let Some(programs) = self.plan.programs().filter(|it| it.unrecorded.is_none()) {
             let mut choices = RunChoices::of(&self.plan, self.seed);
@@ -79,7 +83,7 @@ impl RunSpec {
                     .record(&self.plan, self.behaviour, choices)
             };
             let plan = catch_run_panic(&self.plan, self.behaviour, self.seed, record)?;
-            case.plan = Arc::new(plan.map_err(|why| input_error(&self.plan, self.seed, &why))?);
+            case.plan = Arc::new(plan.map_err(|why| process_error(&self.plan, self.seed, &why))?);
         }
         Ok(case)
     }
@@ -120,6 +124,13 @@ impl RunSpec {
     /// As for `run`.
     #[doc(hidden)]
     pub fn run_extended(&self, sink: &mut dyn Sink) -> Result<(RunReport, RunExtensions), Error> {
+        Ok(self.try_run(sink)?)
+    }
+
+    pub(crate) fn try_run(
+        &self,
+        sink: &mut dyn Sink,
+    ) -> Result<(RunReport, RunExtensions), RunError> {
         let (report, extensions) = self.with_runner(|runner| {
             let report = match &self.schedule {
                 Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
@@ -134,7 +145,7 @@ impl RunSpec {
                 report.scenario,
                 schedule.scenario,
                 schedule.behaviour
-            ))),
+            )).into()),
             Some(_) | None => Ok((report, extensions)),
         }
     }
@@ -182,14 +193,14 @@ impl RunSpec {
         &self,
         sink: &mut dyn Sink,
     ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
-        self.with_runner(|runner| runner.record(self.seed, sink))
+        Ok(self.with_runner(|runner| runner.record(self.seed, sink))?)
     }
 
     /// Calls `work` on a fresh world, and names this run in any error.
     pub(crate) fn with_runner<T>(
         &self,
         work: impl FnOnce(&mut ScenarioRunner) -> T,
-    ) -> Result<T, Error> {
+    ) -> Result<T, RunError> {
         catch_run_panic(&self.plan, self.behaviour, self.seed, || {
             work(&mut self.runner())
         })

@@ -21,7 +21,7 @@ use super::setups::load;
 use super::state::AuditDirection;
 use super::symptom::{RunOutcome, Symptom};
 use super::{AuditOptions, outline, recent_lines, variants};
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::pool::StopFlag;
 use crate::verify::RunSpec;
 use crate::{saved_seed, shrink};
@@ -185,10 +185,10 @@ pub(super) fn execute(
         deployment: Some(DeploymentState::new(plan, build)),
         ..RunHistory::default()
     };
-    let report = match RunSpec::new(Arc::clone(plan), build, seed).run(&mut history) {
-        Ok(report) => Ok(report),
-        Err(Error::Input(why)) => Err(why),
-        Err(error) => return Err(error),
+    let report = match RunSpec::new(Arc::clone(plan), build, seed).try_run(&mut history) {
+        Ok((report, _)) => Ok(report),
+        Err(RunError::Process(why)) => Err(why.to_string()),
+        Err(error) => return Err(error.into()),
     };
     Ok(RunOutcome::with_history(plan, report, history))
 }
@@ -257,7 +257,7 @@ impl BuildPair<'_> {
             return Ok(None);
         };
         let (seed, build) = (suspect.seed, self.suspected.name);
-        scenario["description"] = json!(saved_seed::describe(seed, symptom.name()));
+        saved_seed::write(&mut scenario, seed, &symptom.name(), symptom.name());
         scenario["source"] = json!(format!("Found by rebound audit, under {build}."));
         Ok(Some(AuditEvidence {
             why,

@@ -10,7 +10,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Record, ServerCoverage, Sink};
 
 use super::AuditOptions;
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::verify::RunSpec;
 
 /// The most stretches of lines that are named.
@@ -45,10 +45,10 @@ pub(super) fn describe(
     }
     let (mut timed, mut hits) = (plan.clone(), LastLineHits::default());
     timed.extensions_mut().times_lines_until = Some(until);
-    match RunSpec::new(Arc::new(timed), options.server, seed).run(&mut hits) {
+    match RunSpec::new(Arc::new(timed), options.server, seed).try_run(&mut hits) {
         // A run without a result reports no lines.
-        Ok(_) | Err(Error::Input(_)) => {}
-        Err(error) => return Err(error),
+        Ok(_) | Err(RunError::Process(_)) => {}
+        Err(error) => return Err(error.into()),
     }
     let mut stretches = Vec::from_iter(
         files

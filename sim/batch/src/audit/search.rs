@@ -12,7 +12,7 @@ use super::evidence::{BuildPair, ExaminationScope, Suspect, execute};
 use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
 use super::state::{AuditDirection, AuditTally, EvidenceKey};
 use super::symptom::{RunOutcome, Symptom};
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::pool::StopFlag;
 use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
@@ -189,11 +189,11 @@ impl<'a> SetupSearch<'a> {
                 (executed.trial, executed.plan, Ok(executed.report))
             }
             // A server that cannot continue is a symptom if the other build can.
-            Err(Error::Input(why)) => {
+            Err(RunError::Process(why)) => {
                 let plan = load(&self.fuzzer.trial_scenario(&trial), &self.setup.plan.path)?;
-                (trial, plan, Err(why))
+                (trial, plan, Err(why.to_string()))
             }
-            Err(error) => return Err(error),
+            Err(error) => return Err(error.into()),
         };
         let mut ours = RunOutcome::new(&plan, report);
         ours.history.exchanges = exchanges;

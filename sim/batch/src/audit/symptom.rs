@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{
-    Cause, CheckClass, CheckId, Finding, RunReport, StepOutcome, StepReport,
+    Cause, CheckClass, CheckId, Finding, FindingIdentity, RunReport, StepOutcome, StepReport,
 };
 use rebound_sim::scenario::{Plan, RealServerTrigger, StepTiming, TimelineAction, Trigger};
 use rebound_sim::valkey::{ClusterFailover, Command};
@@ -469,7 +469,21 @@ impl RunOutcome {
             | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..) => {
-                self.has_finding(symptom) && !other.has_finding(symptom)
+                // A symptom groups findings, but one crash must not hide another.
+                let crash = self
+                    .finding_with_symptom(symptom)
+                    .filter(|finding| finding.check == CheckId::ServerCrash);
+                let is_new = |crash| FindingIdentity::of(crash).find(theirs).is_none();
+                // A known hazard stays the same if a release renames its function.
+                let is_shared_hazard = matches!(
+                    symptom,
+                    Symptom::BrokenGuarantee {
+                        hazard: Some(_),
+                        ..
+                    }
+                ) && other.findings.contains_key(symptom);
+                (self.has_finding(symptom) && !other.has_finding(symptom))
+                    || (!is_shared_hazard && crash.is_some_and(is_new))
             }
             Symptom::RunError => false,
             Symptom::ServerError => self.compare_replies(other).server_error.is_some(),

@@ -11,7 +11,7 @@ mod report;
 mod variations;
 
 use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Time};
-use rebound_sim::results::{CheckId, FindingSignature, RunReport};
+use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature, RunReport};
 use rebound_sim::trace::NoTrace;
 use rebound_view::{StoryLine, describe_choice};
 
@@ -21,7 +21,7 @@ pub use report::{
 };
 
 use crate::error::Error;
-use crate::shrink::{PreservedFinding, describe_step, select_finding};
+use crate::shrink::{describe_step, select_finding};
 use crate::summary;
 use crate::verify::RunSpec;
 use curve::{ReproductionCurve, ReproductionRateChange};
@@ -52,7 +52,7 @@ pub fn cause(
     let variations = RootCauseRerunner {
         case,
         given_schedule: given,
-        wanted: PreservedFinding::of(finding),
+        wanted: FindingIdentity::of(finding),
         threads,
     };
     let curve = match variations.given_schedule {

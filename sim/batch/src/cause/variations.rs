@@ -3,14 +3,12 @@
 use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, ReplayFallback, Schedule, Time};
-use rebound_sim::results::RunReport;
-use rebound_sim::scenario::{StepTiming, TimelineAction};
+use rebound_sim::results::{FindingIdentity, RunReport};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
-use crate::shrink::PreservedFinding;
 use crate::verify::RunSpec;
 
 /// One change to the run.
@@ -32,7 +30,7 @@ pub(super) struct RootCauseRerunner<'a> {
     pub case: &'a RunSpec,
     /// The schedule that replaces the seed, if there is one.
     pub given_schedule: Option<Schedule>,
-    pub wanted: PreservedFinding,
+    pub wanted: FindingIdentity,
     pub threads: usize,
 }
 
@@ -42,7 +40,7 @@ impl RootCauseRerunner<'_> {
         let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.behaviour);
         let reproduces = |runner: &mut ScenarioRunner, variation| {
             let report = self.run(runner, &variation);
-            Ok(self.wanted.recurs_in(&report))
+            Ok(self.wanted.find(&report).is_some())
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run_all(variations, runner, reproduces)
     }
@@ -65,14 +63,7 @@ impl RootCauseRerunner<'_> {
                 }
             },
             RootCauseExperiment::WithoutStep(step) => {
-                let mut plan = (*self.case.plan).clone();
-                let next = plan.timeline.get(step + 1).map(|next| next.occasion);
-                if let Some(StepTiming::Then(_)) = next {
-                    // The next step keeps its place in the sequence.
-                    plan.timeline[*step].action = TimelineAction::Wait;
-                } else {
-                    plan.timeline.remove(*step);
-                }
+                let plan = self.case.plan.with_steps(|index| index != *step);
                 let mut other = ScenarioRunner::new(Arc::new(plan), self.case.behaviour);
                 match &self.given_schedule {
                     None => other.run(self.case.seed, &mut NoTrace),

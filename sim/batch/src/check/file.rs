@@ -5,7 +5,8 @@ use std::path::Path;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    CheckId, CheckOutcome, MODEL, RegressionSeed, RegressionSeedFile, RunReport, Verdict,
+    CheckId, CheckOutcome, FindingIdentity, MODEL, RegressionSeed, RegressionSeedFile, RunReport,
+    Verdict,
 };
 use rebound_sim::scenario::{Plan, quoted, shell_word};
 use schemars::JsonSchema;
@@ -52,6 +53,9 @@ pub(crate) struct RegressionEntry {
     verdict: Verdict,
     /// The checks that have a finding, in alphabetical order.
     pub findings: Vec<CheckId>,
+    /// The assertions or functions at which servers are expected to crash. Without any, each crash fits.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub crashes: BTreeSet<String>,
     /// The expected amount of the symptom for which an audit saved the scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub symptom: Option<PinnedSymptom>,
@@ -119,6 +123,7 @@ impl RegressionEntry {
             seed: run.seed.clone(),
             verdict: run.verdict,
             findings: Vec::new(),
+            crashes: BTreeSet::new(),
             symptom: symptom.map(|name| PinnedSymptom::measure(name, plan, run)),
             trace_hash: String::new(),
             note: String::new(),
@@ -166,7 +171,8 @@ impl RegressionEntry {
             pinned.agrees_with(&PinnedSymptom::measure(&pinned.name, plan, run))
         };
         let outcome = self.regression().judge(run);
-        if !self.symptom.iter().all(agrees) {
+        let recurs = |site: &String| FindingIdentity::of_crash(site).find(run).is_some();
+        if !self.symptom.iter().all(agrees) || !self.crashes.iter().all(recurs) {
             CheckOutcome::Failed
         } else if outcome == CheckOutcome::Drifted && self.has_real_software() {
             CheckOutcome::Passed
@@ -191,6 +197,11 @@ impl RegressionEntry {
         if !checks.is_empty() {
             text += &format!(" ({})", Vec::from_iter(checks).join(", "));
         }
+        text.extend(
+            self.crashes
+                .iter()
+                .map(|site| format!(", crash at {}", quoted(site))),
+        );
         text.extend(self.symptom.iter().map(|symptom| format!(", {symptom}")));
         text
     }
@@ -222,6 +233,7 @@ impl RegressionEntry {
         RegressionEntry {
             verdict: blessed.verdict,
             findings: blessed.findings,
+            crashes: FindingIdentity::crash_sites(&run.findings),
             symptom: self
                 .symptom
                 .as_ref()

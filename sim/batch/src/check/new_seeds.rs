@@ -15,7 +15,7 @@ use super::tasks::{
 };
 use super::{FileLocation, RegressionCheckOptions, RegressionCheckProgress};
 use crate::audit::pinned::PinnedSymptom;
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
 use crate::verify::RunSpec;
@@ -53,7 +53,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         behaviours.sort_by_key(|behaviour| behaviour.name);
         behaviours.dedup_by_key(|behaviour| behaviour.name);
         for behaviour in behaviours {
-            match (self.subject.seeds_to_keep, saved_seed::parse(&plan)) {
+            match (self.subject.seeds_to_keep, saved_seed::read(&plan)) {
                 ([], Some((seed, symptom))) => {
                     self.keep_saved(RunSpec::new(Arc::clone(&plan), behaviour, seed), symptom)?
                 }
@@ -72,19 +72,19 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         if self.is_kept(&case) {
             return Ok(());
         }
-        match case.run(&mut NoTrace) {
-            Ok(run) => {
+        match case.try_run(&mut NoTrace) {
+            Ok((run, _)) => {
                 let symptom = Some(symptom).filter(|name| PinnedSymptom::is_name(name));
                 self.add(
                     RegressionEntry::new(self.subject, &case.plan, &run, symptom),
                     case,
                 );
             }
-            Err(Error::Input(why)) if PinnedSymptom::is_run_error(symptom) => {
+            Err(RunError::Process(why)) if PinnedSymptom::is_run_error(symptom) => {
                 let reason = format!("its seed can be kept only with a build that runs it: {why}");
                 self.selection.skip(&case.plan.path, reason);
             }
-            Err(error) => return Err(error),
+            Err(error) => return Err(error.into()),
         }
         Ok(())
     }
@@ -105,11 +105,12 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
             let runs = self.run_all(&batch)?;
             for (case, run) in batch.into_iter().zip(runs) {
                 let entry = RegressionEntry::new(self.subject, plan, &run, None);
-                if run.verdict != Verdict::Flagged || seen.contains(&entry.findings) {
+                let found = (entry.findings.clone(), entry.crashes.clone());
+                if run.verdict != Verdict::Flagged || seen.contains(&found) {
                     continue;
                 }
                 if self.subject.seeds_to_keep.is_empty() {
-                    seen.push(entry.findings.clone());
+                    seen.push(found);
                 }
                 if !self.is_kept(&case) {
                     self.add(entry, case);

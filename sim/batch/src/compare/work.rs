@@ -10,7 +10,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::metrics::{MetricsSink, RunMetrics};
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::panics::catch_run_panic;
 use crate::verify::check_trace;
 
@@ -62,7 +62,7 @@ impl ComparisonJobs<'_> {
             };
             let run = measure_run(self.plan, behaviour, runner, seed, verifies);
             self.ran.fetch_add(1, Ordering::Relaxed);
-            run
+            Ok(run?)
         })
         .collect()
     }
@@ -75,7 +75,7 @@ pub(super) fn measure_run(
     runner: &mut ScenarioRunner,
     seed: u64,
     verifies: bool,
-) -> Result<(RunReport, RunMetrics), Error> {
+) -> Result<(RunReport, RunMetrics), RunError> {
     let (report, measures, again) = catch_run_panic(plan, behaviour, seed, || {
         let (plan, complete) = runner.begin_run(seed);
         let mut measures = MetricsSink::new(&plan);

@@ -23,7 +23,7 @@ pub use rebound_diagnosis::report::FindingOrigin;
 pub use rebound_diagnosis::report::{ExplainedOutage, OutagePhase, OutagePhaseCause};
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};
 
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::verify::RunSpec;
 
 /// A sink that finds each client group's worst outages, and passes the records on to another sink.
@@ -135,9 +135,15 @@ impl Sink for WorstOutages<'_> {
 /// # Errors
 /// If the run fails or is not deterministic.
 pub fn run_with_phases(case: &RunSpec) -> Result<(RunReport, Vec<ExplainedOutage>), Error> {
-    let case = &case.recorded()?;
+    Ok(try_run_with_phases(case)?)
+}
+
+pub(crate) fn try_run_with_phases(
+    case: &RunSpec,
+) -> Result<(RunReport, Vec<ExplainedOutage>), RunError> {
+    let case = &case.try_recorded()?;
     let mut worst = WorstOutages::new(&case.plan, None);
-    let report = case.run(&mut worst)?;
+    let (report, _) = case.try_run(&mut worst)?;
     let outages = worst.explain(case, &report)?;
     Ok((report, outages))
 }

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_sim::results::{CheckId, Finding, RunReport};
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::results::{CheckId, Finding, FindingIdentity, RunReport};
+use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::NodeId;
-use serde_json::Value;
 
 use super::report::RequiredSteps;
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::verify::RunSpec;
 
 /// The number of causes whose steps are sought, the most harmful first.
@@ -35,26 +34,18 @@ impl StepSubsets<'_> {
         if !self.reports.contains_key(steps) {
             let report = match self.run(steps) {
                 Ok(report) => Some(report),
-                Err(Error::Input(_)) => None,
-                Err(error) => return Err(error),
+                Err(RunError::Process(_)) => None,
+                Err(error) => return Err(error.into()),
             };
             self.reports.insert(steps.to_vec(), report);
         }
         Ok(self.reports[steps].as_ref())
     }
 
-    fn run(&self, steps: &[usize]) -> Result<RunReport, Error> {
-        let plan = &self.case.plan;
-        let mut scenario = Value::Object(plan.runnable_fields());
-        let kept = steps
-            .iter()
-            .map(|index| scenario["timeline"][*index].clone());
-        scenario["timeline"] = kept.collect();
-        let mut smaller = parse(&scenario.to_string(), &plan.path)
-            .map_err(|error| Error::Input(error.to_string()))?;
-        // The default phases follow from the timeline.
-        smaller.limits = plan.limits;
-        RunSpec::new(Arc::new(smaller), self.case.behaviour, self.case.seed).run(&mut NoTrace)
+    fn run(&self, steps: &[usize]) -> Result<RunReport, RunError> {
+        let smaller = self.case.plan.with_steps(|index| steps.contains(&index));
+        let case = RunSpec::new(Arc::new(smaller), self.case.behaviour, self.case.seed);
+        Ok(case.try_run(&mut NoTrace)?.0)
     }
 }
 
@@ -105,9 +96,9 @@ pub(super) fn required_steps(
         if count == 0 || may_cost > affordable || finding.check.is_inconclusive() {
             break;
         }
-        // A much shorter outage is another finding, and so is one of another shard.
+        // A step also matters if the outage is much shorter without it, or in another shard.
         let is_same = |other: &Finding| {
-            (other.check, &other.cause) == (finding.check, &finding.cause)
+            FindingIdentity::of(finding).matches(&FindingIdentity::of(other))
                 && length_ns(other) >= length_ns(finding) / 2
                 && unserved_shard(&case.plan, other) == unserved_shard(&case.plan, finding)
         };

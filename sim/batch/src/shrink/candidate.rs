@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::results::{CheckId, FindingIdentity, RunReport};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::PreservedFinding;
 use crate::panics::catch_panic;
 
 /// A run without a seed: a scenario as JSON, and its non-default choices.
@@ -42,7 +41,9 @@ impl ShrinkTrialResult {
 /// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
 pub(super) struct ShrinkGoal {
-    pub finding: PreservedFinding,
+    pub finding: FindingIdentity,
+    /// A program's failure that must recur too.
+    pub failure: Option<FindingIdentity>,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
@@ -114,11 +115,9 @@ impl ShrinkCandidate {
 
     /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
     pub fn evaluate(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        let mut trial = self.run_once(&wanted.original, &wanted.finding, most);
+        let mut trial = self.run_once(wanted, most);
         if trial.reproduced.is_some() && wanted.by_steps {
-            let idle = self
-                .without_steps()
-                .run_once(&wanted.original, &wanted.finding, most);
+            let idle = self.without_steps().run_once(wanted, most);
             trial.cost += idle.cost;
             if idle.reproduced.is_some() {
                 trial.reproduced = None;
@@ -127,16 +126,11 @@ impl ShrinkCandidate {
         trial
     }
 
-    /// Runs the candidate once, with the programs of `original`, and looks for the finding.
-    pub fn run_once(
-        &self,
-        original: &Plan,
-        wanted: &PreservedFinding,
-        most: ShrinkSizeLimit,
-    ) -> ShrinkTrialResult {
+    /// Runs the candidate once, with the original programs, and looks for the finding.
+    pub fn run_once(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let plan = self
             .plan()
-            .and_then(|it| it.with_programs_of(original).ok());
+            .and_then(|it| it.with_programs_of(&wanted.original).ok());
         let Some(mut plan) = plan else {
             return ShrinkTrialResult::rejected(WORLD_COST / 10);
         };
@@ -160,7 +154,8 @@ impl ShrinkCandidate {
         let whole = !report
             .findings_total
             .contains_key(CheckId::BudgetExceeded.name());
-        let same = wanted.recurs_in(&report);
+        let mut required = wanted.failure.iter().chain([&wanted.finding]);
+        let same = required.all(|finding| finding.find(&report).is_some());
         let reproduced = (small && whole && same).then(|| Box::new(report));
         ShrinkTrialResult { reproduced, cost }
     }

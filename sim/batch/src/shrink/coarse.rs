@@ -63,7 +63,7 @@ fn affected_client(search: &Shrinker<'_>) -> Option<(ClientNamedInFinding, Arc<P
     if search.goal.original.programs().is_some() {
         return None;
     }
-    let finding = search.goal.finding.signature.find(&search.report)?;
+    let finding = search.goal.finding.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
     Some((ClientNamedInFinding::of(finding, &plan)?, plan))
 }
@@ -240,7 +240,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
 pub(super) fn delay_arrivals(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     let best = &search.best;
     let mut instants = change_times(best);
-    let found = search.goal.finding.signature.find(&search.report);
+    let found = search.goal.finding.find(&search.report);
     instants.extend(found.map(|finding| Time(finding.at_ns)));
     let lead = [100_000, 10_000, 1_000, 0].map(Duration::micros);
     let around = instants.iter().flat_map(|at| {

@@ -6,14 +6,13 @@ mod choices;
 mod coarse;
 mod edits;
 mod output;
-mod preserved;
 mod search;
 mod size;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use rebound_sim::results::{CheckId, Finding, FindingSignature, RunReport};
+use rebound_sim::results::{CheckId, Finding, FindingIdentity, FindingSignature, RunReport};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
 use rebound_view::StoryLine;
@@ -24,7 +23,6 @@ use serde_json::Value;
 pub(crate) use edits::ChoicesToReset;
 pub(crate) use output::describe_step;
 pub use output::text;
-pub(crate) use preserved::PreservedFinding;
 pub use size::ShrinkSizeMetrics;
 
 use crate::error::Error;
@@ -111,10 +109,10 @@ pub fn shrink(
     let plan = &*case.plan;
     let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
-    let mut wanted = PreservedFinding::of(finding);
-    if options.check.is_none() {
-        wanted.require_program_failure(&report);
-    }
+    let wanted = FindingIdentity::of(finding);
+    let failure = (report.findings.iter())
+        .find(|finding| finding.check == CheckId::ProgramFailed && options.check.is_none())
+        .map(FindingIdentity::of);
     let scenario = strip_scenario(case);
     // As timeline steps, random faults can be removed and retimed one by one. Only a run without a
     // schedule has the faults that its seed draws.
@@ -131,15 +129,17 @@ pub fn shrink(
         events: u64::MAX,
         commands: u64::MAX,
     };
-    let wanted = ShrinkGoal {
-        by_steps: first
-            .without_steps()
-            .run_once(plan, &wanted, whole)
-            .reproduced
-            .is_none(),
+    let mut wanted = ShrinkGoal {
+        by_steps: false,
         finding: wanted,
+        failure,
         original: Arc::clone(&case.plan),
     };
+    wanted.by_steps = first
+        .without_steps()
+        .run_once(&wanted, whole)
+        .reproduced
+        .is_none();
 
     let mut search = Shrinker::new(wanted, first, report, options, observer);
     let scenarios: Vec<&Value> = fixed.iter().chain([&scenario]).collect();

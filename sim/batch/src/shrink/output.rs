@@ -10,10 +10,11 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 18] = [
+const ORDER: [&str; 19] = [
     "name",
     "description",
     "source",
+    "reproduces",
     "unknowns",
     "known_problems",
     "behaviour",

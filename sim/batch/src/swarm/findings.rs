@@ -4,7 +4,6 @@
 //! promotes a replica causes two primaries, but so does one broken connection.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 use std::path::PathBuf;
 
 use rebound_engine::CompactSort;
@@ -107,12 +106,7 @@ impl FaultSearchFailure {
         options: &FaultSearchOptions,
         fuzzer: &Fuzzer,
     ) -> FaultSearchFailure {
-        let scenario = annotate(
-            fuzzer.trial_scenario(trial),
-            "an error",
-            trial.seed,
-            options,
-        );
+        let scenario = annotate(fuzzer.trial_scenario(trial), None, trial.seed, options);
         FaultSearchFailure {
             error,
             run_seed: trial.seed,
@@ -303,7 +297,12 @@ impl FaultSearchFindings {
                     needs: needs.iter().map(|name| (*name).to_owned()).collect(),
                     first_seed: Some(seed.to_string()),
                     run_seed: trial.seed.to_string(),
-                    scenario: annotate(fuzzer.trial_scenario(trial), same, trial.seed, options),
+                    scenario: annotate(
+                        fuzzer.trial_scenario(trial),
+                        Some(same),
+                        trial.seed,
+                        options,
+                    ),
                 });
             let mut ways: Vec<MinimalFaultSet> = ways.collect();
             ways.compact_sort_by_key(|set| set.needs.len());
@@ -321,12 +320,18 @@ impl FaultSearchFindings {
 /// Adds the search's behaviour, a description and the source to a scenario.
 fn annotate(
     mut scenario: Value,
-    outcome: impl Display,
+    finding: Option<&FindingSignature>,
     seed: u64,
     options: &FaultSearchOptions,
 ) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
-    scenario["description"] = json!(crate::saved_seed::describe(seed, outcome));
+    match finding {
+        Some(finding) => {
+            let symptom = format!("{} by {}", finding.check.name(), finding.cause);
+            crate::saved_seed::write(&mut scenario, seed, &symptom, finding);
+        }
+        None => crate::saved_seed::write(&mut scenario, seed, "error", "an error"),
+    }
     scenario["source"] = json!(format!(
         "Found by rebound sweep --swarm in {origin}, under {behaviour}."
     ));

@@ -17,7 +17,7 @@ use super::corpus::Corpus;
 use super::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
 use super::late_pause::LatePauseDetector;
 use super::trial::FaultSearchTrial;
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::panics::catch_run_panic;
 use crate::verify::RunSpec;
 
@@ -174,7 +174,7 @@ impl Fuzzer {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
+    pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, RunError> {
         let executed = self.run_once(trial)?;
         if !executed.has_late_pause || finding_signatures(&executed.report).is_empty() {
             return Ok(executed);
@@ -187,7 +187,7 @@ impl Fuzzer {
         Ok(self.run_once(&fewer).unwrap_or(executed))
     }
 
-    fn run_once(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
+    fn run_once(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, RunError> {
         let plan = self.plan(trial)?;
         let executed = catch_run_panic(&plan, self.behaviour, trial.seed, || {
             let mut runner = ScenarioRunner::new(Arc::clone(&plan), self.behaviour);
@@ -234,8 +234,8 @@ impl Fuzzer {
 
     /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce
     /// it.
-    fn add_scenario_to_panic(&self, error: Error, trial: &FaultSearchTrial) -> Error {
-        let Error::Panicked { what, mut panic } = error else {
+    fn add_scenario_to_panic(&self, error: RunError, trial: &FaultSearchTrial) -> RunError {
+        let RunError::Job(Error::Panicked { what, mut panic }) = error else {
             return error;
         };
         let trial = trial.clone().minimise(|fewer| {
@@ -246,7 +246,7 @@ impl Fuzzer {
             true
         });
         let what = format!("{what} as the scenario {}", self.trial_scenario(&trial));
-        Error::Panicked { what, panic }
+        Error::Panicked { what, panic }.into()
     }
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point, a new kind

@@ -180,7 +180,10 @@ impl SweepCheckpointState {
             seeds: self.seeds.0.clone(),
         });
         report.overrides.clone_from(&self.overrides);
-        report.real_servers.clone_from(&self.real_servers);
+        report.real_servers = self
+            .real_servers
+            .clone()
+            .map(|servers| self.tally.with_crashes(servers));
         model.clone_into(&mut report.model);
         if let (Some(detail), Some([reads, writes])) = (&mut report.detail, &self.outages) {
             detail.read_outages_ns = reads.report();

@@ -3,6 +3,7 @@
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StopReason, StreamId};
 use rebound_net::HostId;
 use rebound_scenario::results::Cause;
+use rebound_scenario::results::FindingDetail;
 use rebound_scenario::scenario::programs::{ProgramEvent, ProgramInput};
 use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
 
@@ -118,13 +119,19 @@ impl ActiveRun<'_> {
                 self.answer_program_query(program, socket, &bytes, sched)
             }
             ProgramEvent::Exited => _ = self.state.programs[program].life.end(),
-            ProgramEvent::Failed { by_signal, why } => {
+            ProgramEvent::Failed {
+                by_signal,
+                why,
+                site,
+            } => {
                 let cause = if by_signal {
                     Cause::FatalSignal
                 } else {
                     Cause::ExitCode
                 };
-                let found = || RawFinding::of_nodes(cause, now, why);
+                let found = || {
+                    RawFinding::of_nodes(cause, now, why).with_details([FindingDetail::Site(site)])
+                };
                 self.state.recorder.checks.findings.add(cause, found);
             }
             // The launcher returns the error, so this reason is never reported.

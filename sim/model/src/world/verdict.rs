@@ -6,8 +6,8 @@ use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::{
-    Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects, MODEL,
-    ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
+    Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects,
+    FindingIdentity, MODEL, ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::RecordedClients;
 use rebound_scenario::scenario::{Plan, replay_command};
@@ -152,13 +152,24 @@ impl TraceRecorder {
         let mut commands = self.counters.commands.clone();
         commands.unfinished = self.counters.open_commands();
         let groups = self.metrics.groups();
+        let findings: Vec<Finding> = found
+            .into_iter()
+            .map(|found| format_finding(plan, behaviour, seed, found))
+            .collect();
+        let mut real_servers = RealServersReport::of(behaviour, plan);
+        if let Some(servers) = &mut real_servers {
+            for site in FindingIdentity::crash_sites(&findings) {
+                let crash = servers.crashes.entry(site).or_default();
+                (crash.runs, crash.first_seed) = (1, seed.to_string());
+            }
+        }
         RunReport {
             schema: RunReport::SCHEMA.to_owned(),
             scenario: plan.name.clone(),
             scenario_hash: format!("{:032x}", plan.hash),
             behaviour: behaviour.name.to_owned(),
             not_compared: plan.not_compared(behaviour),
-            real_servers: RealServersReport::of(behaviour, plan),
+            real_servers,
             model: MODEL.to_owned(),
             seed: seed.to_string(),
             unmet_choices: conclusion.unmet_choices,
@@ -184,10 +195,7 @@ impl TraceRecorder {
             resyncs: resyncs_by_name(plan, behaviour, &self.counters.resyncs),
             connections_opened: self.counters.connections,
             commands,
-            findings: found
-                .into_iter()
-                .map(|found| format_finding(plan, behaviour, seed, found))
-                .collect(),
+            findings,
             findings_total,
             findings_clients,
             causes,

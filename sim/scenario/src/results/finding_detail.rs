@@ -5,6 +5,9 @@ use std::borrow::Cow;
 /// A fact about a finding that is more specific than its cause. Audits recognize known hazards by it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FindingDetail {
+    /// The place or the way in which a process failed, without what changes from run to run: a crash's
+    /// assertion or function, or a program's exit and message.
+    Site(String),
     /// An assertion failed in this source file.
     AssertionIn(Cow<'static, str>),
     /// The condition of the failed assertion has this identifier.
@@ -31,4 +34,32 @@ pub enum FindingDetail {
     OffsetZero,
     /// The Sentinel had earlier marked another primary as objectively down.
     EarlierOdown,
+}
+
+impl FindingDetail {
+    /// Returns the site of a program's or a script's `exit`. The words of its own `message` that have
+    /// digits are left out, because counts, times and IDs change as a run shrinks.
+    pub fn site_of_exit(exit: &str, message: &str) -> String {
+        let words = message
+            .split(|char: char| !char.is_alphanumeric() && char != '-')
+            .filter(|word| !word.is_empty() && !word.contains(char::is_numeric));
+        format!("{exit}: {}", Vec::from_iter(words).join(" "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_numbers_of_a_message_may_change() {
+        let site = FindingDetail::site_of_exit;
+        let original = site("app 1", "12:00:07 lost jobs [3, 4] of 9f-ab");
+        assert_eq!(original, site("app 1", "12:00:01 lost jobs [1] of cd-e0"));
+        assert_ne!(
+            original,
+            site("app 2", "12:00:07 lost jobs [3, 4] of 9f-ab")
+        );
+        assert_ne!(original, site("app 1", "12:00:07 connection reset"));
+    }
 }

@@ -7,6 +7,7 @@ mod detail;
 mod extensions;
 mod finding_data;
 mod finding_detail;
+mod identity;
 mod latencies;
 mod real_servers;
 mod resyncs;
@@ -43,6 +44,8 @@ pub use extensions::RunExtensions;
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 #[doc(hidden)]
 pub use finding_detail::FindingDetail;
+#[doc(hidden)]
+pub use identity::FindingIdentity;
 pub use latencies::{LatencyHistogram, LatencyReport};
 pub use real_servers::{RealServersReport, can_judge};
 pub use resyncs::ResyncCounts;

@@ -1,9 +1,11 @@
 //! The section of a report that identifies the real server binaries that were run.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::results::{CheckEvidence, CheckId};
+use crate::results::{CheckEvidence, CheckId, RedirectPatternSummary};
 use crate::scenario::Plan;
 use rebound_server::valkey::{Behaviour, ServerBuild};
 
@@ -16,6 +18,10 @@ pub struct RealServersReport {
     pub builds: Vec<ServerBuild>,
     /// The checks that cannot be judged from outside a server.
     pub not_judged: Vec<CheckId>,
+    /// The runs in which a server crashed, by the failed assertion, the innermost function, or `unknown`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub crashes: BTreeMap<String, RedirectPatternSummary>,
 }
 
 impl RealServersReport {
@@ -24,6 +30,7 @@ impl RealServersReport {
         let checks = CheckId::ALL.into_iter();
         behaviour.binaries().map(|binaries| RealServersReport {
             builds: binaries.builds(),
+            crashes: BTreeMap::new(),
             not_judged: checks.filter(|check| !can_judge(plan, *check)).collect(),
         })
     }

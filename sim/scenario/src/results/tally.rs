@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::CheckId;
 use super::cause::TalliesByCause;
 use super::detail::{LogScaleHistogram, SweepDetailTally};
 use super::resyncs::ResyncCounts;
@@ -22,6 +21,7 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
+use super::{CheckId, RealServersReport};
 
 /// The maximum length of each list of seeds.
 const MAX_LISTED: usize = 10;
@@ -63,6 +63,9 @@ pub struct SweepTally {
     stopped: Option<BudgetExhaustion>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     checks_off: Vec<CheckId>,
+    /// By the site of a crash: the number of runs, and the lowest seed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    crashes: BTreeMap<String, (u64, u64)>,
 }
 
 /// A seed and the hash of its run's trace.
@@ -118,6 +121,13 @@ impl SweepTally {
             keep_minimum(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
+        for site in run
+            .real_servers
+            .iter()
+            .flat_map(|servers| servers.crashes.keys())
+        {
+            self.add_crashes(site.clone(), (1, seed));
+        }
         StepSweepSummary::add_run(&mut self.steps, seed, &run.steps);
         self.add_limits(run.stopped.clone(), &run.checks_off);
         self.add_hops(&run.hops, &run.bounces);
@@ -139,6 +149,9 @@ impl SweepTally {
     /// Adds the runs of `other`. The two tallies must have no seed in common.
     pub fn merge(&mut self, other: SweepTally) {
         self.verdicts.add(&other.verdicts);
+        for (site, crashes) in other.crashes {
+            self.add_crashes(site, crashes);
+        }
         keep_lowest(&mut self.flagged, other.flagged);
         keep_lowest(&mut self.inconclusive, other.inconclusive);
         keep_worst(&mut self.worst, other.worst);
@@ -190,6 +203,21 @@ impl SweepTally {
         if self.checks_off.is_empty() {
             self.checks_off = checks_off.to_vec();
         }
+    }
+
+    fn add_crashes(&mut self, site: String, (runs, seed): (u64, u64)) {
+        let (total, lowest) = self.crashes.entry(site).or_insert((0, seed));
+        (*total, *lowest) = (total.saturating_add(runs), seed.min(*lowest));
+    }
+
+    /// Returns `servers` with the crashes of these runs.
+    #[doc(hidden)]
+    pub fn with_crashes(&self, mut servers: RealServersReport) -> RealServersReport {
+        for (site, (runs, seed)) in &self.crashes {
+            let crash = servers.crashes.entry(site.clone()).or_default();
+            (crash.runs, crash.first_seed) = (*runs, seed.to_string());
+        }
+        servers
     }
 
     fn add_resyncs(&mut self, more: &BTreeMap<String, ResyncCounts>) {

@@ -23,6 +23,16 @@ use rebound_client::Workload;
 use rebound_engine::{Duration, Schedule};
 use rebound_server::sentinel::{FailoverMode, SentinelRelease};
 
+/// A run that shows a symptom.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SavedRun {
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The symptom, as an audit names it, or `CHECK by CAUSE`.
+    pub symptom: String,
+}
+
 /// A scenario: servers, network, clients, faults and expected results.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a scenario, which is an object")]
@@ -41,6 +51,8 @@ pub struct ScenarioFile {
     /// The origin, such as an issue, a report or a measurement. Ignored.
     #[expect(dead_code, reason = "for editors and readers")]
     pub source: Option<String>,
+    /// The run for which an audit or a fault search saved the scenario. `check --bless` keeps it.
+    pub reproduces: Option<SavedRun>,
     /// Makes `rebound conform` also run the scenario on real servers. A step that cannot run there
     /// is then an error. Default false.
     #[serde(default)]

@@ -359,10 +359,38 @@ impl Plan {
     /// a modified copy, such as `description` and `expect`.
     pub fn runnable_fields(&self) -> Map<String, Value> {
         let mut fields = self.written.as_object().cloned().unwrap_or_default();
-        for field in ["$schema", "description", "source", "expect", "live"] {
+        for field in [
+            "$schema",
+            "description",
+            "source",
+            "reproduces",
+            "expect",
+            "live",
+        ] {
             fields.remove(field);
         }
         fields
+    }
+
+    /// Returns the plan with only the timeline steps whose index `keeps` accepts. Its phases stay.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_steps(&self, keeps: impl Fn(usize) -> bool) -> Plan {
+        let mut plan = self.clone();
+        for index in (0..self.timeline.len())
+            .rev()
+            .filter(|index| !keeps(*index))
+        {
+            if let Some(StepTiming::Then(_)) =
+                plan.timeline.get(index + 1).map(|next| next.occasion)
+            {
+                // The next step keeps its place in the sequence.
+                plan.timeline[index].action = TimelineAction::Wait;
+            } else {
+                plan.timeline.remove(index);
+            }
+        }
+        plan
     }
 
     /// Returns the `policy` field of the group at this index, or null. Programs reorder the groups, so

@@ -9,6 +9,7 @@ use rebound_host::programs::{
 };
 use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
+use rebound_sim::results::FindingDetail;
 use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::sockets::{EndpointAction, ProgramEndpoint};
 use rebound_sim::scenario::programs::{EXIT_GRACE, NO_SCENARIO, ProgramEvent, ProgramReport};
@@ -282,17 +283,18 @@ impl<'a> ProgramInstance<'a> {
             } else {
                 format!("The program {}", self.config.plan.program_name(self.index))
             };
-            let output = match (
+            let (heading, message) = match (
                 self.machine.first_test_failure().filter(|_| is_test),
                 self.machine.last_message(),
             ) {
-                (Some(lines), _) => format!("Its first failure was: {}", escape(&lines)),
-                (_, Some(line)) => format!("Its last message was: {}", escape(&line)),
-                (None, None) => "It printed no message.".to_owned(),
+                (Some(lines), _) => ("Its first failure was: ", escape(&lines)),
+                (_, Some(line)) => ("Its last message was: ", escape(&line)),
+                (None, None) => ("It printed no message.", String::new()),
             };
             let failed = ProgramEvent::Failed {
                 by_signal: matches!(exit, ProgramExit::Signal(_)),
-                why: format!("{subject} exited {how}. {output}"),
+                why: format!("{subject} exited {how}. {heading}{message}"),
+                site: FindingDetail::site_of_exit(&format!("{subject} {exit}"), &message),
             };
             table.push_event(self.index, failed);
         }

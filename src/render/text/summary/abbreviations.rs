@@ -76,9 +76,10 @@ fn with_short_times(sentence: &str) -> String {
             decimals if digits <= 3 || decimals == 1 => return None,
             _ => short_span(nanos),
         };
-        // A duration just above its limit must not read as "took 3s; 3s is allowed".
-        let equals_limit = sentence.contains(&format!(" {short} is allowed"));
-        (!equals_limit).then(|| word.replacen(exact, &short, 1))
+        // A duration just above its limit must not become equal to it.
+        let mut words = sentence.split(' ').map(without_punctuation);
+        let is_ambiguous = fraction.len() != 6 && words.any(|other| other == short);
+        (!is_ambiguous).then(|| word.replacen(exact, &short, 1))
     };
     let mut is_quoted = false;
     let words = sentence.split_inclusive(' ').map(|word| {

@@ -26,7 +26,7 @@ use super::variants::{
     DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantMetricVerdict,
     VariantSummary, VariantTally, assemble, pool_for,
 };
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::pool::Pool;
 use crate::seeds::Seeds;
 use change::CandidateChange;
@@ -241,8 +241,8 @@ impl ScenarioChangeSearch {
         let results = self.pool.map(&jobs, |&(index, seed)| {
             match trials[index].variant.run(seed, false) {
                 // A real server may refuse a setting.
-                Err(Error::Input(why)) => Ok(Err(why)),
-                result => result.map(Ok),
+                Err(RunError::Process(why)) => Ok(Err(why.to_string())),
+                result => Ok(Ok(result?)),
             }
         })?;
         let mut problems: BTreeMap<usize, String> = BTreeMap::new();

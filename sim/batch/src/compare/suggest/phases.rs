@@ -10,8 +10,8 @@ use rebound_engine::CompactSort;
 use super::change::CandidateChange;
 use super::settings::for_phase;
 use crate::compare::variants::ScenarioVariant;
-use crate::error::Error;
-use crate::explain::{ExplainedOutage, run_with_phases};
+use crate::error::{Error, RunError};
+use crate::explain::{ExplainedOutage, try_run_with_phases};
 use crate::verify::RunSpec;
 
 /// The most changes that are combined.
@@ -33,11 +33,11 @@ pub(super) fn candidate_changes(
     let mut lengths: Vec<u64> = Vec::new();
     loop {
         let case = RunSpec::new(variant.plan.clone(), variant.behaviour, seed);
-        let outages = match run_with_phases(&case) {
+        let outages = match try_run_with_phases(&case) {
             Ok((_, outages)) => outages,
             // A real server may refuse a setting.
-            Err(Error::Input(_)) => break,
-            Err(error) => return Err(error),
+            Err(RunError::Process(_)) => break,
+            Err(error) => return Err(error.into()),
         };
         lengths.push(outages.first().map_or(0, ExplainedOutage::length_ns));
         if chain.len() == MAX_CHANGES {

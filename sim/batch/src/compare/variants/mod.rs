@@ -14,7 +14,7 @@ use super::metrics::RunMetrics;
 use super::report::{CompareReport, ConfidenceMethod, ScenarioComparison};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
-use crate::error::Error;
+use crate::error::{Error, RunError};
 use crate::memory_limit;
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
@@ -50,7 +50,11 @@ impl ScenarioVariant {
     }
 
     /// Runs a seed. If `verifies` is set, it runs again to check determinism.
-    pub(super) fn run(&self, seed: u64, verifies: bool) -> Result<(RunReport, RunMetrics), Error> {
+    pub(super) fn run(
+        &self,
+        seed: u64,
+        verifies: bool,
+    ) -> Result<(RunReport, RunMetrics), RunError> {
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
         measure_run(&self.plan, self.behaviour, &mut runner, seed, verifies)
     }
@@ -85,7 +89,7 @@ pub fn compare_variants(
             .flat_map(|seed| (0..variants.len()).map(move |index| (seed, index)))
             .collect();
         let runs = pool.map(&jobs, |&(seed, index)| {
-            variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))
+            Ok(variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))?)
         })?;
         for (&(seed, index), run) in jobs.iter().zip(&runs) {
             tallies[index].add(seed, run);

@@ -13,20 +13,46 @@ fn innermost_functions(report: &[String]) -> impl Iterator<Item = &str> {
     frames.filter(|name| !name.is_empty()).take(10)
 }
 
+/// Returns the failed assertion, or else the innermost function. A patch moves line numbers, so the
+/// site has none.
+pub(super) fn site(report: &[String]) -> Option<String> {
+    /// The functions that report a crash, besides those whose names begin with an underscore.
+    const REPORTERS: [&str; 7] = [
+        "abort",
+        "gsignal",
+        "logStackTrace",
+        "printCrashReport",
+        "pthread_kill",
+        "raise",
+        "sigsegvHandler",
+    ];
+    if let Some((file, condition)) = report.iter().find_map(|line| assertion(line)) {
+        return Some(format!("{file}: {condition}"));
+    }
+    // The report has the stacks of idle threads too, and marks the crashed one with an asterisk.
+    let crashed = report.iter().position(|line| line.ends_with(" *"));
+    innermost_functions(&report[crashed.unwrap_or(0)..])
+        .find(|name| !name.starts_with('_') && !REPORTERS.contains(name))
+        .map(str::to_owned)
+}
+
+/// Returns the file and the condition of a line such as `==> db.c:9 'condition' is not true`.
+fn assertion(line: &str) -> Option<(&str, &str)> {
+    let (path, rest) = line.strip_prefix("==> ")?.split_once(':')?;
+    Some((
+        path.rsplit('/').next()?,
+        rest.split('\'').nth(1).unwrap_or_default(),
+    ))
+}
+
 /// Returns the stack of a crash report, and its assertion or its invalid access.
 pub(super) fn details(report: &[String]) -> Vec<FindingDetail> {
     let frames =
         innermost_functions(report).map(|name| FindingDetail::StackFrame(name.to_owned().into()));
     let mut details: Vec<_> = frames.collect();
     for line in report {
-        // An assertion looks like `==> db.c:9 'condition' is not true`.
-        if let Some((path, rest)) = line
-            .strip_prefix("==> ")
-            .and_then(|rest| rest.split_once(':'))
-        {
-            let file = path.rsplit('/').next().unwrap_or(path);
+        if let Some((file, condition)) = assertion(line) {
             details.push(FindingDetail::AssertionIn(file.to_owned().into()));
-            let condition = rest.split('\'').nth(1).unwrap_or_default();
             let names = condition
                 .split(|c: char| !c.is_alphanumeric() && c != '_')
                 .filter(|name| !name.is_empty());
@@ -69,6 +95,18 @@ pub(super) fn summary(report: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_site_is_the_assertion_or_a_function_of_the_crashed_thread() {
+        let site = |report: &str| site(&Vec::from_iter(report.lines().map(str::to_owned)));
+        assert_eq!(
+            site("==> src/db.c:9 'x > 0' is not true\ns(dbAdd+0x1)").unwrap(),
+            "db.c: x > 0"
+        );
+        let threads = "7 bio\ns(bioJobs+0x1)\n6 server *\ns(_serverPanic+0x1)\ns(dbAdd+0x2)";
+        assert_eq!(site(threads).unwrap(), "dbAdd");
+        assert_eq!(site("crashed by signal: 11\ns(+0x1)"), None);
+    }
 
     #[test]
     fn a_crash_summary_has_no_addresses() {

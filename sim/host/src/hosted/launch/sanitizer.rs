@@ -41,6 +41,18 @@ fn name_frame(executable: &Executable<'_>, table: &LineTable, address: u64) -> O
     }))
 }
 
+/// Returns the innermost function of `executable` in a sanitizer's report.
+pub(super) fn site(report: &[String], executable: &Path) -> Option<String> {
+    let start = report.iter().position(|line| error_line(line).is_some())?;
+    let bytes = fs::read(executable).ok()?;
+    let parsed = Executable::parse(&bytes)?;
+    (report[start..].iter().filter_map(|line| parse_frame(line)))
+        .filter(|(module, _)| Path::new(module) == executable)
+        .filter_map(|(_, address)| parsed.function_at(address))
+        .find(|function| !function.starts_with("__"))
+        .map(str::to_owned)
+}
+
 /// Returns the error of a sanitizer's report with its stacks, or `None` for any other report.
 /// Frames outside `executable` are left out.
 pub(super) fn summary(report: &[String], executable: &Path) -> Option<String> {

@@ -104,6 +104,7 @@ impl NodeScriptRunner {
             ProgramExit::Signal(_) => (Cause::FatalSignal, true),
         };
         let failure = script.describe_failure(host.servers[host.index].name(), &exit.to_string());
+        let violation = script.violation(cause, host.servers[host.index].name(), &exit.to_string());
         match script.phase {
             ScriptPhase::Init | ScriptPhase::Start if script.is_terminated => {
                 context.effects.push(Effect::Exited(true))
@@ -126,9 +127,7 @@ impl NodeScriptRunner {
                     &format!("(the pre-stop script {exit}, and the server gets its SIGTERM now)"),
                     context.effects,
                 );
-                context
-                    .effects
-                    .extend(has_failed.then_some(Effect::Violation(cause, failure)));
+                context.effects.extend(has_failed.then_some(violation));
                 return Ok(Some(AfterScript::TerminateServer));
             }
             ScriptPhase::Background if has_failed && !host.servers.clock().in_scenario() => {
@@ -136,9 +135,7 @@ impl NodeScriptRunner {
             }
             ScriptPhase::Background => {
                 host.log(&format!("(the {} {exit})", script.label), context.effects);
-                context
-                    .effects
-                    .extend(has_failed.then_some(Effect::Violation(cause, failure)));
+                context.effects.extend(has_failed.then_some(violation));
             }
         }
         Ok(None)
@@ -167,7 +164,9 @@ impl NodeScriptRunner {
             ),
             context.effects,
         );
-        context.effects.push(Effect::Violation(cause, text));
+        context
+            .effects
+            .push(script.violation(cause, host.servers[host.index].name(), what));
         for member in self.pod_members(host.index) {
             let waits_for_script =
                 script.phase == ScriptPhase::Init && self.resumptions.contains_key(&member);

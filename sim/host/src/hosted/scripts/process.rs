@@ -7,6 +7,7 @@ use rebound_engine::Time;
 use rebound_kernel::FileId;
 use rebound_net::ConnectFailure;
 use rebound_sim::real::{Context, Effect, Input};
+use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel;
 
@@ -125,6 +126,17 @@ impl ScriptProcess {
             );
         }
         text
+    }
+
+    /// Returns the effect that reports a failure.
+    pub(super) fn violation(&self, cause: Cause, node: &str, what: &str) -> Effect {
+        let message = self.last_line.as_deref().unwrap_or_default();
+        let site = FindingDetail::site_of_exit(&format!("{} {what}", self.label), message);
+        Effect::DetailedViolation(
+            cause,
+            self.describe_failure(node, what),
+            vec![FindingDetail::Site(site)],
+        )
     }
 
     /// Describes the files and programs that the script of the server at `index` has lacked, if any.

@@ -107,8 +107,12 @@ pub enum ProgramEvent {
     DnsQuery { socket: u32, bytes: Vec<u8> },
     /// It has ended, other than by [`ProgramInput::Kill`].
     Exited,
-    /// Its exit is a finding, with this explanation.
-    Failed { by_signal: bool, why: String },
+    /// Its exit is a finding, with this explanation and this `FindingDetail::Site`.
+    Failed {
+        by_signal: bool,
+        why: String,
+        site: String,
+    },
     /// It cannot be simulated any further, so the run has no result.
     Broken,
 }

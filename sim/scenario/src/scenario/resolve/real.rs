@@ -11,6 +11,7 @@ use crate::scenario::plan::Trigger;
 use crate::scenario::real::{DiskFault, RealServerPlan, RealServerTrigger, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
+use rebound_server::text::quoted;
 
 /// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
 /// a name stands for any text.
@@ -212,6 +213,16 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
     if let Some(sentinel) = &scenario.sentinel {
         plan.sentinel_settings =
             resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
+    }
+    if let Some(saved) = &scenario.reproduces {
+        check_one_line("reproduces.symptom".to_owned(), &saved.symptom)?;
+        if saved.seed.parse::<u64>().is_err() {
+            bail!(
+                "reproduces.seed",
+                "found {}, expected a seed, such as \"7\"",
+                quoted(&saved.seed)
+            );
+        }
     }
     for (index, unknown) in scenario.unknowns.iter().enumerate() {
         check_one_line(format!("unknowns[{index}].text"), &unknown.text)?;

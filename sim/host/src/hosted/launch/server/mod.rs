@@ -636,7 +636,11 @@ impl RealServerInstance {
         exit: ProcessExit,
         report: Option<Vec<String>>,
     ) -> Effect {
-        let mut details = crash_report::details(report.as_deref().unwrap_or_default());
+        let lines = report.as_deref().unwrap_or_default();
+        let mut details = crash_report::details(lines);
+        let binary = (self.process.as_ref()).map_or(&self.binary, |process| &process.binary);
+        let site = sanitizer::site(lines, &binary.executable).or_else(|| crash_report::site(lines));
+        details.extend(site.map(FindingDetail::Site));
         details.extend(matches!(exit, ProcessExit::Spun(_)).then_some(FindingDetail::EndlessLoop));
         let why = match report.map(|report| self.crash_summary(&report)) {
             Some(summary) if !summary.is_empty() => {
