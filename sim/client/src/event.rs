@@ -226,3 +226,10 @@ hashed!(enum ClientEvent {
     Heard { message },
     SubscriptionLost { channel, again },
 });
+
+/// Returns whether a command that goes to `target` after a redirect bounces: it returns to a node that
+/// has already redirected it. Modelled and real clients share this definition.
+#[inline(always)]
+pub fn is_bounce(target: Option<NodeId>, has_redirected: impl FnOnce(NodeId) -> bool) -> bool {
+    target.is_some_and(has_redirected)
+}

@@ -18,6 +18,8 @@ mod workload;
 
 #[doc(hidden)]
 pub use compat::root::*;
+#[doc(hidden)]
+pub use event::is_bounce;
 pub use event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 pub use interface::{ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 #[doc(hidden)]

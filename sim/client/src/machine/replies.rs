@@ -6,7 +6,7 @@ use super::generate::CommandOrTransaction;
 use super::in_flight::LastReplyKind;
 use super::retries::next_retry;
 use super::subscriptions::{Subscription, trace_unnoticed_loss};
-use crate::event::{ClientEvent, CommandOutcome, ReadResult};
+use crate::event::{ClientEvent, CommandOutcome, ReadResult, is_bounce};
 use crate::interface::{Context, Effect};
 use crate::policy::{
     ErrorAction, PipelineResendScope, RedirectAction, RedirectConnectionMode, RedirectScope,
@@ -506,7 +506,9 @@ impl Client {
             }
             // A host name's target is known only once that node replies.
             let came_back = member.by_name == Some(source.addr)
-                && node.is_some_and(|it| redirectors.contains(*place, member.redirected_by, it));
+                && is_bounce(node, |node| {
+                    redirectors.contains(*place, member.redirected_by, node)
+                });
             if let Some(node) = node {
                 redirectors.insert(*place, &mut member.redirected_by, node);
             }
@@ -516,8 +518,9 @@ impl Client {
                 ctx.addresses.node(to)
             };
             member.by_name = target.is_none().then_some(to);
-            let goes_back =
-                target.is_some_and(|it| redirectors.contains(*place, member.redirected_by, it));
+            let goes_back = is_bounce(target, |node| {
+                redirectors.contains(*place, member.redirected_by, node)
+            });
             let bounce = goes_back || came_back;
             if bounce {
                 member.bounces += 1;

@@ -6,7 +6,7 @@ use itertools::Itertools;
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::client::{
     ClientEvent, ClientId, CommandOutcome, ConnSlot, PendingCommandInfo, ReadResult, WaitReason,
-    WriteRange, WrittenKeys,
+    WriteRange, WrittenKeys, is_bounce,
 };
 use rebound_sim::observed::ObservedCommands;
 use rebound_sim::scenario::external_clients::ClientExitState;
@@ -130,8 +130,10 @@ impl ClientCommands {
                 ) else {
                     continue;
                 };
-                redirected_by.insert(Some(from));
-                let bounce = redirected_by.contains(&self.connection_of(next).node);
+                redirected_by.insert(from);
+                let bounce = is_bounce(self.connection_of(next).node, |node| {
+                    redirected_by.contains(&node)
+                });
                 (hops, bounces) = (hops + 1, bounces + u32::from(bounce));
                 chains.insert(command.last, [hops, bounces]);
                 let redirect = self.facts.redirects[index as usize];
