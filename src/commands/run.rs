@@ -259,7 +259,7 @@ fn add_body(
         layout.optional(0, warnings::text(out, warning));
     }
     layout.required("\n");
-    let figures = RunOrSweepMetrics::of_run(report);
+    let figures = RunOrSweepMetrics::of_run(report).explained(&context.explanation);
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
+use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BounceCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding, MODEL,
@@ -158,7 +159,7 @@ pub struct RunOrSweepMetrics<'a> {
     pub(super) writes: &'a WriteCounts,
     pub(super) hops: &'a RedirectCounts,
     bounces: &'a BounceCounts,
-    pub(super) errors: &'a BTreeMap<String, u64>,
+    pub(super) errors: BTreeMap<String, u64>,
     resyncs: &'a BTreeMap<String, ResyncCounts>,
     /// False if lost writes were not judged.
     counts_lost_writes: bool,
@@ -169,6 +170,16 @@ pub struct RunOrSweepMetrics<'a> {
 }
 
 impl<'a> RunOrSweepMetrics<'a> {
+    /// Names the redirects that commands failed with, if `explanation` has observed all of them.
+    pub fn explained(mut self, explanation: &RunExplanation) -> Self {
+        let observed = &explanation.redirect_errors;
+        if self.errors.get("REDIRECT") == Some(&observed.values().sum()) {
+            self.errors.remove("REDIRECT");
+            self.errors.extend(observed.clone());
+        }
+        self
+    }
+
     pub fn of_run(report: &'a RunReport) -> RunOrSweepMetrics<'a> {
         let is_judged = |check| was_judged(check, &report.causes, report.real_servers.as_ref());
         RunOrSweepMetrics {
@@ -177,7 +188,7 @@ impl<'a> RunOrSweepMetrics<'a> {
             writes: &report.writes,
             hops: &report.hops,
             bounces: &report.bounces,
-            errors: &report.errors,
+            errors: report.errors.clone(),
             resyncs: &report.resyncs,
             counts_lost_writes: !report.checks_off.contains(&CheckId::LostWrite)
                 && is_judged(CheckId::LostWrite),
@@ -197,7 +208,7 @@ impl<'a> RunOrSweepMetrics<'a> {
             writes: &report.writes,
             hops: &report.hops,
             bounces: &report.bounces,
-            errors: &report.errors,
+            errors: report.errors.clone(),
             resyncs: &report.resyncs,
             counts_lost_writes: !report.checks_off.contains(&CheckId::LostWrite)
                 && is_judged(CheckId::LostWrite),
@@ -235,7 +246,7 @@ impl<'a> RunOrSweepMetrics<'a> {
             ("commands", self.commands.issued, commands(self.commands)),
             ("writes", wrong_writes, writes(self)),
             ("redirects", self.hops.total, hops),
-            ("errors", self.errors.len() as u64, counts(self.errors)),
+            ("errors", self.errors.len() as u64, counts(&self.errors)),
         ]
     }
 }

@@ -53,8 +53,15 @@ pub fn build(
     servers.check_restarts(drill, options, notes);
     servers.assign_machines(&mut document, notes);
     let containers = servers.containers();
-    let is_uncertain = containers.iter().any(|(_, facts)| facts.is_uncertain);
-    add_caveats(&mut document, is_uncertain, notes);
+    let uncertain = Vec::from_iter(containers.iter().filter(|(_, facts)| facts.is_uncertain));
+    let is_uncertain = !uncertain.is_empty();
+    if is_uncertain {
+        doubt_problems(
+            uncertain.iter().all(|(_, facts)| facts.has_script_doubt),
+            notes,
+        );
+    }
+    add_caveats(&mut document, notes);
     mask_passwords(&mut document);
     let running = document["behaviour"]
         .as_str()
@@ -97,16 +104,21 @@ pub fn build(
     })
 }
 
-/// Adds the known problems and the unknowns. `is_uncertain` says that some settings are a guess.
-fn add_caveats(document: &mut Value, is_uncertain: bool, notes: &mut ImportNotes) {
-    if is_uncertain {
-        for problem in std::mem::take(&mut notes.problems) {
-            notes.unknown(format!(
-                "{} This may follow from a wrong guess.",
-                problem.warning
-            ));
+/// Turns the problems into unknowns, because some settings are a guess. A run that executes the start
+/// scripts needs no guess about them.
+fn doubt_problems(is_about_scripts: bool, notes: &mut ImportNotes) {
+    for problem in std::mem::take(&mut notes.problems) {
+        let text = format!("{} This may follow from a wrong guess.", problem.warning);
+        if is_about_scripts {
+            notes.unknown_in_script("start", text);
+        } else {
+            notes.unknown(text);
         }
     }
+}
+
+/// Adds the known problems and the unknowns.
+fn add_caveats(document: &mut Value, notes: &mut ImportNotes) {
     if !notes.problems.is_empty() {
         document["known_problems"] = notes
             .problems

@@ -73,7 +73,7 @@ impl SummaryOpening {
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
         let totals = ClientImpactMetrics {
-            figures: RunOrSweepMetrics::of_run(report),
+            figures: RunOrSweepMetrics::of_run(report).explained(explanation),
             groups: if is_explained { &[] } else { &report.groups },
             findings: &report.findings_total,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
@@ -332,7 +332,7 @@ impl ClientImpactMetrics<'_> {
         let passive = |number: u64, noun: &str, rest: &str| {
             counted(number, noun, &format!("{} {rest}", was_or_were(number)))
         };
-        let failed = format!("failed ({})", counts(self.figures.errors));
+        let failed = format!("failed ({})", counts(&self.figures.errors));
         let sentences = [
             passive(writes.lost, "acknowledged write", "lost"),
             self.describe_waits(),

@@ -19,6 +19,8 @@ pub(super) struct RoleChangeLogCoverage {
     demotions: u32,
     failovers: u32,
     switches: u32,
+    /// Whether the last cluster event was a victory in an election.
+    has_just_won: bool,
     /// A node's last role, and whether a `FAILOVER` was under way.
     node: Option<(Role, bool)>,
     /// The last primary of a Sentinel.
@@ -51,16 +53,24 @@ impl RoleChangeLogCoverage {
                 self.failovers += u32::from(matches!(event, Replication::FailoverRequested(_)));
             }
             Some(NodeLogEvent::Cluster(event)) => {
-                self.promotions += u32::from(matches!(
+                // A winner logs its victory, and then its new epoch only if that is higher.
+                let has_won = matches!(event, Cluster::ElectionWon);
+                let had_won = std::mem::replace(&mut self.has_just_won, has_won);
+                let has_new_epoch = matches!(
                     event,
                     Cluster::EpochSet {
                         by_election: true,
                         ..
-                    } | Cluster::ManualFailoverAccepted {
+                    }
+                );
+                let took_over = matches!(
+                    event,
+                    Cluster::ManualFailoverAccepted {
                         how: ClusterFailover::Takeover,
                         ..
                     } | Cluster::ShardFailedOver
-                ));
+                );
+                self.promotions += u32::from(has_won || (has_new_epoch && !had_won) || took_over);
             }
             None => self.switches += u32::from(SWITCHES.iter().any(|name| text.contains(name))),
         }

@@ -216,6 +216,10 @@ impl ClusterNodeRules {
         if self.previous_view.own_primary_has_failed() && !self.saved.own_primary_has_failed() {
             self.candidate.recovery_epoch = self.saved.current_epoch;
         }
+        if self.previous_view.myself().primary.is_none() {
+            // Votes that arrive after a victory do not count for a later promotion.
+            self.candidate.votes.clear();
+        }
         let (Some(primary), true) = (
             self.previous_view.myself().primary,
             self.saved.myself().is_voter,
