@@ -152,7 +152,8 @@ fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
 /// Spells a command as a scenario does, with node names in place of cluster IDs.
 fn node_command(plan: &Plan, command: Command) -> String {
     match request(command, None, |address| host_and_port(plan, address)) {
-        Ok(words) if !matches!(command, Command::Script(..)) => {
+        // These two do not keep the user's arguments, so their requests have substitutes.
+        Ok(words) if !matches!(command, Command::Script(..) | Command::FailoverMalformed(_)) => {
             let mut text = words.join(" ");
             for node in plan.buses() {
                 text = text.replace(&cluster_id(node), plan.node_name(node));

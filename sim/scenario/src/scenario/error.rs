@@ -8,6 +8,9 @@ use rebound_server::text::{escape, truncate};
 /// The maximum length of a message in characters, so that it never echoes a huge value.
 const MAX_MESSAGE: usize = 600;
 
+/// The maximum loss rate in parts per million. Above it, nothing gets through.
+pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
+
 /// The maximum length of a JSON path in characters. Its keys come from the user's document.
 const MAX_PATH: usize = 100;
 
@@ -87,12 +90,18 @@ impl FieldError {
             (path, inner) if inner.starts_with('[') => format!("{path}{inner}"),
             (path, inner) => format!("{path}.{inner}"),
         };
-        FieldError::new(path, reword_serde_error(&error.inner().to_string()))
+        let maximum = path.ends_with("loss_ppm").then_some(MAX_LOSS_PPM.into());
+        FieldError::new(path, reword(&error.inner().to_string(), maximum))
     }
 }
 
 /// Rewords a serde error in the terms of JSON, on one line of bounded length.
 pub fn reword_serde_error(serde: &str) -> String {
+    reword(serde, None)
+}
+
+/// `maximum` is the field's own limit, if it is known.
+fn reword(serde: &str, maximum: Option<u64>) -> String {
     // Drop serde_json's position: the caller prints it before the message.
     let text = match serde.rfind(" at line ") {
         Some(end) => &serde[..end],
@@ -100,7 +109,7 @@ pub fn reword_serde_error(serde: &str) -> String {
     };
     let text = reword_unknown_name(text, "unknown field `", "field", "fields")
         .or_else(|| reword_unknown_name(text, "unknown variant `", "value", "values"))
-        .or_else(|| wrong_type(text))
+        .or_else(|| wrong_type(text, maximum))
         .or_else(|| reword_field_error(text, "missing field `", "missing field"))
         .or_else(|| reword_field_error(text, "duplicate field `", "duplicate field"))
         .unwrap_or_else(|| text.to_owned());
@@ -140,7 +149,7 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
 }
 
 /// Rewords ``invalid type: integer `5`, expected a string``.
-fn wrong_type(text: &str) -> Option<String> {
+fn wrong_type(text: &str, maximum: Option<u64>) -> Option<String> {
     let rest = text
         .strip_prefix("invalid type: ")
         .or_else(|| text.strip_prefix("invalid value: "))
@@ -162,10 +171,12 @@ fn wrong_type(text: &str) -> Option<String> {
     };
     let range = |max: u64| format!("a whole number from 0 to {max}");
     let expected = match expected {
-        "u8" => range(u8::MAX.into()),
         "u16" => range(u16::MAX.into()),
-        "u32" => range(u32::MAX.into()),
-        "u64" => range(u64::MAX),
+        // The limits of these types are far above those of their fields.
+        "u8" | "u32" | "u64" => maximum.map_or(
+            "a whole number from 0 up to the field's limit".to_owned(),
+            range,
+        ),
         "a boolean" => "true or false".to_owned(),
         "a sequence" => "a list".to_owned(),
         "a map" => "an object".to_owned(),

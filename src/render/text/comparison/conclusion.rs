@@ -17,14 +17,15 @@ use crate::render::text::summary::step_count;
 /// A difference below this fraction of the baseline's mean is negligible.
 pub const NEGLIGIBLE: f64 = 0.01;
 
-/// The metrics that count as a remedy's cost. The others measure the problems that remedies fix.
-const COSTS: [Metric; 7] = [
+/// The metrics that count as a remedy's cost. The others are named only if none of these has risen.
+const COSTS: [Metric; 8] = [
     Metric::ReadOutage,
     Metric::WriteOutage,
     Metric::Failed,
     Metric::StaleReads,
     Metric::FullResyncs,
     Metric::Connections,
+    Metric::BusiestNode,
     Metric::Rush,
 ];
 
@@ -181,6 +182,9 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
         })
     };
     costs.extend(COSTS.iter().filter_map(increase));
+    if costs.is_empty() {
+        costs.extend(Metric::ALL.iter().filter_map(increase));
+    }
     let fixed = findings_only_in(first, column).join(", ");
     match (costs.is_empty(), fixed.is_empty()) {
         (false, _) => format!("Its cost relative to {against}: {}", costs.join(", ")),

@@ -105,11 +105,10 @@ pub(super) struct TimelineStepTracker {
 
 impl TimelineStepTracker {
     pub(super) fn new(plan: &Arc<Plan>) -> TimelineStepTracker {
-        let steps = plan.timeline.iter();
         TimelineStepTracker {
             plan: Arc::clone(plan),
-            actions: steps
-                .map(|step| text::describe_step(plan, step).into())
+            actions: (0..plan.timeline.len())
+                .map(|index| text::describe_step(plan, index).into())
                 .collect(),
             statuses: vec![NOT_REACHED; plan.timeline.len()],
             requests: Vec::new(),

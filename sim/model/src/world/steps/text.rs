@@ -2,13 +2,23 @@
 
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::{
-    AwaitedState, Plan, StepTiming, StepWait, TimelineAction, TimelineStep, Trigger,
-    TriggerMessage, nearest,
+    AwaitedState, Plan, StepTiming, StepWait, TimelineAction, Trigger, TriggerMessage, escape,
+    nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes a step by its action, or by its wait if it has no action.
-pub(super) fn describe_step(plan: &Plan, step: &TimelineStep) -> String {
+pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
+    let step = &plan.timeline[index];
+    if let TimelineAction::Operator(node, commands) = &step.action
+        && commands
+            .iter()
+            .any(|command| matches!(command, Command::FailoverMalformed(_)))
+        && let Some(written) = plan.written["timeline"][index]["do"]["command"]["run"].as_array()
+    {
+        let texts = Vec::from_iter(written.iter().filter_map(|command| command.as_str()));
+        return format!("{} on {}", escape(&texts.join("; ")), plan.node_name(*node));
+    }
     match (step.occasion, &step.action) {
         (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
             let (subject, state) = describe_wait(plan, wait);

@@ -4,11 +4,9 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::{FieldError, LONGEST_RUN, Result};
+use crate::scenario::error::MAX_LOSS_PPM;
 use rebound_engine::Duration;
 use rebound_server::text::{is_unprintable, quoted};
-
-/// The maximum loss rate in parts per million. Above it, nothing gets through.
-pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
 
 /// Requires one line of text.
 pub(crate) fn scenario_name(name: &str) -> Result<()> {

@@ -103,7 +103,7 @@ fn values_of_the_wrong_kind() {
         /network/latency | {"lognormal": {}} | network.latency.lognormal | nearest: "log_normal"
         /network/latency | {"uniform": {"low": "1ms"}} | network.latency.uniform | missing field "high"
         /network/latency | {"empirical": [], "uniform": {}} | network.latency | exactly one key
-        /network/loss_ppm | -1 | network.loss_ppm | found integer -1, expected a whole number from 0
+        /network/loss_ppm | -1 | network.loss_ppm | found integer -1, expected a whole number from 0 to 500000
         /network/loss_ppm | 0.5 | network.loss_ppm | found floating point 0.5
         /clients/0/arrive | [] | clients[0].arrive | expected a time such as "100ms"
         /clients/0/arrive | {"from": "0"} | clients[0].arrive | missing field "to"
