@@ -8,9 +8,6 @@ use rebound_server::text::{escape, truncate};
 /// The maximum length of a message in characters, so that it never echoes a huge value.
 const MAX_MESSAGE: usize = 600;
 
-/// The maximum loss rate in parts per million. Above it, nothing gets through.
-pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
-
 /// The maximum length of a JSON path in characters. Its keys come from the user's document.
 const MAX_PATH: usize = 100;
 
@@ -61,6 +58,8 @@ fn shorten_path(path: &str) -> String {
 pub(crate) struct FieldError {
     pub path: String,
     pub message: String,
+    /// The lowest and the highest allowed value, if a number is outside them.
+    pub range: Option<[u64; 2]>,
 }
 
 impl FieldError {
@@ -68,6 +67,7 @@ impl FieldError {
         FieldError {
             path: path.into(),
             message: message.into(),
+            range: None,
         }
     }
 
@@ -82,6 +82,7 @@ impl FieldError {
     pub(crate) fn from_json(
         path: &str,
         error: &serde_path_to_error::Error<serde_json::Error>,
+        range: Option<[u64; 2]>,
     ) -> FieldError {
         let inner = error.path().to_string();
         let path = match (path, inner.as_str()) {
@@ -90,8 +91,7 @@ impl FieldError {
             (path, inner) if inner.starts_with('[') => format!("{path}{inner}"),
             (path, inner) => format!("{path}.{inner}"),
         };
-        let maximum = path.ends_with("loss_ppm").then_some(MAX_LOSS_PPM.into());
-        FieldError::new(path, reword(&error.inner().to_string(), maximum))
+        FieldError::new(path, reword(&error.inner().to_string(), range))
     }
 }
 
@@ -100,8 +100,8 @@ pub fn reword_serde_error(serde: &str) -> String {
     reword(serde, None)
 }
 
-/// `maximum` is the field's own limit, if it is known.
-fn reword(serde: &str, maximum: Option<u64>) -> String {
+/// `range` is that of the field's numbers, if it is known.
+fn reword(serde: &str, range: Option<[u64; 2]>) -> String {
     // Drop serde_json's position: the caller prints it before the message.
     let text = match serde.rfind(" at line ") {
         Some(end) => &serde[..end],
@@ -109,7 +109,7 @@ fn reword(serde: &str, maximum: Option<u64>) -> String {
     };
     let text = reword_unknown_name(text, "unknown field `", "field", "fields")
         .or_else(|| reword_unknown_name(text, "unknown variant `", "value", "values"))
-        .or_else(|| wrong_type(text, maximum))
+        .or_else(|| wrong_type(text, range))
         .or_else(|| reword_field_error(text, "missing field `", "missing field"))
         .or_else(|| reword_field_error(text, "duplicate field `", "duplicate field"))
         .unwrap_or_else(|| text.to_owned());
@@ -149,7 +149,7 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
 }
 
 /// Rewords ``invalid type: integer `5`, expected a string``.
-fn wrong_type(text: &str, maximum: Option<u64>) -> Option<String> {
+fn wrong_type(text: &str, range: Option<[u64; 2]>) -> Option<String> {
     let rest = text
         .strip_prefix("invalid type: ")
         .or_else(|| text.strip_prefix("invalid value: "))
@@ -169,14 +169,14 @@ fn wrong_type(text: &str, maximum: Option<u64>) -> Option<String> {
         }
         other => shorten_in_quotes(other),
     };
-    let range = |max: u64| format!("a whole number from 0 to {max}");
     let expected = match expected {
-        "u16" => range(u16::MAX.into()),
-        // The limits of these types are far above those of their fields.
-        "u8" | "u32" | "u64" => maximum.map_or(
-            "a whole number from 0 up to the field's limit".to_owned(),
-            range,
-        ),
+        // Apart from ports, the range of a type is far wider than that of its fields.
+        "u8" | "u16" | "u32" | "u64" => {
+            match range.or((expected == "u16").then_some([0, 65_535])) {
+                Some([least, most]) => format!("a whole number from {least} to {most}"),
+                None => "a whole number from 0 up to the field's limit".to_owned(),
+            }
+        }
         "a boolean" => "true or false".to_owned(),
         "a sequence" => "a list".to_owned(),
         "a map" => "an object".to_owned(),

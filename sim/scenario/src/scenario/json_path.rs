@@ -23,6 +23,14 @@ pub(super) fn split_index(path: &str) -> Option<(usize, &str)> {
     Some((index.parse().ok()?, rest))
 }
 
+/// Returns the value at `path`, unless one of its keys has a dot or a slash.
+pub(super) fn get_mut<'d>(document: &'d mut Value, path: &str) -> Option<&'d mut Value> {
+    document.pointer_mut(&format!(
+        "/{}",
+        path.replace(']', "").replace(['.', '['], "/")
+    ))
+}
+
 /// A value that [`remove`] has taken out of a document.
 pub(super) struct RemovedJsonValue {
     pub path: String,

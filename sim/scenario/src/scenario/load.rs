@@ -14,8 +14,8 @@ use super::format::ScenarioFile;
 use super::normalize::normalize;
 use super::plan::Plan;
 use super::recovery::{ValidationError, independent_errors};
-use super::resolve;
 use super::syntax::{self, FORMATS, decode_text, line_and_column};
+use super::{json_path, resolve};
 
 /// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
 /// clients. A larger file is refused without being read to its end.
@@ -159,7 +159,7 @@ fn parse_text(
 
 /// Validates a normalized document.
 pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
-    let scenario = read(&document.to_string()).map_err(ValidationError::Structure)?;
+    let scenario = read(document).map_err(ValidationError::Structure)?;
     if let Some(path) = misplaced_list(document, "", "") {
         let error = FieldError::new(path, "found a list, expected an object");
         return Err(ValidationError::Structure(error));
@@ -174,10 +174,32 @@ fn check_size(bytes: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn read(json: &str) -> Result<ScenarioFile, FieldError> {
-    let mut reader = serde_json::Deserializer::from_str(json);
-    serde_path_to_error::deserialize(&mut reader).map_err(|error| {
-        let mut problem = FieldError::from_json("", &error);
+fn deserialize(
+    document: &Value,
+) -> Result<ScenarioFile, serde_path_to_error::Error<serde_json::Error>> {
+    serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(
+        &document.to_string(),
+    ))
+}
+
+/// Returns the range of the number at `path`. Only validation knows it, so this tries a number that
+/// is too large.
+fn range_at(document: &Value, path: &str) -> Option<[u64; 2]> {
+    let mut document = document.clone();
+    let scenario = [u32::MAX, u16::MAX.into(), u8::MAX.into()]
+        .into_iter()
+        .find_map(|largest| {
+            *json_path::get_mut(&mut document, path)? = largest.into();
+            deserialize(&document).ok()
+        })?;
+    let error = resolve::plan(&scenario, "", (0, document)).err()?;
+    error.range.filter(|_| error.path == path)
+}
+
+fn read(document: &Value) -> Result<ScenarioFile, FieldError> {
+    deserialize(document).map_err(|error| {
+        let range = range_at(document, &error.path().to_string());
+        let mut problem = FieldError::from_json("", &error, range);
         if error.inner().classify() == Category::Syntax {
             // The text is valid JSON, so serde found no key or a second key in an enum's object.
             problem.message = "expected an object with exactly one key".to_owned();

@@ -385,7 +385,7 @@ impl Plan {
         if overrides.is_empty() {
             return Ok(self.clone());
         }
-        let fail = |blamed: &[ScenarioOverride], FieldError { path, message }| {
+        let fail = |blamed: &[ScenarioOverride], FieldError { path, message, .. }| {
             let options = blamed.iter().map(|it| format!(" --set {}", it.name()));
             ScenarioError {
                 file: format!("{} with{}", self.path, options.collect::<String>()),

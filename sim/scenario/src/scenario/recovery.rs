@@ -116,7 +116,7 @@ pub(super) fn independent_errors(
             break;
         };
         let is_about_meaning = matches!(error, ValidationError::Meaning(_));
-        let FieldError { path, message } = error.into_inner();
+        let FieldError { path, message, .. } = error.into_inner();
         let original = original_path(&path, &removals);
         let covers = |part: &String| part.is_empty() || strip_key(&original, part).is_some();
         let is_consequence =

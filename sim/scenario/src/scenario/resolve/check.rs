@@ -4,9 +4,11 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::{FieldError, LONGEST_RUN, Result};
-use crate::scenario::error::MAX_LOSS_PPM;
 use rebound_engine::Duration;
 use rebound_server::text::{is_unprintable, quoted};
+
+/// The maximum loss rate in parts per million. Above it, nothing gets through.
+pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
 
 /// Requires one line of text.
 pub(crate) fn scenario_name(name: &str) -> Result<()> {
@@ -45,7 +47,11 @@ pub fn between(
 ) -> Result<()> {
     let found = found.into();
     if !(least..=most).contains(&found) {
-        bail!(path, "{found} is out of range: expected {least} to {most}");
+        let message = format!("{found} is out of range: expected {least} to {most}");
+        return Err(FieldError {
+            range: Some([least, most]),
+            ..FieldError::new(path, message)
+        });
     }
     Ok(())
 }
@@ -81,10 +87,13 @@ pub fn ordered(path: impl Into<String>, low: Duration, high: Duration) -> Result
 
 pub fn loss_ppm(path: impl Into<String>, ppm: u32) -> Result<()> {
     if ppm > MAX_LOSS_PPM {
-        bail!(
-            path,
+        let message = format!(
             "{ppm} parts per million: expected {MAX_LOSS_PPM} at most (a \"cut\" loses everything)"
         );
+        return Err(FieldError {
+            range: Some([0, MAX_LOSS_PPM.into()]),
+            ..FieldError::new(path, message)
+        });
     }
     Ok(())
 }
@@ -103,7 +112,8 @@ pub(crate) fn with_changes<T: Clone + serde::Serialize + DeserializeOwned>(
     if let Value::Object(fields) = &mut value {
         change(fields, changes);
     }
-    serde_path_to_error::deserialize(value).map_err(|error| FieldError::from_json(path, &error))
+    serde_path_to_error::deserialize(value)
+        .map_err(|error| FieldError::from_json(path, &error, None))
 }
 
 fn change(fields: &mut Map<String, Value>, changes: &Map<String, Value>) {
