@@ -61,7 +61,7 @@ pub enum RoleTransition {
     Dead,
 }
 
-/// One entry of the [`RoleLog`].
+/// One entry of the log of roles.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RoleLogEntry {
     pub at: Time,

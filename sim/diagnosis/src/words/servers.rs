@@ -173,7 +173,7 @@ impl Wording<'_> {
             NotMarkedDown => clause!("too few Sentinels had marked it down")
                 .governed_by("down-after-milliseconds"),
             AwaitingReports => {
-                clause!("the Sentinels had marked it down, but lacked each other's reports")
+                clause!("enough Sentinels had marked it down, but lacked each other's reports")
             }
             Tilt(None) => clause!("Sentinel was in TILT mode"),
             Tilt(Some(SentinelStall::Stopped)) => {

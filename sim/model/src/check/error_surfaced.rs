@@ -61,9 +61,17 @@ impl Check for ErrorSurfacedCheck {
             let (at, command) = kind.first;
             let cause = Cause::Error(kind.code);
             findings.add(cause, || {
+                // A cluster sends no error of that name, but `MOVED` and `ASK`.
+                let is_cluster_redirect = self.plan.cluster.is_some()
+                    && CommandOutcome::Redirect.code() == Some(kind.code);
+                let name = if is_cluster_redirect {
+                    "redirect"
+                } else {
+                    kind.code
+                };
                 let more = match kind.count {
-                    1 => format!("The only {} error", kind.code),
-                    count => format!("The first of {} {} errors", grouped(count), kind.code),
+                    1 => format!("The only {name} error"),
+                    count => format!("The first of {} {name} errors", grouped(count)),
                 };
                 let from = kind
                     .node

@@ -38,7 +38,7 @@ pub const SENTENCES: &[Sentence] = &[
         &[CheckId::ErrorSurfaced],
         r#"The (?:first of {n}|only) {code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
         |c| {
-            let code = c.text("code");
+            let code = &*c.text("code").replace("redirect", "REDIRECT");
             let failed = c.seen.events().filter(|(_, event)| {
             matches!(event, Event::Client(_, ClientEvent::Ended { outcome, .. }) if outcome.code() == Some(code))
         });

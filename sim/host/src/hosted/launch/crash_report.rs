@@ -13,8 +13,8 @@ fn innermost_functions(report: &[String]) -> impl Iterator<Item = &str> {
     frames.filter(|name| !name.is_empty()).take(10)
 }
 
-/// Returns the failed assertion, or else the innermost function. A patch moves line numbers, so the
-/// site has none.
+/// Returns the failed assertion, the panic, or else the innermost function. A patch moves line
+/// numbers, so the site has none.
 pub(super) fn site(report: &[String]) -> Option<String> {
     /// The functions that report a crash, besides those whose names begin with an underscore.
     const REPORTERS: [&str; 7] = [
@@ -28,6 +28,13 @@ pub(super) fn site(report: &[String]) -> Option<String> {
     ];
     if let Some((file, condition)) = report.iter().find_map(|line| assertion(line)) {
         return Some(format!("{file}: {condition}"));
+    }
+    // A panic looks like `Guru Meditation: message #db.c:9`.
+    let mut panics = report
+        .iter()
+        .filter_map(|line| line.strip_prefix("Guru Meditation: ")?.rsplit_once(" #"));
+    if let Some((message, _)) = panics.next() {
+        return Some(FindingDetail::site_of_exit("panic", message));
     }
     // The report has the stacks of idle threads too, and marks the crashed one with an asterisk.
     let crashed = report.iter().position(|line| line.ends_with(" *"));
@@ -102,6 +109,10 @@ mod tests {
         assert_eq!(
             site("==> src/db.c:9 'x > 0' is not true\ns(dbAdd+0x1)").unwrap(),
             "db.c: x > 0"
+        );
+        assert_eq!(
+            site("Guru Meditation: Bad type 7 #db.c:9").unwrap(),
+            "panic: Bad type"
         );
         let threads = "7 bio\ns(bioJobs+0x1)\n6 server *\ns(_serverPanic+0x1)\ns(dbAdd+0x2)";
         assert_eq!(site(threads).unwrap(), "dbAdd");
