@@ -194,3 +194,29 @@ fn a_primary_that_restarts_empty_gets_an_append_only_file() {
     );
     assert_eq!(suggestions(&lab, "s.json")[1]["label"], "appendonly=yes");
 }
+
+#[test]
+fn a_malformed_step_is_quoted_as_written() {
+    let lab = Lab::empty();
+    let step = "{at: 1s, do: {command: {node: a, run: [FAILOVER TO b]}}}";
+    lab.write(
+        "s.yaml",
+        &format!("name: s\nnodes: [{{name: a}}]\ntimeline: [{step}]"),
+    );
+    assert_opens_with(
+        &lab.run(&["run", "s.yaml"]).stdout,
+        &["(FAILOVER TO b on a)"],
+    );
+}
+
+#[test]
+fn a_comparison_names_a_higher_load_as_a_cost() {
+    let ended =
+        Lab::empty().shell("rebound compare blocked-clients --seeds 0..40 --behaviours 8.1,9.1");
+    let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
+    let (_, cost) = text.split_once("Its cost relative to 8.1:").expect(&text);
+    assert!(
+        cost.split(". ").next().unwrap().contains("busiest"),
+        "{text}"
+    );
+}

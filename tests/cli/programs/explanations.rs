@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{lab_with, report};
+use super::{assert_in_order, lab_with, output, report};
+use crate::explanations::input;
 
 const RUN: &str = "s.json -- python3 -S stubborn.py";
 
@@ -42,4 +43,35 @@ fn refused_connections_are_counted() {
     let (why, count) = main_phase(&json!({"crash": {"node": "a"}}), "ConnectionRefusedError");
     let expected = format!("app kept connecting to a, which refused the connection {count} times");
     assert!(why.contains(&expected), "{why}, {count}");
+}
+
+#[test]
+fn redirects_to_a_dead_node_are_not_called_correct() {
+    let lab = lab_with(json!([]));
+    lab.write("app.py", include_str!("redirected.py"));
+    let run = report(
+        &lab,
+        "run cluster-primary-crash -- python3 -S app.py {b}key 90",
+    );
+    let causes = run["causes"]["bounce"].as_object().unwrap();
+    assert_eq!(Vec::from_iter(causes.keys()), ["dead-target"]);
+}
+
+#[test]
+fn a_redirect_that_is_not_followed_keeps_its_name() {
+    let lab = lab_with(json!([]));
+    lab.write("app.py", include_str!("redirected.py"));
+    let arguments = format!("{} -- python3 -S app.py {{foo}}# 55", input("scale-out"));
+    let log = lab
+        .shell(&format!("rebound replay --kind log {arguments}"))
+        .stdout;
+    let count = log
+        .split_once("asks=")
+        .expect(&log)
+        .1
+        .lines()
+        .next()
+        .unwrap();
+    let text = output(&lab, &format!("run {arguments}"), 1);
+    assert_in_order(&text, &[&format!("failed (ASK {count})")]);
 }

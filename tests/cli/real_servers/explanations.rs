@@ -1,5 +1,7 @@
 //! The explanations of runs on real servers.
 
+use std::os::unix::fs::PermissionsExt;
+
 use rebound_batch::explain::{OutagePhaseCause, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_host::ServerBinarySelection;
@@ -127,5 +129,70 @@ fn a_stalled_failover_has_its_reason() {
         let text = Workspace::new().text(&format!("run {}", input(name)), &server("9.1.0"));
         assert_opens_with(&text, &[reason]);
         assert!(!text.contains("CLIENT PAUSE"), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn an_outage_after_a_demotion_names_the_operator() {
+    let arguments = format!("run {}", input("operator-demotes-primary"));
+    assert_opens_with(
+        &Workspace::new().text(&arguments, &server("7.0.15")),
+        &["operator's REPLICAOF"],
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_victory_without_votes_is_not_a_reworded_log() {
+    let arguments = format!(
+        "run {} --set pace.closed.think=500ms",
+        input("failover-thrice")
+    );
+    let findings = Workspace::new().json(&arguments, &server("7.0.15"))["findings"].to_string();
+    assert!(
+        findings.contains("votes of 0 of 3") && !findings.contains("wording"),
+        "{findings}"
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_crash_at_another_site_is_another_finding() {
+    let workspace = Workspace::new();
+    let server = workspace.server_with(&server("9.1.0"), "--enable-debug-command yes");
+    std::fs::create_dir(workspace.path().join("s")).unwrap();
+    workspace.write(
+        "s/s.yaml",
+        "name: s\nnodes: [{name: a}]\nclients: [{name: app}]",
+    );
+    // A scenario may not have `DEBUG`, but a program may send it.
+    workspace.write(
+        "app",
+        "#!/bin/bash\nexec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT\n\
+        echo GET k >&3; read <&3; cat request >&3; cat <&3; true",
+    );
+    std::fs::set_permissions(
+        workspace.path().join("app"),
+        PermissionsExt::from_mode(0o755),
+    )
+    .unwrap();
+    let crash_with = |command: &str| workspace.write("request", &format!("{command}\r\n"));
+    let sweep = "sweep s/s.yaml --seeds 0..2 --program app=./app";
+    let check = "check --scenarios s --seeds-per-scenario 1 --program app=./app";
+    crash_with("DEBUG ASSERT");
+    let first = workspace.json(sweep, &server);
+    assert_eq!(
+        first["real_servers"]["crashes"]["debug.c: 1 == 2"]["runs"], 2,
+        "{first}"
+    );
+    workspace.write("first.json", &first.to_string());
+    workspace.text(&format!("{check} --bless"), &server);
+    let since = format!("{sweep} --since first.json --exit-zero-on-findings=known");
+    for (command, is_same) in [("DEBUG ASSERT", true), ("DEBUG SEGFAULT", false)] {
+        crash_with(command);
+        assert_eq!(workspace.run(&since, &server).status.success(), is_same);
+        let text = workspace.text(check, &server);
+        assert_eq!(text.contains("debugCommand"), !is_same, "{text}");
     }
 }

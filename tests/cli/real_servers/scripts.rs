@@ -331,3 +331,19 @@ fn a_hook_fails_over_only_if_its_sentinel_outlives_it() {
         );
     }
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn pods_that_choose_themselves_are_explained_without_a_guess() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "pods.yaml",
+        include_str!("../explanations/pods-choose-themselves.yaml"),
+    );
+    export(&workspace, "pods.yaml --drill all-pods-restart");
+    let report = workspace
+        .json("run s.json --scripts pods", &server("9.1.0"))
+        .to_string();
+    assert_has(&report, &["No Sentinel answered the start scripts"]);
+    assert!(!report.contains("wrong guess"), "{report}");
+}
