@@ -27,6 +27,7 @@ mod runs;
 mod safety;
 mod scripts;
 mod serve;
+mod stored;
 mod threads;
 
 use std::path::{Path, PathBuf};

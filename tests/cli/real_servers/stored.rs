@@ -1,0 +1,26 @@
+//! The files of releases that only real servers can open.
+
+use super::{Workspace, findings, server};
+
+const RELEASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/releases/03f6ffe");
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn released_seeds_of_servers_and_programs_pass() {
+    for program in ["", " --program app=false"] {
+        let arguments = format!("check --scenarios {RELEASE}/real-seeds{program}");
+        let entry = &Workspace::new().json(&arguments, &server("9.1.0"))["items"][0];
+        assert_eq!(
+            [&entry["kind"], &entry["outcome"]],
+            ["regression", "passed"]
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_released_folder_of_scripts_runs() {
+    let arguments = format!("run {RELEASE}/exported/drill.json --scripts {RELEASE}/exported/pods");
+    let report = Workspace::new().json(&arguments, &server("9.1.0"));
+    assert!(findings(&report).contains(&"two-primaries"), "{report}");
+}
