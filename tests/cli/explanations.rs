@@ -220,3 +220,21 @@ fn a_comparison_names_a_higher_load_as_a_cost() {
         "{text}"
     );
 }
+
+#[test]
+fn running_the_scripts_does_not_excuse_a_loopback_bind() {
+    let lab = Lab::empty();
+    let pods = include_str!("explanations/pods-choose-themselves.yaml");
+    lab.write(
+        "pods.yaml",
+        &pods.replace(
+            "redis-server --replica",
+            "redis-server --bind 127.0.0.1 --replica",
+        ),
+    );
+    let ended = lab.shell("rebound init pods.yaml --out drill.json > log; cat drill.json");
+    let drill: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
+    let mut unknowns = drill["unknowns"].as_array().unwrap().iter();
+    let bind = unknowns.find(|unknown| unknown["text"].to_string().contains("`bind`"));
+    assert_eq!(bind.expect(&ended.stdout)["script"], Value::Null);
+}

@@ -34,6 +34,9 @@ pub struct KnownProblem {
     pub text: String,
     /// The same with its place, for the report.
     pub warning: String,
+    /// Whether it concerns the choice of the primary. A run with the start scripts repeats that
+    /// choice, whereas it replaces settings such as `bind`.
+    pub is_about_topology: bool,
 }
 
 /// An entry of a scenario's `unknowns`.
@@ -136,6 +139,15 @@ impl ImportNotes {
         let text = text.into();
         self.problems.push(KnownProblem {
             warning: text.clone(),
+            is_about_topology: false,
+            text,
+        });
+    }
+
+    pub fn topology_problem(&mut self, text: String) {
+        self.problems.push(KnownProblem {
+            warning: text.clone(),
+            is_about_topology: true,
             text,
         });
     }
@@ -144,6 +156,7 @@ impl ImportNotes {
         let text = text.into();
         self.problems.push(KnownProblem {
             warning: format!("{place}: {text}"),
+            is_about_topology: false,
             text,
         });
     }

@@ -53,7 +53,7 @@ pub(crate) struct RegressionEntry {
     verdict: Verdict,
     /// The checks that have a finding, in alphabetical order.
     pub findings: Vec<CheckId>,
-    /// The assertions or functions at which servers are expected to crash. Without any, each crash fits.
+    /// The assertions or functions at which servers are expected to crash. If empty, any crash matches.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub crashes: BTreeSet<String>,
     /// The expected amount of the symptom for which an audit saved the scenario.
@@ -171,8 +171,8 @@ impl RegressionEntry {
             pinned.agrees_with(&PinnedSymptom::measure(&pinned.name, plan, run))
         };
         let outcome = self.regression().judge(run);
-        let recurs = |site: &String| FindingIdentity::of_crash(site).find(run).is_some();
-        if !self.symptom.iter().all(agrees) || !self.crashes.iter().all(recurs) {
+        let crashes = FindingIdentity::crash_sites(&run.findings);
+        if !self.symptom.iter().all(agrees) || !crashes_agree(&self.crashes, &crashes) {
             CheckOutcome::Failed
         } else if outcome == CheckOutcome::Drifted && self.has_real_software() {
             CheckOutcome::Passed
@@ -245,6 +245,43 @@ impl RegressionEntry {
             },
             model: Some(run.model.clone()),
             ..self.clone()
+        }
+    }
+}
+
+/// Returns whether every expected crash has occurred, and no other. Entries of earlier releases name
+/// no sites.
+fn crashes_agree(expected: &BTreeSet<String>, found: &BTreeSet<String>) -> bool {
+    let is_among = |site: &str, others: &BTreeSet<String>| {
+        let crash = FindingIdentity::of_crash(site);
+        others
+            .iter()
+            .any(|other| crash.matches(&FindingIdentity::of_crash(other)))
+    };
+    expected.is_empty()
+        || (expected.iter().all(|site| is_among(site, found))
+            && found.iter().all(|site| is_among(site, expected)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expected_crash_does_not_hide_another() {
+        let sites = |names: &str| names.split_whitespace().map(str::to_owned).collect();
+        for (expected, found, agree) in [
+            ("dbAdd", "dbAdd", true),
+            ("dbAdd", "dbAdd call", false),
+            ("dbAdd call", "dbAdd", false),
+            ("dbAdd", "unknown", true),
+            ("", "call", true),
+        ] {
+            assert_eq!(
+                crashes_agree(&sites(expected), &sites(found)),
+                agree,
+                "{expected}; {found}"
+            );
         }
     }
 }

@@ -13,7 +13,7 @@ use super::obstacle::{
     ClientActivity, HoldReason, LookupProblem, PathProblem, StaleTarget, Staleness, StayReason,
     WrongAdvice,
 };
-use super::view::{AbleServers, ClientView, ContactOutcome};
+use super::view::{AvailableServers, ClientView, ContactOutcome};
 use crate::state::recording::OpenCommand;
 use crate::state::{ClientKnowledge, DeploymentState, RoleLogEntry, RoleTransition};
 
@@ -23,12 +23,12 @@ impl ClientView<'_> {
     pub(super) fn find_obstacle(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         command: &OpenCommand,
         length: Duration,
     ) -> Obstacle {
         let address = match command.wait_reason {
-            WaitReason::Primary => return self.discovery_obstacle(state, able),
+            WaitReason::Primary => return self.discovery_obstacle(state, available),
             WaitReason::Topology => return Delay(ClientActivity::FetchingSlotMap),
             WaitReason::Redirect { .. } => return Delay(ClientActivity::RedirectBackoff),
             WaitReason::Reply(to)
@@ -39,7 +39,7 @@ impl ClientView<'_> {
             | WaitReason::Redial { to, .. } => to,
         };
         let target = self.target_node(state, address, command);
-        if target.is_some_and(|node| able.nodes.contains(&node))
+        if target.is_some_and(|node| available.nodes.contains(&node))
             && let Some(obstacle) = self.dns_obstacle(state, address, command)
         {
             return obstacle;
@@ -47,7 +47,7 @@ impl ClientView<'_> {
         let reads_replicas =
             self.policy.is_some_and(|policy| policy.readonly) && command.kind == ReadOrWrite::Read;
         match target {
-            Some(node) if able.nodes.contains(&node) => {
+            Some(node) if available.nodes.contains(&node) => {
                 self.at_server(state, node, command, length)
             }
             Some(node)
@@ -59,7 +59,7 @@ impl ClientView<'_> {
                     Obstacle::Servers,
                 )
             }
-            Some(_) | None => self.misrouted_obstacle(state, able, address, command, length),
+            Some(_) | None => self.misrouted_obstacle(state, available, address, command, length),
         }
     }
 
@@ -128,14 +128,18 @@ impl ClientView<'_> {
     pub(super) fn unless_misled(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         otherwise: Obstacle,
     ) -> Obstacle {
-        (self.wrong_advice(state, able))
+        (self.wrong_advice(state, available))
             .map_or(otherwise, |advice| Stale(Staleness::Misled(advice)))
     }
 
-    fn wrong_advice(&self, state: &DeploymentState, able: &AbleServers<'_>) -> Option<WrongAdvice> {
+    fn wrong_advice(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> Option<WrongAdvice> {
         let (id, reply) = self.knowledge(state)?.advice?;
         let sentinel = &state.sentinels[usize::from(id.0)];
         let named = sentinel.monitored.filter(|_| sentinel.is_running)?;
@@ -146,7 +150,7 @@ impl ClientView<'_> {
             }
             is_reported_down &= down;
         }
-        if able.nodes.contains(&named) {
+        if available.nodes.contains(&named) {
             let mut all = state.running_sentinels();
             let alone = all.any(|(_, other)| !other.sdown_nodes.contains(&named));
             let refusal = state.refusal_by(state.plan.node_host(named));
@@ -163,7 +167,11 @@ impl ClientView<'_> {
         }
     }
 
-    fn discovery_obstacle(&self, state: &DeploymentState, able: &AbleServers<'_>) -> Obstacle {
+    fn discovery_obstacle(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> Obstacle {
         if self.policy.is_none_or(|policy| policy.sentinel.is_none()) {
             return Stale(Staleness::Searching);
         }
@@ -176,7 +184,7 @@ impl ClientView<'_> {
             _ if self.is_stalled => Delay(ClientActivity::SentinelBackoff),
             _ => Delay(ClientActivity::AskingSentinels),
         };
-        self.unless_misled(state, able, obstacle)
+        self.unless_misled(state, available, obstacle)
     }
 
     pub(super) fn lacks_timeout(&self) -> bool {
@@ -239,7 +247,7 @@ impl ClientView<'_> {
     fn misrouted_obstacle(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         address: Addr,
         command: &OpenCommand,
         length: Duration,
@@ -252,9 +260,9 @@ impl ClientView<'_> {
         let old = host.map_or(StaleTarget::Vacant(address), StaleTarget::Host);
         let is_silent = target.is_none_or(|node| state.is_silent(self.requests.from, node, since));
         // The client has had no occasion to choose a node since the right one is there.
-        let is_trapped = is_silent && since < able.since;
+        let is_trapped = is_silent && since < available.since;
         let answering = target.filter(|node| !is_silent && state.is_running(*node));
-        let is_brief = since + length <= since.max(able.since) + self.latency;
+        let is_brief = since + length <= since.max(available.since) + self.latency;
         match (answering, command.wait_reason) {
             (_, WaitReason::Connection(_)) if is_trapped => Stale(Staleness::DiallingSilent(old)),
             (_, WaitReason::Reply(_) | WaitReason::Element(_)) if is_trapped => {
@@ -269,7 +277,7 @@ impl ClientView<'_> {
             // Until it is connected, the client cannot learn that the node is the wrong one.
             (Some(node), WaitReason::Connection(_)) => (self.lookup_obstacle(state, address))
                 .unwrap_or_else(|| self.at_server(state, node, command, length)),
-            _ => self.stale_obstacle(state, able, old, None),
+            _ => self.stale_obstacle(state, available, old, None),
         }
     }
 
@@ -292,7 +300,7 @@ impl ClientView<'_> {
     pub(super) fn stale_obstacle(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         old: StaleTarget,
         evidence: Option<(AttemptFailure, FailureCount)>,
     ) -> Obstacle {
@@ -301,7 +309,7 @@ impl ClientView<'_> {
             StaleTarget::Vacant(_) => None,
         };
         let is_rejected = matches!(evidence, Some((AttemptFailure::Rejected(..), _)));
-        let reason = self.stay_reason(state, able, node);
+        let reason = self.stay_reason(state, available, node);
         // Only an error can have told the client of the demotion.
         let reason = reason.filter(|reason| is_rejected || *reason != StayReason::IgnoresDemotion);
         Stale(Staleness::Stays {
@@ -314,17 +322,17 @@ impl ClientView<'_> {
     fn stay_reason(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         old: Option<NodeId>,
     ) -> Option<StayReason> {
         let is_replica =
             old.is_some_and(|node| state.is_running(node) && state.node(node).is.primary.is_some());
         let known = self.knowledge(state);
-        if let Some(advice) = self.wrong_advice(state, able) {
+        if let Some(advice) = self.wrong_advice(state, available) {
             return Some(StayReason::Misled(advice));
         }
         if let Some(policy) = self.policy.filter(|_| state.plan.cluster.is_some()) {
-            if known.and_then(|known| known.slot_map_at) > Some(able.since) {
+            if known.and_then(|known| known.slot_map_at) > Some(available.since) {
                 return Some(StayReason::UselessSlotMap);
             }
             let ignored = self
@@ -351,7 +359,7 @@ impl ClientView<'_> {
         let redial = redials.find(|(_, period)| period.contains(&self.now));
         Some(match (&self.policy?.sentinel, redial) {
             (Some(sentinel), _) if sentinel.on_switch.is_none() => StayReason::IgnoresSwitches,
-            (Some(_), _) if announced.is_none_or(|node| !able.nodes.contains(&node)) => {
+            (Some(_), _) if announced.is_none_or(|node| !available.nodes.contains(&node)) => {
                 StayReason::SwitchNotReceived
             }
             (Some(_), Some((host, period))) => {
@@ -359,7 +367,7 @@ impl ClientView<'_> {
             }
             (Some(_), None) => StayReason::SwitchNotApplied,
             (None, _) if is_replica => StayReason::IgnoresDemotion,
-            (None, _) if state.node(able.nodes[0]).promoted_at > Time::ZERO => {
+            (None, _) if state.node(available.nodes[0]).promoted_at > Time::ZERO => {
                 StayReason::NoDiscovery
             }
             (None, _) => return None,

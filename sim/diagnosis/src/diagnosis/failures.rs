@@ -10,7 +10,7 @@ use rebound_server::valkey::{ErrorKind, NodeId, Reply};
 use super::attempts::{AttemptFailure, FailedAttempt, ReplyWait};
 use super::obstacle::Obstacle::{self, Delay, Stale, Unreachable};
 use super::obstacle::{ClientActivity, PathProblem, StaleTarget, Staleness, StayReason};
-use super::view::{AbleServers, ClientView, ContactOutcome};
+use super::view::{AvailableServers, ClientView, ContactOutcome};
 use crate::state::DeploymentState;
 
 /// Returns the code of an error reply. The trace does not have that of an unknown error.
@@ -66,10 +66,10 @@ impl<'a> ClientView<'a> {
     pub(super) fn standing_failure(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         now: Time,
     ) -> Option<&'a AttemptFailure> {
-        let changed_at = able.since.max(state.routing_changed_at);
+        let changed_at = available.since.max(state.routing_changed_at);
         let [last, next] = self.failures_around(now);
         let is_current = |attempt: &&FailedAttempt| {
             let hosts = attempt.failure.hosts(&state.plan).into_iter();
@@ -89,7 +89,7 @@ impl<'a> ClientView<'a> {
     pub(super) fn failure_obstacle(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         failure: &AttemptFailure,
     ) -> Obstacle {
         let total = self.attempts.counts[failure];
@@ -99,7 +99,7 @@ impl<'a> ClientView<'a> {
         let [host] = failure.hosts(&state.plan)[..] else {
             return self.unless_misled(
                 state,
-                able,
+                available,
                 Delay(ClientActivity::FailingUnsent(total.all)),
             );
         };
@@ -113,7 +113,7 @@ impl<'a> ClientView<'a> {
         let able_node = state
             .plan
             .node_at(host)
-            .filter(|id| able.nodes.contains(id));
+            .filter(|id| available.nodes.contains(id));
         let has_moved = |id: NodeId| {
             state.node(id).moved_to.is_some() && !state.node(id).has_fault(FaultKind::Refuse)
         };
@@ -144,7 +144,7 @@ impl<'a> ClientView<'a> {
             (_, None) => {
                 // A modelled client's wait for a silent node has the same explanation.
                 let evidence = evidence.filter(|_| !failure.is_silence() || self.policy.is_none());
-                self.stale_obstacle(state, able, old, evidence)
+                self.stale_obstacle(state, available, old, evidence)
             }
         }
     }
@@ -184,19 +184,19 @@ impl<'a> ClientView<'a> {
     pub(super) fn reply_obstacle(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
         wait: &ReplyWait,
     ) -> Option<Obstacle> {
         let (from, to) = (self.requests.from, state.plan.node_at(wait.peer)?);
         let (old, lacks_timeout) = (StaleTarget::Host(wait.peer), self.lacks_timeout());
         let is_silent = state.is_silent(from, to, wait.since);
-        Some(match (able.nodes.contains(&to), is_silent) {
+        Some(match (available.nodes.contains(&to), is_silent) {
             (false, true) => Stale(Staleness::AwaitingSilent { old, lacks_timeout }),
             (false, false) => self.held_obstacle(state, to),
             (true, true) => Unreachable(PathProblem::Retransmitting { to, lacks_timeout }),
             _ if wait.is_blocking => return None,
             _ if state.is_slow(from, to) => Unreachable(PathProblem::Slow(to)),
-            _ if wait.until <= able.since + self.latency => Delay(ClientActivity::Sending(to)),
+            _ if wait.until <= available.since + self.latency => Delay(ClientActivity::Sending(to)),
             _ => self.late_reply_obstacle(state, to),
         })
     }
@@ -205,7 +205,7 @@ impl<'a> ClientView<'a> {
     pub(super) fn preparation_obstacle(
         &self,
         state: &DeploymentState,
-        able: &AbleServers<'_>,
+        available: &AvailableServers<'_>,
     ) -> Option<Obstacle> {
         if let Some(obstacle) = self
             .last_lookup
@@ -218,7 +218,7 @@ impl<'a> ClientView<'a> {
         let obstacle = match step {
             ContactOutcome::Pending => Unreachable(PathProblem::Unanswered(peer)),
             ContactOutcome::Refused => Unreachable(PathProblem::LastRefused(peer)),
-            ContactOutcome::Answered(at, _) if at < able.since => return None,
+            ContactOutcome::Answered(at, _) if at < available.since => return None,
             ContactOutcome::Answered(_, Reply::Redirect(_)) => {
                 Delay(ClientActivity::RedirectBackoff)
             }
@@ -227,6 +227,6 @@ impl<'a> ClientView<'a> {
             }
             ContactOutcome::Answered(..) => Delay(ClientActivity::OnlyHandshakes),
         };
-        Some(self.unless_misled(state, able, obstacle))
+        Some(self.unless_misled(state, available, obstacle))
     }
 }

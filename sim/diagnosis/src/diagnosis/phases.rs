@@ -10,7 +10,7 @@ use rebound_server::valkey::NodeId;
 
 use super::attempts::{AttemptFailure, Attempts, ReplyWait};
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
-use super::view::{AbleServers, ClientView};
+use super::view::{AvailableServers, ClientView};
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
 use crate::state::traffic::TrafficEvent;
 
@@ -203,18 +203,18 @@ fn obstacle_segments(
         let obstacle = match &servers {
             Err(obstacle) => Some(Obstacle::Servers(obstacle.clone())),
             Ok(nodes) => {
-                let able = AbleServers {
+                let available = AvailableServers {
                     nodes,
                     since: able_since,
                 };
-                is_served = now < outage.since && client.could_be_served(state, &able);
+                is_served = now < outage.since && client.could_be_served(state, &available);
                 if client.policy.is_some() {
                     let command = representative_command(client.open, outage.kind, shard);
                     let wait = command
                         .map(|command| (command, wait_length(changes, command, outage.until)));
-                    modelled_obstacle(&client, state, &able, now, wait)
+                    modelled_obstacle(&client, state, &available, now, wait)
                 } else {
-                    external_obstacle(&client, state, &able, now, waits)
+                    external_obstacle(&client, state, &available, now, waits)
                 }
             }
         };
@@ -235,12 +235,12 @@ fn obstacle_segments(
 fn modelled_obstacle(
     client: &ClientView<'_>,
     state: &DeploymentState,
-    able: &AbleServers<'_>,
+    available: &AvailableServers<'_>,
     now: Time,
     wait: Option<(&OpenCommand, Duration)>,
 ) -> Option<Obstacle> {
-    let failure = client.standing_failure(state, able, now);
-    let charge = |failure| client.failure_obstacle(state, able, failure);
+    let failure = client.standing_failure(state, available, now);
+    let charge = |failure| client.failure_obstacle(state, available, failure);
     let Some((command, length)) = wait else {
         return failure.map(charge).or_else(|| client.pause_obstacle());
     };
@@ -255,7 +255,7 @@ fn modelled_obstacle(
             && (is_backoff || (length <= client.latency && fails_again))
     });
     Some(failure.map_or_else(
-        || client.find_obstacle(state, able, command, length),
+        || client.find_obstacle(state, available, command, length),
         charge,
     ))
 }
@@ -264,22 +264,26 @@ fn modelled_obstacle(
 fn external_obstacle(
     client: &ClientView<'_>,
     state: &DeploymentState,
-    able: &AbleServers<'_>,
+    available: &AvailableServers<'_>,
     now: Time,
     waits: &[ReplyWait],
 ) -> Option<Obstacle> {
     let begun = waits.iter().take_while(|wait| wait.since <= now);
     let mut current = begun.filter(|wait| now < wait.until);
     current
-        .find_map(|wait| client.reply_obstacle(state, able, wait))
+        .find_map(|wait| client.reply_obstacle(state, available, wait))
         .or_else(|| {
-            Some(client.failure_obstacle(state, able, client.standing_failure(state, able, now)?))
+            Some(client.failure_obstacle(
+                state,
+                available,
+                client.standing_failure(state, available, now)?,
+            ))
         })
         .or_else(|| {
             (!client.is_stalled && (client.last_contact.is_some() || !client.peers.is_empty()))
                 .then_some(Obstacle::Delay(ClientActivity::ConnectingOrSending))
         })
-        .or_else(|| client.preparation_obstacle(state, able))
+        .or_else(|| client.preparation_obstacle(state, available))
         .or_else(|| client.pause_obstacle())
 }
 

@@ -1,4 +1,4 @@
-//! Finds the node that can serve a shard's requests, or the reason why there is none.
+//! Finds a shard's available primaries, or the cause of its outage.
 
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
@@ -12,7 +12,7 @@ use crate::state::{DeploymentState, FailureFlag, ProcessState};
 /// The reason why a node, or a whole shard, cannot serve a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ServerObstacle {
-    /// A primary that another node could replace has a stage.
+    /// The node does not answer. For a primary, the last field is the progress of its failover.
     Unavailable(NodeId, NodeCondition, Option<FailoverStage>),
     ClusterDown(NodeId, ClusterDownReason),
     Paused(NodeId, WritePause),
@@ -22,7 +22,8 @@ pub(crate) enum ServerObstacle {
     ReplicationCycle(Vec<NodeId>),
     /// The last primary is a replica of this address.
     Demoted(NodeId, Addr),
-    EmptyShard,
+    /// The shard has no available primary, and the trace does not show why.
+    Unknown,
 }
 
 /// The reason why a node does not answer.
@@ -68,15 +69,15 @@ impl DeploymentState {
     /// Returns the primaries that can serve `requests`, the newest first.
     ///
     /// # Errors
-    /// The obstacle, if there is none.
+    /// If no primary is available. The error is the cause of the outage.
     pub(super) fn servers_of(&self, requests: Requests) -> Result<Vec<NodeId>, ServerObstacle> {
         let primaries = self.primaries(requests.shard);
-        let able = primaries.iter().copied();
-        let able: Vec<NodeId> = able
+        let available = primaries.iter().copied();
+        let available: Vec<NodeId> = available
             .filter(|node| self.obstacle_at(*node, requests).is_none())
             .collect();
-        if !able.is_empty() {
-            return Ok(able);
+        if !available.is_empty() {
+            return Ok(available);
         }
         // A dead node that was replaced long ago still calls itself a primary.
         let newest = self.shard_members(requests.shard);
@@ -203,7 +204,7 @@ impl DeploymentState {
         match last.and_then(|(id, node)| Some((id, node.is.primary?))) {
             _ if !cycle.is_empty() => ServerObstacle::ReplicationCycle(cycle),
             Some((id, primary)) => ServerObstacle::Demoted(id, primary),
-            None => ServerObstacle::EmptyShard,
+            None => ServerObstacle::Unknown,
         }
     }
 }

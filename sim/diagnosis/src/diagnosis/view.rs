@@ -55,10 +55,10 @@ pub(super) struct ClientView<'a> {
 }
 
 /// The nodes that can serve the client.
-pub(super) struct AbleServers<'a> {
+pub(super) struct AvailableServers<'a> {
     /// The newest primary is first.
     pub(super) nodes: &'a [NodeId],
-    /// The time since which that one has been able to.
+    /// The time since which the newest primary has been available.
     pub(super) since: Time,
 }
 
@@ -95,13 +95,17 @@ impl<'a> ClientView<'a> {
     }
 
     /// Returns whether the node that has last served the client would serve or redirect it now.
-    pub(super) fn could_be_served(&self, state: &DeploymentState, able: &AbleServers<'_>) -> bool {
+    pub(super) fn could_be_served(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> bool {
         let needs_primary =
             self.requests.kind == ReadOrWrite::Write && state.plan.cluster.is_none();
         self.last_server
             .and_then(|host| state.plan.node_at(host))
             .is_none_or(|node| {
-                able.nodes.contains(&node)
+                available.nodes.contains(&node)
                     || (!needs_primary && state.obstacle_at(node, self.requests).is_none())
             })
     }

@@ -242,7 +242,7 @@ impl Wording<'_> {
             }),
             IgnoresSwitches => clause!(": this client does not listen for +switch-master")
                 .governed_by("sentinel.on_switch"),
-            SwitchNotReceived => clause!(": no +switch-master had reached it"),
+            SwitchNotReceived => clause!(": no +switch-master to the new primary had reached it"),
             SwitchNotApplied => {
                 clause!(", and had not acted on a +switch-master").governed_by("sentinel.on_switch")
             }

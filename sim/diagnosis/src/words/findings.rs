@@ -105,7 +105,9 @@ impl Wording<'_> {
                 owner.since
             ),
             Unknown(ref nearby) => match self.role_changes(nearby) {
-                Some(changes) => format!("The cause is unknown. Before the last one, {changes}"),
+                Some(changes) => {
+                    format!("The cause is unknown. Before the last redirect, {changes}")
+                }
                 None => "The cause is unknown. No node had changed its role".to_owned(),
             },
         }

@@ -36,7 +36,7 @@ impl Wording<'_> {
                 self.node(id),
                 names.listener(primary)
             )),
-            EmptyShard => no_primary("the shard had no nodes".to_owned()),
+            Unknown => no_primary("no primary was available, for an unknown reason".to_owned()),
         }
     }
 

@@ -105,11 +105,11 @@ pub fn build(
 }
 
 /// Turns the problems into unknowns, because some settings are a guess. A run that executes the start
-/// scripts needs no guess about them.
+/// scripts needs no guess about the topology.
 fn doubt_problems(is_about_scripts: bool, notes: &mut ImportNotes) {
     for problem in std::mem::take(&mut notes.problems) {
         let text = format!("{} This may follow from a wrong guess.", problem.warning);
-        if is_about_scripts {
+        if is_about_scripts && problem.is_about_topology {
             notes.unknown_in_script("start", text);
         } else {
             notes.unknown(text);

@@ -38,7 +38,12 @@ pub(super) fn site(report: &[String]) -> Option<String> {
     }
     // The report has the stacks of idle threads too, and marks the crashed one with an asterisk.
     let crashed = report.iter().position(|line| line.ends_with(" *"));
-    innermost_functions(&report[crashed.unwrap_or(0)..])
+    let stack = crashed.map_or(report, |heading| {
+        // The heading of the next thread begins with its ID.
+        let mut stacks = report[heading + 1..].split(|line| line.starts_with(char::is_numeric));
+        stacks.next().unwrap_or_default()
+    });
+    innermost_functions(stack)
         .find(|name| !name.starts_with('_') && !REPORTERS.contains(name))
         .map(str::to_owned)
 }
@@ -114,6 +119,7 @@ mod tests {
             site("Guru Meditation: Bad type 7 #db.c:9").unwrap(),
             "panic: Bad type"
         );
+        assert_eq!(site("6 server *\ns(+0x1)\n7 bio\ns(bioJobs+0x1)"), None);
         let threads = "7 bio\ns(bioJobs+0x1)\n6 server *\ns(_serverPanic+0x1)\ns(dbAdd+0x2)";
         assert_eq!(site(threads).unwrap(), "dbAdd");
         assert_eq!(site("crashed by signal: 11\ns(+0x1)"), None);

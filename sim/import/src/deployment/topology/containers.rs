@@ -242,13 +242,13 @@ pub fn nodes(
         .last()
         .unwrap_or(start);
     if targets > 1 {
-        notes.problem(format!(
+        notes.topology_problem(format!(
             "The Sentinels monitor different servers. Give every `sentinel monitor` the address \
              of {}.",
             names[primary]
         ));
     } else if monitored.is_some_and(|it| it != primary) {
-        notes.problem(format!(
+        notes.topology_problem(format!(
             "The Sentinels monitor the replica {}. Give `sentinel monitor` the address of {}.",
             names[start], names[primary]
         ));
