@@ -301,6 +301,12 @@ impl<M: Copy> Network<M> {
         });
     }
 
+    /// Returns whether a path has a connection, or an attempt at one.
+    #[doc(hidden)]
+    pub fn is_path_in_use(&self, from: HostId, to: HostId) -> bool {
+        self.paths.path(self.paths.index(from, to)).oldest_conn != NONE
+    }
+
     /// Drops the kernel state at `side` as its host goes down. The path must be cut already.
     fn forget<E: Copy + From<NetEvent>>(
         &mut self,

@@ -8,8 +8,8 @@ use super::target_holds::RedirectHoldState;
 use super::{EventLoopTurn, HostClock, PrimaryLinkId, Server};
 use crate::valkey::pause::PauseTable;
 use crate::valkey::{
-    Addr, AddressBook, Config, DatasetOrigin, DroppedWrites, Epoch, InjectedDefect, NodeId,
-    Persistence, ReplId, WriteLossCause,
+    Addr, AddressBook, BaseVersion, Config, DatasetOrigin, DroppedWrites, Epoch, InjectedDefect,
+    NodeId, Persistence, ReplId, WriteLossCause,
 };
 use rebound_engine::Duration;
 use rebound_net::HostId;
@@ -68,6 +68,7 @@ impl Server {
     pub fn reset(&mut self, root: NodeId) {
         self.data.clear();
         self.disk.rdb.data.clear();
+        (self.disk.rdb.version, self.disk.aof.base_version) = (None, None);
         self.disk.rdb.replid = ReplId::new(root, 0);
         self.disk.rdb.offset = INITIAL_OFFSET;
         self.disk.rdb.redirect_epoch = Epoch::FIRST;
@@ -179,6 +180,19 @@ impl Server {
         *extra_turn_time = Duration::ZERO;
     }
 
+    /// Returns the RDB version of the file from which a restart would load, if `version` exits
+    /// because it cannot (`rdbLoadRioWithLoadingCtx`, 8.1.1, rdb.c).
+    #[doc(hidden)]
+    pub fn unloadable_rdb_version(&self, version: BaseVersion) -> Option<u8> {
+        let disk = &self.disk;
+        let stored = if disk.config.appendonly {
+            disk.aof.base_version
+        } else {
+            disk.rdb.version
+        };
+        stored.filter(|stored| !version.loads_rdb_version(*stored))
+    }
+
     /// Starts the process. It loads the data on disk and takes the role in the configuration file.
     /// A replica connects to its primary in the first `replicationCron`. The role is traced once
     /// the data are loaded.
@@ -204,6 +218,12 @@ impl Server {
             ServerStartMode::Now => turn.config.clone_from(&self.disk.config),
         }
         self.clear_volatile_state();
+        if turn.config.appendonly {
+            self.disk
+                .aof
+                .base_version
+                .get_or_insert(turn.behaviour.base.rdb_version());
+        }
         self.pause = PauseTable::of(&turn.behaviour.redis);
         self.saves = PersistenceState::new(turn.now);
         self.value_size = turn.config.value_size;

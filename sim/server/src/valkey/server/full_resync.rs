@@ -133,7 +133,7 @@ impl Server {
             self.suspend_append_only_file(turn.config);
             self.replace_data(turn.snapshots.get(snapshot), offset, turn);
             self.replid = replid;
-            self.persist_resync(from_file);
+            self.persist_resync(from_file, turn);
         }
     }
 

@@ -19,6 +19,8 @@ pub(super) struct RdbFile {
     pub(super) offset: u64,
     /// Saved beside the replication ID (`rdbSaveInfoAuxFields`).
     pub(super) redirect_epoch: Epoch,
+    /// The RDB version of the file, or `None` if no file has been written.
+    pub(super) version: Option<u8>,
 }
 
 /// An append-only file, as the datasets that loading it would give. It has no replication ID.
@@ -30,6 +32,8 @@ pub(super) struct AppendOnlyFile {
     pub(super) synced: Dataset,
     /// The time of the oldest write that is not on the disk.
     pub(super) unsynced_since: Option<Time>,
+    /// The RDB version of its base file, or `None` if there is none.
+    pub(super) base_version: Option<u8>,
 }
 
 /// A `BGSAVE` whose child process is still writing.
@@ -93,8 +97,9 @@ impl PersistenceState {
 
 impl Server {
     /// `rdbSave`. It replaces a `BGSAVE` that is in progress.
-    pub(super) fn save(&mut self) {
+    pub(super) fn save(&mut self, turn: &EventLoopTurn<'_>) {
         let file = &mut self.disk.rdb;
+        file.version = Some(turn.behaviour.base.rdb_version());
         file.data.copy_from(&self.data);
         file.replid = self.replid;
         file.offset = self.offset;
@@ -108,7 +113,7 @@ impl Server {
     pub(super) fn reset_rdb_file(&mut self, turn: &EventLoopTurn<'_>) {
         self.cancel_snapshot();
         if has_save_points(turn.config) {
-            self.save();
+            self.save(turn);
             self.saves.saved_changes = self.saves.changes;
             self.saves.last_save = turn.now;
         }
@@ -123,6 +128,7 @@ impl Server {
                 replid: self.replid,
                 offset: self.offset,
                 redirect_epoch: self.redirect_epoch,
+                version: Some(turn.behaviour.base.rdb_version()),
             },
             changes: self.saves.changes,
         }));
@@ -192,10 +198,10 @@ impl Server {
 
     /// Updates the files after a full resync (`readSyncBulkPayload`, 8.0.1, replication.c:2161).
     /// A snapshot that was loaded from the socket leaves the old RDB file in place.
-    pub(super) fn persist_resync(&mut self, from_file: bool) {
+    pub(super) fn persist_resync(&mut self, from_file: bool, turn: &EventLoopTurn<'_>) {
         self.saves.child = None;
         if from_file {
-            self.save();
+            self.save(turn);
         } else {
             self.saves.changes += 1;
         }
@@ -277,6 +283,7 @@ impl Server {
         match config.persistence {
             Persistence::None => {
                 self.disk.rdb.data.clear();
+                (self.disk.rdb.version, self.disk.aof.base_version) = (None, None);
                 self.disk.rdb.replid = self.new_replid();
                 self.disk.rdb.offset = 0;
                 self.disk.rdb.redirect_epoch = Epoch::FIRST;

@@ -172,7 +172,7 @@ impl Server {
             self.hand_over_on_shutdown(turn);
         }
         if !how.nosave && self.loading.is_none() && (how.save || has_save_points(turn.config)) {
-            self.save();
+            self.save(turn);
         }
         self.complete_rewrite();
         self.suspend_append_only_file(turn.config);
