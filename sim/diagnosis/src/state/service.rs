@@ -1,0 +1,470 @@
+//! The history that answers one question: could a correct client have been served at this time?
+//!
+//! A correct client knows only what the deployment tells it: the address that it was given, the DNS
+//! record, the answer of any Sentinel that it can reach, or the slot map.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use rebound_client::ClientId;
+use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
+use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::{ActionTarget, Plan};
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::{
+    Addr, ClusterHealth, Command, CommandKind, FailoverState, NodeId, ProcessEvent, Reply,
+    ServerEvent,
+};
+use smallvec::{SmallVec, smallvec};
+
+use super::{DeploymentState, ProcessState};
+use crate::events::{Annotation, Event, FaultKind, Record};
+
+/// The time that a correct client may take to act on a change. It covers one backoff and one
+/// refresh of the topology: the default backoff of ioredis, for example, grows to two seconds.
+pub const REACTION_TIME: Duration = Duration::secs(2);
+
+/// The nodes that can serve a command.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Route {
+    /// The primary of the shard that this node has formed.
+    Shard(NodeId),
+    /// Any node of a cluster.
+    AnyNode,
+    /// One primary, but the run does not show which. It counts as available only if all are.
+    UnknownShard,
+}
+
+/// The service that a command needs.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Demand {
+    pub client: ClientId,
+    pub route: Route,
+    pub writes: bool,
+}
+
+impl Demand {
+    /// Describes a command. `shard` is the first owner of its slot, if that is known.
+    pub fn new(client: ClientId, kind: CommandKind, shard: Option<NodeId>) -> Demand {
+        use CommandKind::{PSubscribe, Ping, Publish, Subscribe};
+        let route = if matches!(kind, Subscribe | PSubscribe | Publish | Ping) {
+            Route::AnyNode
+        } else {
+            shard.map_or(Route::UnknownShard, Route::Shard)
+        };
+        let writes = ReadOrWrite::of(kind) == ReadOrWrite::Write;
+        Demand {
+            client,
+            route,
+            writes,
+        }
+    }
+}
+
+/// The successive values of one variable. It has its default before the first.
+#[derive(Clone, Default)]
+struct History<T>(Vec<(Time, T)>);
+
+impl<T: Copy + Default + PartialEq> History<T> {
+    fn entry_at(&self, time: Time) -> (Time, T) {
+        let known = self.0.partition_point(|(since, _)| *since <= time);
+        self.0[..known].last().copied().unwrap_or_default()
+    }
+
+    fn at(&self, time: Time) -> T {
+        self.entry_at(time).1
+    }
+
+    fn set(&mut self, now: Time, value: T, changes: &mut BTreeSet<Time>) {
+        if self.at(now) != value {
+            self.0.push((now, value));
+            changes.insert(now);
+        }
+    }
+}
+
+/// A list that seldom allocates, because every failed command needs several.
+pub(crate) type InlineList<T> = SmallVec<[T; 8]>;
+
+/// The part of a node's state that decides whether it serves.
+#[derive(Copy, Clone, Default, PartialEq)]
+struct NodeService {
+    answers: bool,
+    is_cluster_down: bool,
+    pauses_writes: bool,
+    /// The time of its promotion, if it is a primary or was one when it died.
+    primary_since: Option<Time>,
+    lacks_slots: bool,
+    has_moved: bool,
+    shard: usize,
+}
+
+/// The part of a Sentinel's state that clients see.
+#[derive(Copy, Clone, Default, PartialEq)]
+struct SentinelService {
+    answers: bool,
+    /// The primary that all its replies name, unless it considers that node down.
+    recommends: Option<NodeId>,
+}
+
+/// The service of a deployment from the start of a run to its latest record.
+pub struct ServiceHistory {
+    pub(crate) state: DeploymentState,
+    nodes: Vec<History<NodeService>>,
+    /// By shard: the nodes that have ever been in it.
+    members: BTreeMap<usize, BTreeSet<NodeId>>,
+    sentinels: Vec<History<SentinelService>>,
+    names: BTreeMap<Addr, History<Option<NodeId>>>,
+    /// The number of faults on each path from a client.
+    path_faults: BTreeMap<(HostId, HostId), History<u32>>,
+    /// The end of each [interruption](Self::interrupt), by its host and its start. None overlap.
+    interruptions: BTreeMap<(HostId, Time), Time>,
+    /// Every time at which one of the above changes.
+    changes: BTreeSet<Time>,
+    moves_slots: bool,
+    /// The time at which the last fault of a server began or ended.
+    pub last_fault_at: Time,
+    /// True once a node has died, or the operator has assigned a role.
+    pub(crate) has_imposed_roles: bool,
+}
+
+impl ServiceHistory {
+    pub fn new(plan: &Arc<Plan>) -> ServiceHistory {
+        let mut history = ServiceHistory {
+            state: DeploymentState::new(plan, plan.behaviour),
+            nodes: vec![History::default(); plan.nodes.len()],
+            members: BTreeMap::new(),
+            sentinels: vec![History::default(); plan.sentinels().count()],
+            names: BTreeMap::new(),
+            path_faults: BTreeMap::new(),
+            interruptions: BTreeMap::new(),
+            changes: BTreeSet::new(),
+            moves_slots: plan.cluster.is_some()
+                && (plan.moves_slots() || !plan.real.commands.is_empty()),
+            last_fault_at: Time::ZERO,
+            has_imposed_roles: false,
+        };
+        for id in plan.sentinels() {
+            history.update_sentinel(Time::ZERO, id);
+        }
+        for (node, time) in plan.visit.iter().flat_map(|clients| clients.refusals()) {
+            history.interrupt(plan.node_host(*node), *time..*time);
+        }
+        for index in 0..plan.names.len() {
+            history.update_name(Time::ZERO, Addr((plan.nodes.len() + index) as u16));
+        }
+        history
+    }
+
+    /// Applies a record of a node, a Sentinel or a fault.
+    #[inline(never)]
+    pub fn observe(&mut self, record: &Record) {
+        let now = record.at;
+        match record.event {
+            Event::Net(_) | Event::Client(..) | Event::Node(_, ServerEvent::Gate { .. }) => {}
+            Event::Fault { kind, from, to, .. } if from != to => {
+                if self.state.plan.client_at(from).is_none() {
+                    self.last_fault_at = now;
+                } else if kind != FaultKind::Reset {
+                    let faults = self.path_faults.entry((from, to)).or_default();
+                    let change = if kind == FaultKind::Healed { -1 } else { 1 };
+                    faults.set(
+                        now,
+                        faults.at(now).saturating_add_signed(change),
+                        &mut self.changes,
+                    );
+                }
+            }
+            Event::Fault { kind, from, .. } => {
+                self.state.observe(record);
+                self.last_fault_at = now;
+                self.has_imposed_roles |= matches!(kind, FaultKind::Crash | FaultKind::HostDown);
+                if let Some(id) = self.state.plan.node_at(from) {
+                    self.update_node(now, id);
+                }
+            }
+            Event::Node(id, event) => {
+                self.state.observe(record);
+                self.update_node(now, id);
+                if let ServerEvent::Process(ProcessEvent::ReachedBy { name }) = event {
+                    self.update_name(now, name);
+                } else if let ServerEvent::Operator {
+                    command,
+                    reply: Reply::Ok,
+                    ..
+                } = event
+                {
+                    self.on_operator_command(now, id, command);
+                }
+            }
+            Event::Sentinel { by, what, .. } => {
+                self.state.observe(record);
+                self.update_sentinel(now, by);
+                if what.is_process_event() {
+                    self.last_fault_at = now;
+                }
+            }
+        }
+    }
+
+    pub fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
+        if let Annotation::Lookup(name, answer) = annotation {
+            let is_current = |found: &Addr| self.state.resolve(*found) == self.state.resolve(*name);
+            let useless_for = match answer {
+                None => REACTION_TIME,
+                Some(answer) if answer.addresses.iter().any(is_current) => return,
+                Some(answer) => answer.latency + answer.ttl,
+            };
+            self.interrupt(host, now..now + useless_for);
+        } else if matches!(
+            annotation,
+            Annotation::Monitors(_) | Annotation::WaitsToShutDown
+        ) {
+            self.state.annotate(now, host, annotation);
+            match self.state.plan.node_at(host) {
+                Some(id) => self.update_node(now, id),
+                None => self
+                    .state
+                    .plan
+                    .sentinels()
+                    .for_each(|id| self.update_sentinel(now, id)),
+            }
+        }
+    }
+
+    /// Records evidence that a node would not serve, or that a client was misdirected. Such a
+    /// state shows only in replies, so it is taken to last between two that are close together.
+    pub fn interrupt(&mut self, host: HostId, period: Range<Time>) {
+        let (mut since, mut until) = (period.start, period.end + Duration(1));
+        while let Some((&key, &end)) = self
+            .interruptions
+            .range((host, Time::ZERO)..=(host, until + REACTION_TIME))
+            .next_back()
+            && since <= end + REACTION_TIME
+        {
+            self.interruptions.remove(&key);
+            (since, until) = (since.min(key.1), until.max(end));
+        }
+        self.interruptions.insert((host, since), until);
+    }
+
+    fn on_operator_command(&mut self, now: Time, id: NodeId, command: CommandKind) {
+        self.has_imposed_roles |= command == CommandKind::ReplicaOf;
+        if command != CommandKind::ClientPause {
+            return;
+        }
+        // The trace has neither the length of a pause nor an event at its end.
+        let plan = Arc::clone(&self.state.plan);
+        let own = plan
+            .actions()
+            .filter(|action| action.target() == ActionTarget::Node(id));
+        for command in own.flat_map(|action| action.commands()) {
+            if let Command::ClientPause(_, millis) = *command {
+                self.interrupt(
+                    plan.node_host(id),
+                    now..now + Duration::millis(millis.into()),
+                );
+            }
+        }
+    }
+
+    fn update_node(&mut self, now: Time, id: NodeId) {
+        let node = self.state.node(id);
+        let service = NodeService {
+            answers: node.process() == ProcessState::Running && node.faults.is_empty(),
+            is_cluster_down: node.membership.health != ClusterHealth::Ok,
+            pauses_writes: node.failover != FailoverState::NoFailover
+                || node.manual_failover()
+                || node.shuts_down,
+            primary_since: node.is.primary.is_none().then_some(node.promoted_at),
+            lacks_slots: node.membership.is_empty,
+            has_moved: node.moved_to.is_some(),
+            shard: node.shard,
+        };
+        self.members.entry(node.shard).or_default().insert(id);
+        self.nodes[usize::from(id.0)].set(now, service, &mut self.changes);
+    }
+
+    fn update_sentinel(&mut self, now: Time, id: SentinelId) {
+        let sentinel = &self.state.sentinels[usize::from(id.0)];
+        let is_usable = |node: &NodeId| {
+            sentinel.monitored == Some(*node) && !sentinel.sdown_nodes.contains(node)
+        };
+        let service = SentinelService {
+            answers: sentinel.is_running && sentinel.primary.is_some(),
+            recommends: sentinel
+                .primary
+                .filter(is_usable)
+                .and_then(|node| self.state.plan.addresses.node(Addr(node.0))),
+        };
+        self.sentinels[usize::from(id.0)].set(now, service, &mut self.changes);
+    }
+
+    fn update_name(&mut self, now: Time, name: Addr) {
+        // A name with several targets may lead any client to a wrong one.
+        let target = self
+            .state
+            .name_target(name)
+            .filter(|target| target.nodes.len() == 1);
+        self.names.entry(name).or_default().set(
+            now,
+            target.map(|target| target.nodes[0]),
+            &mut self.changes,
+        );
+    }
+
+    /// Returns the address that each running Sentinel names now, and the time of its last change.
+    pub fn sentinel_answers(&self) -> impl Iterator<Item = (SentinelId, NodeId, Time)> {
+        self.state.running_sentinels().filter_map(|(id, sentinel)| {
+            let (since, _) = self.sentinels[usize::from(id.0)].entry_at(Time::NEVER);
+            Some((id, sentinel.primary?, since))
+        })
+    }
+
+    fn node(&self, id: NodeId, time: Time) -> NodeService {
+        self.nodes[usize::from(id.0)].at(time)
+    }
+
+    fn is_interrupted(&self, host: HostId, time: Time) -> bool {
+        let mut begun = self.interruptions.range((host, Time::ZERO)..=(host, time));
+        begun.next_back().is_some_and(|(_, until)| time < *until)
+    }
+
+    fn reaches(&self, client: ClientId, host: HostId, time: Time) -> bool {
+        let faults = self
+            .path_faults
+            .get(&(self.state.plan.client_host(client), host));
+        faults.is_none_or(|faults| faults.at(time) == 0)
+    }
+
+    /// Returns whether a node answers a client promptly, with anything.
+    pub(crate) fn answers(&self, client: ClientId, id: NodeId, time: Time) -> bool {
+        self.node(id, time).answers && self.reaches(client, self.state.plan.node_host(id), time)
+    }
+
+    fn serves_as_primary(&self, demand: Demand, id: NodeId, time: Time) -> bool {
+        let node = self.node(id, time);
+        node.primary_since.is_some()
+            && self.answers(demand.client, id, time)
+            && !node.is_cluster_down
+            && !(demand.writes && node.pauses_writes)
+            && !self.is_interrupted(self.state.plan.node_host(id), time)
+    }
+
+    fn newest_primary(&self, shard: usize, time: Time) -> Option<NodeId> {
+        let members = self
+            .members
+            .get(&shard)?
+            .iter()
+            .map(|id| (*id, self.node(*id, time)));
+        let primaries =
+            members.filter(|(_, node)| node.shard == shard && node.primary_since.is_some());
+        Some(
+            primaries
+                .max_by_key(|(_, node)| (node.primary_since, node.answers))?
+                .0,
+        )
+    }
+
+    /// Returns the node to which a deployment without a cluster directs a client.
+    fn advertised_primary(&self, client: ClientId, time: Time) -> Option<NodeId> {
+        let plan = &self.state.plan;
+        let address = plan.groups[plan.group_of(client.0).0].start[0];
+        if let Some(name) = self.names.get(&address) {
+            return name.at(time);
+        }
+        if plan.sentinel.is_some() {
+            let mut answers = plan
+                .sentinels()
+                .zip(&self.sentinels)
+                .filter_map(|(id, sentinel)| {
+                    let sentinel = sentinel.at(time);
+                    (sentinel.answers && self.reaches(client, plan.sentinel_host(id), time))
+                        .then_some(sentinel.recommends)
+                });
+            let first = answers.next()?;
+            return first.filter(|_| answers.all(|other| other == first));
+        }
+        let id = plan.addresses.node(address)?;
+        let node = self.node(id, time);
+        if node.has_moved && plan.dns().record_at(address).is_none() {
+            None
+        } else if node.primary_since.is_some() {
+            Some(id)
+        } else {
+            // A replica names its primary, in `REDIRECT` or in the reply to `ROLE`.
+            self.newest_primary(0, time)
+                .filter(|_| self.answers(client, id, time))
+        }
+    }
+
+    /// Returns the nodes at which a correct client could be served. There may be none.
+    pub(crate) fn servers(&self, demand: Demand, time: Time) -> InlineList<NodeId> {
+        let plan = &self.state.plan;
+        let needed = match demand.route {
+            _ if self.is_interrupted(plan.client_host(demand.client), time) => InlineList::new(),
+            _ if plan.cluster.is_none() => smallvec![self.advertised_primary(demand.client, time)],
+            Route::AnyNode => {
+                return plan
+                    .buses()
+                    .filter(|id| self.answers(demand.client, *id, time))
+                    .collect();
+            }
+            Route::Shard(id) if !self.moves_slots => {
+                smallvec![self.newest_primary(plan.shard_of(id), time)]
+            }
+            Route::Shard(_) | Route::UnknownShard => {
+                let exists = |shard: &&usize| {
+                    self.members[shard]
+                        .iter()
+                        .any(|id| self.node(*id, time).shard == **shard)
+                };
+                (self.members.keys().filter(exists))
+                    .map(|shard| self.newest_primary(*shard, time))
+                    .filter(|primary| primary.is_none_or(|id| !self.node(id, time).lacks_slots))
+                    .collect()
+            }
+        };
+        let serving = needed
+            .into_iter()
+            .map(|primary| primary.filter(|id| self.serves_as_primary(demand, *id, time)));
+        serving.collect::<Option<_>>().unwrap_or_default()
+    }
+
+    /// Splits a period into spans with the same [`servers`](Self::servers). There is at least one.
+    pub(crate) fn spans(
+        &self,
+        demand: Demand,
+        period: Range<Time>,
+    ) -> InlineList<(Range<Time>, InlineList<NodeId>)> {
+        let (plan, period) = (&self.state.plan, period.start..period.end.max(period.start));
+        let own = plan.client_host(demand.client);
+        let of_nodes = self
+            .interruptions
+            .range(..(HostId(plan.servers()), Time::ZERO));
+        let interruptions = of_nodes.chain(
+            self.interruptions
+                .range((own, Time::ZERO)..(own, Time::NEVER)),
+        );
+        let bounds = interruptions.flat_map(|((_, since), until)| [*since, *until]);
+        let mut times = InlineList::from_iter(bounds.filter(|time| period.contains(time)));
+        times.extend(self.changes.range(period.clone()));
+        times.sort_unstable();
+        let (mut spans, mut since, mut servers) = (
+            InlineList::new(),
+            period.start,
+            self.servers(demand, period.start),
+        );
+        for time in times {
+            let next = self.servers(demand, time);
+            if next != servers {
+                spans.push((since..time, servers));
+                (since, servers) = (time, next);
+            }
+        }
+        spans.push((since..period.end, servers));
+        spans
+    }
+}
