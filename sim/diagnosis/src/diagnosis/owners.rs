@@ -1,0 +1,358 @@
+//! The owner of a finding or of a part of an outage.
+//!
+//! Most follow from one question: could a correct client have been served then? If it could, the
+//! client is responsible. If not, the scenario is, unless the deployment never recovers.
+
+use std::ops::Range;
+
+use rebound_client::ClientId;
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{Cause, CheckClass, CheckId, Owner};
+use rebound_server::valkey::{CommandKind, NodeId};
+
+use super::findings::RedirectLoopDiagnosis;
+use super::obstacle::{Obstacle, PathProblem};
+use super::redirects::LegReason;
+use super::servers::ServerObstacle;
+pub use crate::events::FailureKind;
+use crate::state::service::{Demand, InlineList, REACTION_TIME, Route, ServiceHistory};
+
+/// The time that an election may take once a failure has been detected.
+pub const ELECTION_TIME: Duration = Duration::secs(5);
+
+/// The time in which Sentinel demotes a returning primary: one `INFO` period, and four periods of
+/// hello messages (`sentinelRefreshInstanceInfo`, 9.1, sentinel.c).
+pub const DEMOTION_TIME: Duration = Duration::secs(18);
+
+/// A command or a call that its client did not get served.
+#[derive(Clone, Debug)]
+pub struct UnservedRequest {
+    pub demand: Demand,
+    pub period: Range<Time>,
+    pub kind: FailureKind,
+    /// The node at which it failed or waited, if it got as far as one.
+    pub node: Option<NodeId>,
+}
+
+/// Returns the owner of a finding whose cause alone decides that.
+pub fn owner_of_cause(cause: Cause) -> Owner {
+    use Cause::*;
+    let check = cause.check();
+    if matches!(cause, EffectAgain | LostPop | NeverExecuted | ByClient) {
+        Owner::Client
+    } else if matches!(
+        cause,
+        NoEffect
+            | Requests
+            | FromReplica
+            | FromPrimary
+            | ToDeadNode
+            | ToReplica
+            | BothTaken
+            | WonAndTaken
+    ) {
+        Owner::Scenario
+    } else if check.is_inconclusive() || matches!(cause, Unseen | FromNode | NoOrder) {
+        Owner::Unknown
+    } else if check.description().class != CheckClass::Clients
+        || matches!(cause, ByServer | ToNobody | NoPrimaryYet)
+        // The world names the owner of a client program's failure, so this is a server's script.
+        || check == CheckId::ProgramFailed
+    {
+        Owner::Servers
+    } else {
+        Owner::Unknown
+    }
+}
+
+fn length(period: &Range<Time>) -> Duration {
+    period.end.since(period.start)
+}
+
+impl ServiceHistory {
+    /// Returns the nodes that could serve throughout a period, if those never changed.
+    fn steady_servers(&self, demand: Demand, period: Range<Time>) -> Option<InlineList<NodeId>> {
+        let mut spans = self.spans(demand, period);
+        let (_, servers) = spans.pop()?;
+        (spans.is_empty() && !servers.is_empty()).then_some(servers)
+    }
+
+    /// Returns whether the scenario does nothing that could keep a node from answering a client.
+    fn is_calm(&self, client: ClientId) -> bool {
+        let (state, plan) = (&self.state, &self.state.plan);
+        plan.actions().next().is_none()
+            && !plan.has_operator_program()
+            && self.last_fault_at == Time::ZERO
+            && state
+                .nodes()
+                .all(|(id, _)| !state.is_lossy(plan.client_host(client), id))
+    }
+
+    fn is_at_right_node(&self, request: &UnservedRequest) -> bool {
+        request.node.is_some_and(|node| {
+            self.servers(request.demand, request.period.end)
+                .contains(&node)
+        })
+    }
+
+    /// Returns whether another node could have served a request for longer than `allowed`.
+    fn could_have_moved(&self, request: &UnservedRequest, allowed: Duration) -> bool {
+        length(&request.period) > allowed
+            && self
+                .spans(request.demand, request.period.clone())
+                .into_iter()
+                .any(|(span, servers)| {
+                    length(&span) > allowed
+                        && !servers.is_empty()
+                        && request.node.is_none_or(|node| !servers.contains(&node))
+                })
+    }
+
+    /// Returns the owner of an error. A client may learn of a change only by failing, so `noticed`
+    /// keeps the time of its first failure since the last change.
+    pub fn owner_of_error(&self, request: &UnservedRequest, noticed: &mut Option<Time>) -> Owner {
+        let (demand, Range { start, end }) = (request.demand, request.period.clone());
+        let earlier = noticed.filter(|at| self.steady_servers(demand, *at..end).is_some());
+        let noticed = *noticed.insert(earlier.unwrap_or(end));
+        let patience = self.state.plan.checks.stuck_client.within;
+        match request.kind {
+            FailureKind::Unanswered if self.could_have_moved(request, patience) => Owner::Client,
+            _ if self
+                .steady_servers(demand, start..end + Duration(1))
+                .is_none() =>
+            {
+                Owner::Scenario
+            }
+            FailureKind::Unrecognized => Owner::Unknown,
+            FailureKind::Redirected => Owner::Client,
+            _ if self.is_calm(demand.client) => Owner::Client,
+            FailureKind::Unanswered if self.is_at_right_node(request) => Owner::Scenario,
+            _ if start > noticed + REACTION_TIME => Owner::Client,
+            FailureKind::Refused | FailureKind::Rejected | FailureKind::Unanswered => {
+                Owner::Scenario
+            }
+        }
+    }
+
+    /// Returns the owner of a period in which a client was not served at all.
+    pub fn owner_of_wait(&self, request: &UnservedRequest, has_ended: bool) -> Owner {
+        let (demand, plan) = (request.demand, &self.state.plan);
+        let spans = self.spans(demand, request.period.clone());
+        let (last, servers) = &spans[spans.len() - 1];
+        let served = spans.iter().filter(|(_, servers)| !servers.is_empty());
+        let longest = served.map(|(span, _)| length(span)).max();
+        let is_ignored = request.kind == FailureKind::Unanswered && self.is_at_right_node(request);
+        let is_lossy = |node| self.state.is_lossy(plan.client_host(demand.client), node);
+        if longest.is_some() && request.kind == FailureKind::Unrecognized {
+            Owner::Unknown
+        } else if is_ignored && request.node.is_some_and(is_lossy) {
+            Owner::Scenario
+        } else if is_ignored && spans.len() == 1 {
+            // The client asked the right node, and no known fault kept that from answering.
+            Owner::Unknown
+        } else if longest.is_some_and(|time| {
+            time > REACTION_TIME || (spans.len() == 1 && self.is_calm(demand.client))
+        }) {
+            Owner::Client
+        } else if servers.is_empty() && !has_ended {
+            self.owner_of_gap(demand, last.clone())
+        } else if has_ended {
+            Owner::Scenario
+        } else {
+            // The client ended before it had to have recovered.
+            Owner::Unknown
+        }
+    }
+
+    /// Returns the owner of the messages that a subscriber has missed throughout a period.
+    pub fn owner_of_missed_messages(&self, request: &UnservedRequest) -> Owner {
+        // Only a health check reveals a silent node, and those are seconds apart.
+        let is_silent = |node| !self.answers(request.demand.client, node, request.period.end);
+        let allowed = match request.node {
+            Some(node) if is_silent(node) => self.state.plan.checks.stuck_client.within,
+            Some(_) | None => REACTION_TIME,
+        };
+        if self.could_have_moved(request, allowed) {
+            Owner::Client
+        } else {
+            Owner::Scenario
+        }
+    }
+
+    /// Returns the owner of a lost write that `node` acknowledged at `time`.
+    pub fn owner_of_lost_write(
+        &self,
+        cause: Cause,
+        client: Option<ClientId>,
+        node: Option<NodeId>,
+        time: Time,
+    ) -> Owner {
+        let since = Time(time.0.saturating_sub(REACTION_TIME.0));
+        // Only Sentinel announces a switch while the old primary still accepts writes.
+        let ignored_switch = |(client, node)| {
+            let demand = Demand::new(client, CommandKind::Set, None);
+            self.state.plan.sentinel.is_some()
+                && self.answers(client, node, since)
+                && self
+                    .steady_servers(demand, since..time)
+                    .is_some_and(|servers| !servers.contains(&node))
+        };
+        if client.zip(node).is_some_and(ignored_switch) {
+            Owner::Client
+        } else if cause == Cause::OtherShard {
+            self.owner_of_slot_maps()
+        } else if cause == Cause::Unseen {
+            Owner::Unknown
+        } else {
+            Owner::Scenario
+        }
+    }
+
+    /// Returns the owner of a redirect chain. `is_mishandled` says that the client did not go where
+    /// a redirect led, or went there without `ASKING`.
+    pub fn owner_of_chain(
+        &self,
+        why: &RedirectLoopDiagnosis<'_>,
+        demand: Demand,
+        period: Range<Time>,
+        is_mishandled: bool,
+    ) -> Owner {
+        use RedirectLoopDiagnosis::*;
+        match why {
+            HandOver(..) | OwnName(_, None) => Owner::Servers,
+            DeadTarget(..) | Repeated(_, Some(_)) | LateNews(..) => Owner::Scenario,
+            Repeated([hop, ..], _) if self.state.resolve(hop.to) == Some(hop.from) => {
+                Owner::Servers
+            }
+            _ if is_mishandled && self.steady_servers(demand, period).is_some() => Owner::Client,
+            MutualReplicas(..) => self.owner_of_roles(),
+            OwnersDisagree(..) | SlotMigration(.., Some(_)) => self.owner_of_slot_maps(),
+            OwnName(..) | Repeated(..) | RoleChanges(_) | ReplicaChain | SlotMigration(..)
+            | SetSlot(_) | SlotMoved(..) => Owner::Scenario,
+            Unknown(_) => Owner::Unknown,
+        }
+    }
+
+    /// Returns the owner of nodes' disagreement about a slot. `SETSLOT` tells one node at a time.
+    fn owner_of_slot_maps(&self) -> Owner {
+        let mut commands = self.state.plan.operators_commands();
+        if commands.any(|command| command.kind() == CommandKind::ClusterSetSlot) {
+            Owner::Scenario
+        } else {
+            Owner::Servers
+        }
+    }
+
+    /// Returns the owner of wrong roles that nothing in the deployment is there to correct.
+    fn owner_of_roles(&self) -> Owner {
+        if self.has_imposed_roles {
+            Owner::Scenario
+        } else {
+            Owner::Servers
+        }
+    }
+
+    /// Returns the owner of a bad state of a shard that lasts until the end of the run. Once a
+    /// deployment has detected the state, it may take `repair_time` to correct it.
+    pub fn owner_of_final_state(
+        &self,
+        shard: Option<usize>,
+        period: Range<Time>,
+        repair_time: Duration,
+    ) -> Owner {
+        let plan = &self.state.plan;
+        let detection_time = match (&plan.sentinel, &plan.cluster) {
+            (Some(sentinel), _) => sentinel.config.down_after,
+            (None, Some(_)) => plan.nodes[0].config.cluster_node_timeout,
+            (None, None) => return self.owner_of_roles(),
+        };
+        let mut members = self
+            .state
+            .nodes()
+            .filter(|(_, node)| shard.is_none_or(|shard| shard == node.shard));
+        let is_overdue = period.end > period.start + detection_time + repair_time;
+        if is_overdue && members.any(|(id, _)| self.state.is_running(id)) {
+            Owner::Servers
+        } else {
+            Owner::Scenario
+        }
+    }
+
+    /// Returns the owner of a period in which no client could have been served.
+    fn owner_of_gap(&self, demand: Demand, period: Range<Time>) -> Owner {
+        let later = self.spans(demand, period.end..Time::NEVER);
+        if later.iter().any(|(_, servers)| !servers.is_empty()) {
+            return Owner::Scenario;
+        }
+        let shard = match demand.route {
+            Route::Shard(node) => Some(self.state.plan.shard_of(node)),
+            Route::AnyNode | Route::UnknownShard => None,
+        };
+        self.owner_of_final_state(shard, period, ELECTION_TIME)
+    }
+
+    /// Splits an outage into the spans in which a client could have been served, and the others.
+    pub(super) fn owners_over(
+        &self,
+        demand: Demand,
+        period: Range<Time>,
+        has_ended: bool,
+    ) -> Vec<(Range<Time>, Owner)> {
+        let spans = self.spans(demand, period).into_iter();
+        Vec::from_iter(
+            spans.map(|(span, servers)| match (servers.is_empty(), has_ended) {
+                (false, _) => (span, Owner::Client),
+                (true, true) => (span, Owner::Scenario),
+                (true, false) => (span.clone(), self.owner_of_gap(demand, span)),
+            }),
+        )
+    }
+
+    /// Refines the owner of a span with the obstacle that the client's traffic shows. The trace
+    /// lacks the text of an error that the model does not have, so `other_errors` classifies those.
+    pub(super) fn owner_of_phase(
+        &self,
+        demand: Demand,
+        obstacle: &Obstacle,
+        of_span: Owner,
+        other_errors: Option<FailureKind>,
+    ) -> Owner {
+        let is_cluster = self.state.plan.cluster.is_some();
+        match obstacle {
+            Obstacle::Loop(_, legs)
+                if legs
+                    .iter()
+                    .any(|leg| leg.reason == LegReason::WithoutAsking) =>
+            {
+                Owner::Client
+            }
+            Obstacle::Loop(..) if is_cluster => self.owner_of_slot_maps(),
+            Obstacle::Servers(ServerObstacle::ReplicationCycle(_))
+                if of_span == Owner::Scenario =>
+            {
+                self.owner_of_roles()
+            }
+            _ if of_span != Owner::Client => of_span,
+            Obstacle::Servers(_) if is_cluster && demand.route == Route::AnyNode => Owner::Client,
+            Obstacle::Servers(_)
+            | Obstacle::Lookup(..)
+            | Obstacle::Unreachable(
+                PathProblem::Slow(_) | PathProblem::LossyDial(_) | PathProblem::LossyReply(_),
+            ) => Owner::Scenario,
+            Obstacle::Unknown(..) => Owner::Unknown,
+            Obstacle::Rejected(failure, _) => match failure
+                .kind()
+                .filter(|kind| *kind != FailureKind::Unrecognized)
+                .or(other_errors)
+            {
+                Some(FailureKind::Refused) => Owner::Scenario,
+                Some(FailureKind::Rejected) => Owner::Client,
+                _ => Owner::Unknown,
+            },
+            Obstacle::Loop(..)
+            | Obstacle::Stale(_)
+            | Obstacle::Unreachable(_)
+            | Obstacle::Delay(_) => Owner::Client,
+        }
+    }
+}
