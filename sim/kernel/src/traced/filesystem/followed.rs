@@ -1,0 +1,71 @@
+//! Follows one file as `tail -f` does, so that each of its lines has a virtual time.
+
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+
+use crate::traced::{TracedKernel, TracedOutput};
+
+/// The progress through the followed file.
+#[derive(Default)]
+pub(in crate::traced) struct FollowedFile {
+    path: PathBuf,
+    /// The end of the last line that has been reported.
+    offset: u64,
+    /// The process that has written since then.
+    writer: Option<u32>,
+}
+
+impl TracedKernel {
+    /// Reports the lines that are appended to a virtual path, as [`TracedOutput::Appended`].
+    pub fn follow_file(&mut self, path: &Path) {
+        path.clone_into(&mut self.followed.path);
+    }
+
+    /// Notes a write that Linux is about to execute.
+    pub(super) fn before_write(&mut self, path: &Path) {
+        if path == self.followed.path {
+            self.report_appended_lines();
+            self.followed.writer = Some(self.current_pid);
+        }
+    }
+
+    pub(in crate::traced) fn report_appended_lines(&mut self) {
+        let Some(process) = self.followed.writer.take() else {
+            return;
+        };
+        // A program may remove the file, which then has no new lines.
+        let added = self.read_followed_file().unwrap_or_default();
+        for line in added
+            .split_inclusive(|byte| *byte == b'\n')
+            .filter(|line| line.ends_with(b"\n"))
+        {
+            self.followed.offset += line.len() as u64;
+            self.output.push(TracedOutput::Appended {
+                process,
+                bytes: line.to_vec(),
+            });
+        }
+    }
+
+    /// Starts at the beginning again, if `path` is the followed file.
+    pub(super) fn before_truncation(&mut self, path: &Path) {
+        if path == self.followed.path {
+            self.report_appended_lines();
+            self.followed.offset = 0;
+        }
+    }
+
+    fn read_followed_file(&self) -> io::Result<Vec<u8>> {
+        let (located, mut added) = (
+            self.filesystem.locate(self.followed.path.clone()),
+            Vec::new(),
+        );
+        if located.metadata()?.is_file() {
+            let mut file = File::open(&located.real_path)?;
+            file.seek(SeekFrom::Start(self.followed.offset))?;
+            file.read_to_end(&mut added)?;
+        }
+        Ok(added)
+    }
+}

@@ -1,0 +1,332 @@
+//! Judges a program by the calls that it reports, which show what its library told the caller.
+//!
+//! A request belongs to the calls that were open when it was sent. If some of those name its key, it
+//! belongs only to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{CompactSort, Duration, Time};
+use rebound_sim::check::RawFinding;
+use rebound_sim::observed::{Demand, FailureKind, SurfacedError, UnservedRequest};
+use rebound_sim::results::{Cause, ReadOrWrite};
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::{HashSlot, NodeId};
+
+use super::commands::{ClientCommands, ObservedCommand};
+use super::outages::shard_of;
+use super::resends::MAX_RESEND_DELAY;
+use crate::observer::{AttemptId, ReportedCall, RequestAttempt};
+use crate::resp::Arg;
+
+/// The most open calls that one request is matched with, the latest first.
+const MAX_CANDIDATES: usize = 64;
+
+/// A call with the attempts that may be its own.
+struct MatchedCall<'a> {
+    call: &'a ReportedCall,
+    attempts: Vec<&'a RequestAttempt>,
+    /// Its last command or, if it has sent none, that of a call like it.
+    example: &'a ObservedCommand,
+    shard: Option<NodeId>,
+}
+
+/// The calls of one program.
+pub(super) struct CallJudge<'a> {
+    plan: &'a Plan,
+    all: &'a ClientCommands,
+    calls: Vec<MatchedCall<'a>>,
+    /// The served attempts whose callers never learned of a success.
+    pub unacknowledged: BTreeSet<AttemptId>,
+}
+
+impl<'a> CallJudge<'a> {
+    /// Returns `None` unless the program has sent commands, and reported calls as they happened.
+    pub(super) fn new(plan: &'a Plan, all: &'a ClientCommands, program: usize) -> Option<Self> {
+        let (facts, log) = (&all.facts, &all.facts.callers[program]);
+        let is_own = |attempt| all.connection_of(attempt).program == Some(program);
+        let first = all
+            .commands
+            .iter()
+            .find(|command| is_own(facts.attempt(command.first)))?;
+        if log.calls.is_empty() || log.is_buffered() {
+            return None;
+        }
+        let unmatched = |call| MatchedCall {
+            call,
+            attempts: Vec::new(),
+            example: first,
+            shard: None,
+        };
+        let mut judge = CallJudge {
+            plan,
+            all,
+            calls: log.calls.iter().map(unmatched).collect(),
+            unacknowledged: BTreeSet::new(),
+        };
+        // Texts are compared in the form in which the observer keeps them.
+        let keys = Vec::from_iter(
+            log.calls
+                .iter()
+                .map(|call| Some(Arg::new(call.key.as_ref()?).to_string())),
+        );
+        let (mut open, mut started, mut has_wire_keys) = (Vec::new(), 0, false);
+        for (id, attempt) in (0..)
+            .zip(&facts.attempts)
+            .filter(|(_, attempt)| is_own(attempt))
+        {
+            let Some(command) = all.command_of(id) else {
+                continue;
+            };
+            let due = log
+                .calls
+                .partition_point(|call| call.started <= attempt.begun);
+            open.extend(std::mem::replace(&mut started, due)..due);
+            open.retain(|index| attempt.begun < log.calls[*index].ended);
+            let key = facts.texts.key(attempt.request);
+            let names_key = |index: &usize| key.is_some() && keys[*index].as_deref() == key;
+            let is_named = open.iter().any(names_key);
+            has_wire_keys |= is_named;
+            let callers = open
+                .iter()
+                .rev()
+                .filter(|index| !is_named || names_key(index));
+            // A request for a key that no open call names may be that of another thread.
+            let may_own = |index: &&usize| is_named || !has_wire_keys || keys[**index].is_none();
+            let mut outcomes = callers
+                .clone()
+                .filter(may_own)
+                .map(|index| log.calls[*index].has_succeeded())
+                .peekable();
+            // A library may resend a request after its caller has given up.
+            let is_abandoned = judge.unacknowledged.contains(&command.first);
+            if (is_abandoned || outcomes.peek().is_some())
+                && !outcomes.any(|has_succeeded| has_succeeded)
+            {
+                judge.unacknowledged.insert(id);
+            }
+            for index in callers.take(MAX_CANDIDATES) {
+                let matched = &mut judge.calls[*index];
+                matched.attempts.push(attempt);
+                (matched.example, matched.shard) = (command, shard_of(plan, attempt));
+            }
+        }
+        judge.place_calls(has_wire_keys);
+        Some(judge)
+    }
+
+    /// Finds the shards that the calls' own keys show, and an example for each call that sent nothing.
+    fn place_calls(&mut self, has_wire_keys: bool) {
+        let mut latest = BTreeMap::new();
+        for matched in &mut self.calls {
+            // A framework may add a prefix to each key, and then the slot is another.
+            let key = matched.call.key.as_ref().filter(|_| has_wire_keys);
+            matched.shard = match (&self.plan.cluster, key) {
+                (None, _) => Some(NodeId(0)),
+                (Some(cluster), Some(key)) => cluster.initial_owner(HashSlot::of(key.as_bytes())),
+                (Some(_), None) => matched.shard,
+            };
+            let alike = (
+                matched.call.process,
+                matched.call.kind as usize,
+                matched.shard,
+            );
+            if matched.attempts.is_empty() {
+                matched.example = latest.get(&alike).copied().unwrap_or(matched.example);
+            }
+            latest.insert(alike, matched.example);
+        }
+        self.calls.compact_sort_by_key(|matched| matched.call.ended);
+    }
+
+    /// Returns whether a call of this kind was open at some time in a period.
+    pub(super) fn covers(&self, kind: ReadOrWrite, since: Time, until: Time) -> bool {
+        let mut calls = self.calls.iter().filter(|matched| !matched.is_wait());
+        calls.any(|MatchedCall { call, .. }| {
+            call.kind == kind && call.started <= until && since < call.ended
+        })
+    }
+
+    pub(super) fn errors(&self) -> impl Iterator<Item = SurfacedError> {
+        self.calls
+            .iter()
+            .filter(|matched| matched.call.error.is_some())
+            .map(|matched| {
+                let (call, command @ (client, _, kind)) =
+                    (matched.call, self.all.identify(matched.example));
+                let unserved = matched
+                    .attempts
+                    .iter()
+                    .copied()
+                    .rfind(|attempt| attempt.has_failed() || attempt.ended > call.ended);
+                let failed = unserved.filter(|attempt| attempt.ended <= call.ended);
+                // A pipeline fails as a whole if any of its shards does.
+                let shard = matched.shard.filter(|_| {
+                    matched
+                        .attempts
+                        .iter()
+                        .all(|attempt| shard_of(self.plan, attempt) == matched.shard)
+                });
+                let request = UnservedRequest {
+                    demand: Demand {
+                        writes: call.kind == ReadOrWrite::Write,
+                        ..Demand::new(client, kind, shard)
+                    },
+                    period: call.started..call.ended,
+                    kind: failed
+                        .and_then(|attempt| self.all.facts.failure_of(attempt))
+                        .unwrap_or(FailureKind::Unanswered),
+                    node: unserved.and_then(|attempt| self.all.connection_of(attempt).node),
+                };
+                let outcome = failed.and_then(|attempt| attempt.outcome.for_command());
+                SurfacedError {
+                    command,
+                    request,
+                    outcome,
+                    message: call.error.clone(),
+                }
+            })
+    }
+
+    fn undisturbed_calls(&self) -> impl Iterator<Item = &MatchedCall<'a>> {
+        let until = self.all.facts.servers.disturbed_at.unwrap_or(Time::NEVER);
+        self.calls
+            .iter()
+            .filter(move |matched| matched.call.ended < until && matched.call.has_succeeded())
+    }
+
+    /// Returns the outages, each with its stall if it never ended or nothing on the wire shows it.
+    pub(super) fn outages(&self) -> Vec<(ClientOutage, Option<ClientStall>)> {
+        let (all, mut found, mut ongoing) = (self.all, Vec::new(), BTreeMap::new());
+        // A call includes the program's own work, so its usual length is the measure of a slow one.
+        let prompt = self
+            .undisturbed_calls()
+            .filter(|matched| !matched.is_wait());
+        let usual = prompt
+            .map(|matched| matched.call.ended.since(matched.call.started))
+            .max()
+            .unwrap_or(Duration::ZERO);
+        for matched in &self.calls {
+            let (call, example) = (matched.call, all.facts.attempt(matched.example.last));
+            let exit = all
+                .facts
+                .next_exit(all.connection_of(example), call.started);
+            let end = call.ended.min(exit.unwrap_or(all.facts.now));
+            let exceeds = |time| !matched.is_wait() && end.since(call.started) > usual + time;
+            let scope = (all.owner_of(example), call.kind as usize, matched.shard);
+            if call.has_succeeded() {
+                let served_at = if matched.is_wait() {
+                    example.begun
+                } else {
+                    end
+                };
+                let failing = [scope, (scope.0, scope.1, None)].map(|scope| ongoing.remove(&scope));
+                let slow = exceeds(all.facts.healthy_latency(example.connection)).then_some((
+                    matched,
+                    call.started,
+                    end,
+                ));
+                let first = failing
+                    .into_iter()
+                    .chain([slow])
+                    .flatten()
+                    .min_by_key(|(_, since, _)| *since);
+                found.extend(first.map(|(first, since, _)| {
+                    self.describe(first, [since, served_at.max(since)], true)
+                }));
+            } else if call.error.is_some() || exceeds(MAX_RESEND_DELAY) {
+                let since = if matched.is_wait() { end } else { call.started };
+                let period = ongoing.entry(scope).or_insert((matched, since, end));
+                (period.1, period.2) = (since.min(period.1), end);
+            }
+        }
+        found.extend(
+            ongoing
+                .into_values()
+                .map(|(first, since, until)| self.describe(first, [since, until], false)),
+        );
+        found
+    }
+
+    fn describe(
+        &self,
+        first: &MatchedCall<'_>,
+        [since, until]: [Time; 2],
+        has_ended: bool,
+    ) -> (ClientOutage, Option<ClientStall>) {
+        let (command, length) = (self.all.identify(first.example), until.since(since));
+        let (reason, description) = match (&first.call.error, has_ended) {
+            (None, true) => (
+                StallReason::NoConnection,
+                format!("A call began at {since}, and took {length}."),
+            ),
+            (None, false) => (
+                StallReason::NeverRecovered,
+                format!("A call began at {since}, and had not returned after {length}."),
+            ),
+            (Some(error), _) => (
+                StallReason::NeverRecovered,
+                format!(
+                    "Calls failed from {since} on, the first with \"{error}\". None like it succeeded again."
+                ),
+            ),
+        };
+        let mut stall = ClientStall::new(reason, command, [since, until], description);
+        stall.has_ended = has_ended;
+        // A single failure of the last call says nothing about recovery.
+        let is_stall = first.call.error.is_none() || (!has_ended && until > first.call.ended);
+        (
+            ClientOutage::new(
+                command.0,
+                first.call.kind,
+                first.shard,
+                [since, until],
+                has_ended,
+            ),
+            is_stall.then_some(stall),
+        )
+    }
+
+    /// Returns a finding for each write that the program called successful, and no node executed.
+    pub(super) fn unexecuted_writes(&self) -> impl Iterator<Item = RawFinding> {
+        let is_write = |matched: &&MatchedCall<'_>| {
+            matched.call.kind == ReadOrWrite::Write && matched.call.has_succeeded()
+        };
+        let was_executed = |matched: &MatchedCall<'_>| {
+            matched
+                .attempts
+                .iter()
+                .any(|attempt| attempt.was_executed() || attempt.is_served())
+        };
+        // A program whose writes need no server in a healthy deployment buffers them on purpose.
+        let mut healthy = self.undisturbed_calls().filter(is_write).peekable();
+        let is_synchronous = healthy.peek().is_some() && healthy.all(was_executed);
+        let lost = self
+            .calls
+            .iter()
+            .filter(is_write)
+            .filter(move |matched| is_synchronous && !was_executed(matched));
+        lost.map(|MatchedCall { call, example, .. }| {
+            let why = format!(
+                "The program reported a write as successful at {}, but no node had executed it.",
+                call.ended
+            );
+            RawFinding::of_command(
+                Cause::NeverExecuted,
+                call.ended,
+                self.all.identify(example),
+                why,
+            )
+        })
+    }
+}
+
+impl MatchedCall<'_> {
+    /// Returns whether a healthy server may hold it.
+    fn is_wait(&self) -> bool {
+        self.attempts
+            .last()
+            .is_some_and(|attempt| attempt.is_wait())
+    }
+}

@@ -1,0 +1,98 @@
+//! Joins the two accounts of the service that clients got: the wire's, and their callers'.
+
+use std::collections::BTreeSet;
+
+use rebound_engine::Time;
+use rebound_sim::check::RawFinding;
+use rebound_sim::observed::{FailureKind, SurfacedError};
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::wire_evidence::ClientStall;
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::NodeId;
+
+use super::calls::CallJudge;
+use super::commands::ClientCommands;
+use super::{consumers, outages};
+use crate::observer::{AttemptId, AttemptOutcome};
+
+/// The conclusions about all real clients. Where a program reports its calls, those decide.
+#[derive(Default)]
+pub(super) struct ServiceFindings {
+    pub outages: Vec<ClientOutage>,
+    pub stalls: Vec<ClientStall>,
+    pub failed_calls: Vec<SurfacedError>,
+    pub unexecuted_writes: Vec<RawFinding>,
+    pub unacknowledged: BTreeSet<AttemptId>,
+    pub programs_with_calls: BTreeSet<usize>,
+}
+
+impl ServiceFindings {
+    pub(super) fn of(plan: &Plan, all: &ClientCommands) -> ServiceFindings {
+        let mut found = ServiceFindings::default();
+        // A stalled consumer comes first, because it explains the most.
+        (found.outages, found.stalls) = consumers::find_stalled(plan, all).into_iter().unzip();
+        let (mut wire_outages, mut wire_stalls) = outages::find(plan, all);
+        for program in 0..all.facts.callers.len() {
+            let Some(judge) = CallJudge::new(plan, all, program) else {
+                continue;
+            };
+            let is_covered = |client, kind, [since, until]: [Time; 2], has_ended| {
+                // A program that has stopped making calls is stuck all the same.
+                let since = if has_ended {
+                    since
+                } else {
+                    Time(since.0.midpoint(until.0))
+                };
+                all.program_of(client) == Some(program) && judge.covers(kind, since, until)
+            };
+            wire_outages.retain(|outage| {
+                !is_covered(
+                    outage.client,
+                    outage.kind,
+                    [outage.since, outage.until],
+                    outage.has_ended,
+                )
+            });
+            wire_stalls.retain(|stall| {
+                let (client, _, kind) = stall.command;
+                !is_covered(
+                    client,
+                    ReadOrWrite::of(kind),
+                    [stall.since, stall.until],
+                    stall.has_ended,
+                )
+            });
+            for (outage, stall) in judge.outages() {
+                found.outages.push(outage);
+                found.stalls.extend(stall);
+            }
+            found.failed_calls.extend(judge.errors());
+            found.unexecuted_writes.extend(judge.unexecuted_writes());
+            found.unacknowledged.extend(judge.unacknowledged);
+            found.programs_with_calls.insert(program);
+        }
+        found.outages.extend(wire_outages);
+        found.stalls.extend(wire_stalls);
+        found
+    }
+}
+
+/// Returns the times at which nodes were of no use to any client.
+pub(super) fn refusals(plan: &Plan, all: &ClientCommands) -> Vec<(NodeId, Time)> {
+    let facts = &all.facts;
+    let refusals = facts.attempts.iter().filter_map(|attempt| {
+        let connection = all.connection_of(attempt);
+        let node = if let AttemptOutcome::Redirected(index) = attempt.outcome {
+            // A node that redirects to itself hides the slot's owner.
+            outages::shard_of(plan, attempt)
+                .filter(|_| facts.redirects[index as usize].to == connection.server())
+        } else {
+            connection
+                .node
+                .filter(|_| facts.failure_of(attempt) == Some(FailureKind::Refused))
+        };
+        Some((node?, attempt.ended))
+    });
+    refusals.collect()
+}
