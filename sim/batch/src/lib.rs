@@ -65,6 +65,8 @@ pub use seeds::Seeds;
 pub use shard::Shard;
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
 pub use swarm::{FaultSearchOptions, swarm};
+#[doc(hidden)]
+pub use sweep::sweep_with_owners;
 pub use sweep::{SweepOptions, SweepProgress, SweepResult, sweep};
 
 #[doc(hidden)]

@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::results::SweepReport;
+use rebound_sim::results::{OwnerTally, SweepReport};
 use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
@@ -52,6 +52,9 @@ pub struct SweepFromCheckpoints {
     pub behaviour: &'static Behaviour,
     /// The seeds that the sweep was asked to run.
     pub seeds: Seeds,
+    /// The owners of the findings.
+    #[doc(hidden)]
+    pub owners: OwnerTally,
     pub(crate) verify: bool,
     pub(crate) detail: bool,
 }
@@ -135,6 +138,7 @@ fn report_sweep(
             plan,
             behaviour,
             seeds: state.seeds.clone(),
+            owners: state.tally.owners().clone(),
             verify: state.verify,
             detail: state.detail,
         },

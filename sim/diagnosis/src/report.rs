@@ -1,6 +1,6 @@
 //! The stored form of diagnosed outages and origins.
 
-use rebound_scenario::results::{ReadOrWrite, RunReport};
+use rebound_scenario::results::{Owner, ReadOrWrite, RunReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -60,16 +60,26 @@ impl ExplainedOutage {
         self.until_ns.saturating_sub(self.since_ns)
     }
 
+    /// Returns the nanoseconds for which `owner` is responsible.
+    #[doc(hidden)]
+    pub fn owned_ns(&self, owner: Owner) -> u64 {
+        let own = self
+            .phases
+            .iter()
+            .filter(|phase| phase.owner == Some(owner));
+        own.map(|phase| phase.length_ns).sum()
+    }
+
     /// Returns the first phase of each explanation, with the total length of all phases that have
     /// it and their number.
     pub fn totals(&self) -> Vec<(&OutagePhase, u64, u64)> {
         let mut totals: Vec<(&OutagePhase, u64, u64)> = Vec::new();
-        for phase in &self.phases {
+        // A change of owner splits a phase, but does not make two periods of it.
+        for period in self.phases.chunk_by(|one, next| one.why == next.why) {
+            let (phase, length) = (&period[0], period.iter().map(|part| part.length_ns).sum());
             match totals.iter_mut().find(|(first, ..)| first.why == phase.why) {
-                Some((_, nanos, count)) => {
-                    (*nanos, *count) = (*nanos + phase.length_ns, *count + 1)
-                }
-                None => totals.push((phase, phase.length_ns, 1)),
+                Some((_, nanos, count)) => (*nanos, *count) = (*nanos + length, *count + 1),
+                None => totals.push((phase, length, 1)),
             }
         }
         totals
@@ -87,6 +97,10 @@ pub struct OutagePhase {
     pub length_ns: u64,
     /// The kind of obstacle.
     pub cause: OutagePhaseCause,
+    /// The party that is responsible for this time. The results of earlier releases lack it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Owner>,
     /// The party that was being waited for and the reason, as a clause.
     pub why: String,
     /// The setting of the servers or the parameter of the client that governs its length.
@@ -99,7 +113,7 @@ impl DiagnosedOutage {
     pub fn explain(&self, wording: Wording<'_>) -> ExplainedOutage {
         let (plan, client) = (wording.0, self.outage.client);
         let group = &plan.groups[plan.group_of(client.0).0].name;
-        let phases = self.phases.iter().map(|(period, obstacle)| {
+        let phases = self.phases.iter().map(|(period, obstacle, owner)| {
             let clause = wording.obstacle(group, obstacle);
             // The parameters of the presets do not apply to a real client.
             let applies = !plan.is_external(client) || obstacle.is_of_servers();
@@ -107,6 +121,7 @@ impl DiagnosedOutage {
                 since_ns: period.start.nanos(),
                 length_ns: period.end.since(period.start).as_nanos(),
                 cause: obstacle.cause(),
+                owner: Some(*owner),
                 why: clause.text,
                 setting: clause.setting.filter(|_| applies).map(str::to_owned),
             }

@@ -164,7 +164,7 @@ pub(crate) fn set_duration(action: &mut Value, lasts: Value) {
 pub(crate) fn modelled_faults() -> impl Iterator<Item = ActionKind> {
     ActionKind::ALL.iter().copied().filter(|kind| {
         let description = kind.description();
-        description.is_fault() && !description.needs_real_servers
+        description.is_fault() && !description.needs_real_servers && *kind != ActionKind::Partition
     })
 }
 

@@ -55,7 +55,7 @@ mod compat;
 pub mod dns;
 pub mod inspection;
 #[doc(hidden)]
-pub mod observed;
+pub use check::observed;
 pub mod real;
 pub mod trace;
 pub mod world;

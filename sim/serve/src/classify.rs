@@ -26,7 +26,7 @@ const WRITES: &str = "append bitfield bitop copy delex delifeq geoadd georadius 
 
 /// The commands that remove the element which they return.
 const POPS: &str = "blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop \
-    zpopmax zpopmin";
+    zpopmax zpopmin hgetdel json.arrpop";
 
 /// The commands that return the next element, and keep it on the server.
 const CLAIMS: &str = "blmove brpoplpush lmove rpoplpush xread xreadgroup";
@@ -51,7 +51,10 @@ pub(crate) enum RepeatEffect {
 impl RepeatEffect {
     pub(crate) fn of(kind: CommandKind, args: &[Arg]) -> RepeatEffect {
         let is_in = |list| args.first().is_some_and(|name| is_listed(list, name));
-        if is_in(CLAIMS) {
+        if is_in("xreadgroup") && stream_option(args, "noack").is_some() {
+            // The group moves past the entry, and keeps no pending entry to claim.
+            RepeatEffect::Removes
+        } else if is_in(CLAIMS) {
             RepeatEffect::Claims
         } else if !kind.may_change_data() || is_in(OVERWRITES) {
             RepeatEffect::Overwrites

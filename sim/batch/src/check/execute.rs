@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use crate::check::expectation::ExpectationTally;
 use rebound_engine::Schedule;
-use rebound_sim::results::{CheckOutcome, MODEL, RunReport, ScenarioTestKind, ScenarioTestResult};
+use rebound_sim::results::{
+    CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
+};
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
@@ -60,6 +62,7 @@ impl RegressionTask {
         seed: u64,
         entry: &RegressionEntry,
         file: &Path,
+        fail_on: Option<&[Owner]>,
     ) -> Result<RegressionTaskResult, Error> {
         let regression = entry.regression();
         let fails = |run: &RunReport| entry.judge(&self.plan, run) == CheckOutcome::Failed;
@@ -85,7 +88,7 @@ impl RegressionTask {
             let file = shell_path(&file.to_string_lossy());
             replay = replay.map(|command| format!("{command} --schedule {file}"));
         }
-        let item = ScenarioTestResult {
+        let mut item = ScenarioTestResult {
             kind: ScenarioTestKind::Regression,
             scenario: self.plan.path.clone(),
             behaviour: self.behaviour.name.to_owned(),
@@ -96,6 +99,9 @@ impl RegressionTask {
             note: Some(regression.note.clone()).filter(|note| !note.is_empty()),
             replay,
         };
+        if is_excused(&run, fail_on) {
+            excuse(&mut item);
+        }
         Ok(RegressionTaskResult {
             item,
             // The seed without the schedule would replay a different run.
@@ -112,20 +118,24 @@ impl RegressionTask {
         &self,
         expectation: &Expectation,
         seeds: u64,
+        fail_on: Option<&[Owner]>,
     ) -> Result<RegressionTaskResult, Error> {
         let mut tally = ExpectationTally::new(expectation);
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
+        let mut unexcused_seed = None;
         for seed in 0..seeds {
-            tally.add(
-                seed,
-                &try_run(&self.plan, self.behaviour, &mut runner, seed)?,
-            );
+            let run = try_run(&self.plan, self.behaviour, &mut runner, seed)?;
+            tally.add(seed, &run);
+            if !is_excused(&run, fail_on) {
+                unexcused_seed.get_or_insert(seed);
+            }
         }
         let outcome = tally.outcome();
-        let violating_seed = tally
-            .violating_seed()
+        let violating_seed = fail_on
+            .and(unexcused_seed)
+            .or(tally.violating_seed())
             .filter(|_| outcome == CheckOutcome::Failed);
-        let item = ScenarioTestResult {
+        let mut item = ScenarioTestResult {
             kind: ScenarioTestKind::Expectation,
             scenario: self.plan.path.clone(),
             behaviour: self.behaviour.name.to_owned(),
@@ -136,6 +146,9 @@ impl RegressionTask {
             note: self.server_expectation().map(|entry| entry.reason.clone()),
             replay: self.replay(outcome, violating_seed.or(Some(0))),
         };
+        if unexcused_seed.is_none() {
+            excuse(&mut item);
+        }
         Ok(RegressionTaskResult {
             item,
             seed: violating_seed,
@@ -146,5 +159,18 @@ impl RegressionTask {
     fn replay(&self, outcome: CheckOutcome, seed: Option<u64>) -> Option<String> {
         let seed = seed.filter(|_| outcome != CheckOutcome::Passed)?;
         Some(replay_command(&self.plan, self.behaviour, seed))
+    }
+}
+
+fn is_excused(run: &RunReport, fail_on: Option<&[Owner]>) -> bool {
+    fail_on.is_some_and(|owners| run.verdict_for(owners) == Verdict::Clean)
+}
+
+/// Passes an item that has failed only for the findings of other owners.
+fn excuse(item: &mut ScenarioTestResult) {
+    if item.outcome == CheckOutcome::Failed {
+        (item.outcome, item.replay) = (CheckOutcome::Passed, None);
+        item.found
+            .push_str("; no finding has an owner of --fail-on");
     }
 }

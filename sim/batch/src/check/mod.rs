@@ -13,7 +13,7 @@ mod tasks;
 use std::path::{Path, PathBuf};
 
 use rebound_sim::results::{
-    CheckOutcome, MODEL, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
+    CheckOutcome, MODEL, Owner, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
 };
 use rebound_sim::scenario::ScenarioOverride;
 use rebound_sim::valkey::Behaviour;
@@ -212,7 +212,7 @@ pub fn check_subject(
         .iter()
         .map(|pinned| &entries[pinned.entry])
         .collect();
-    let judged = judge_all(&items, &selected, &file, threads, observer)?;
+    let judged = judge_all(&items, &selected, &file, subject.fail_on, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(RegressionCheckError {
             error: error.clone(),
@@ -255,15 +255,18 @@ fn judge_all(
     items: &[RegressionTask],
     entries: &[&RegressionEntry],
     file: &Path,
+    fail_on: Option<&[Owner]>,
     threads: usize,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<Vec<Result<RegressionTaskResult, Error>>, Error> {
     // Errors count as results, so that one broken task does not stop the others.
     let judge = |(): &mut (), (index, item): (usize, &RegressionTask)| {
         Ok::<_, Error>(match &item.what {
-            RegressionTaskKind::Seed(seed, _) => item.judge_entry(*seed, entries[index], file),
+            RegressionTaskKind::Seed(seed, _) => {
+                item.judge_entry(*seed, entries[index], file, fail_on)
+            }
             RegressionTaskKind::Expectation(index, seeds) => {
-                item.judge_expectation(&item.plan.expect[*index], *seeds)
+                item.judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
             }
         })
     };

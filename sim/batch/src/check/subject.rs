@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use rebound_sim::results::Owner;
 use rebound_sim::scenario::programs::{ALL_CLIENTS, OPERATOR};
 use rebound_sim::scenario::{Plan, ScenarioOverride, TimelineAction, quoted};
 use rebound_sim::valkey::Behaviour;
@@ -26,6 +27,8 @@ pub struct CheckSubject<'a> {
     pub attach_programs: Option<&'a AttachPrograms<'a>>,
     /// The seeds that blessing keeps where they are flagged. With none, it searches for some.
     pub seeds_to_keep: &'a [u64],
+    /// If given, an item fails only if one of its runs is not clean for these owners.
+    pub fail_on: Option<&'a [Owner]>,
 }
 
 impl CheckSubject<'_> {

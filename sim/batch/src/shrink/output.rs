@@ -138,8 +138,7 @@ pub(crate) fn describe_step(item: &Value) -> String {
 
 /// Describes an action that sends no commands, from its key and its fields in a scenario.
 fn describe_action(kind: &str, fields: &Value) -> String {
-    let names = |field: &str| -> Vec<String> {
-        let value = &fields[field];
+    let names_in = |value: &Value| -> Vec<String> {
         let values = value
             .as_array()
             .map_or(std::slice::from_ref(value), Vec::as_slice);
@@ -149,7 +148,11 @@ fn describe_action(kind: &str, fields: &Value) -> String {
             .map(str::to_owned)
             .collect()
     };
+    let names = |field: &str| names_in(&fields[field]);
+    let groups = fields["groups"].as_array().into_iter().flatten();
+    let groups = Vec::from_iter(groups.map(|group| names_in(group).join(", ")));
     let target = match (names("from"), names("to")) {
+        _ if !groups.is_empty() => groups.join(" from "),
         (_, to) if to.is_empty() => [names("node"), names("name")].concat().join(", "),
         (from, to) if from.is_empty() => format!("{} to {}", names("name").concat(), to.join(", ")),
         (from, to) => describe_connections(from, to, fields["both_ways"] == true),

@@ -15,7 +15,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{SweepIdentity, SweepReport, SweepTally, Verdict};
+use rebound_sim::results::{OwnerTally, SweepIdentity, SweepReport, SweepTally, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
@@ -66,7 +66,7 @@ impl FaultSearchOptions {
 
 /// The result of a fault search: `rebound sweep --swarm --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+// Unknown fields are allowed, because the command also prints the owners of the findings.
 #[serde(rename = "SwarmReport")]
 pub struct FaultSearchReport {
     /// Always `rebound.swarm/2`.
@@ -114,6 +114,16 @@ pub fn swarm_until_failure(
     options: &FaultSearchOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> (FaultSearchResult, Option<FaultSearchFailure>) {
+    let (result, _, failure) = swarm_with_owners(options, observer);
+    (result, failure)
+}
+
+/// Like [`swarm_until_failure`], with the owners of the findings.
+#[doc(hidden)]
+pub fn swarm_with_owners(
+    options: &FaultSearchOptions,
+    observer: &mut impl ProgressListener<SweepProgress>,
+) -> (FaultSearchResult, OwnerTally, Option<FaultSearchFailure>) {
     let mut fuzzer = Fuzzer::new(
         &options.plan,
         options.behaviour,
@@ -165,7 +175,7 @@ pub fn swarm_until_failure(
         progress: collector.progress,
         complete: !collector.stopped,
     };
-    (result, failure)
+    (result, collector.tally.owners().clone(), failure)
 }
 
 /// The collector of a running search.

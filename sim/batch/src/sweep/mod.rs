@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{MODEL, SweepReport, SweepTally};
+use rebound_sim::results::{MODEL, OwnerTally, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -103,6 +103,18 @@ pub fn sweep(
     options: &SweepOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<SweepResult, Error> {
+    Ok(sweep_with_owners(options, observer)?.0)
+}
+
+/// Like [`sweep`], with the owners of the findings.
+///
+/// # Errors
+/// As for `sweep`.
+#[doc(hidden)]
+pub fn sweep_with_owners(
+    options: &SweepOptions,
+    observer: &mut impl ProgressListener<SweepProgress>,
+) -> Result<(SweepResult, OwnerTally), Error> {
     let checkpointer = Checkpointer::open(
         options.resume.as_deref(),
         SweepCheckpointState::new(options),
@@ -133,11 +145,13 @@ pub fn sweep(
     let checkpointer = collector.checkpointer;
     result?;
     reproduce(&work, &checkpointer.state.tally, threads)?;
-    Ok(SweepResult {
+    let owners = checkpointer.state.tally.owners().clone();
+    let result = SweepResult {
         report: (checkpointer.state).report(MODEL, options.behaviour, Some(&options.plan)),
         progress,
         saved: checkpointer.finish(),
-    })
+    };
+    Ok((result, owners))
 }
 
 /// The collector of a running sweep.

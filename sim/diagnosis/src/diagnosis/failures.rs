@@ -1,6 +1,7 @@
 //! Charges the time between a client's attempts to its last failure.
 
 use crate::events::FaultKind;
+use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
@@ -10,6 +11,7 @@ use rebound_server::valkey::{ErrorKind, NodeId, Reply};
 use super::attempts::{AttemptFailure, FailedAttempt, ReplyWait};
 use super::obstacle::Obstacle::{self, Delay, Stale, Unreachable};
 use super::obstacle::{ClientActivity, PathProblem, StaleTarget, Staleness, StayReason};
+use super::owners::FailureKind;
 use super::view::{AvailableServers, ClientView, ContactOutcome};
 use crate::state::DeploymentState;
 
@@ -42,6 +44,14 @@ impl AttemptFailure {
             }
             AttemptFailure::Unsent => Vec::new(),
         }
+    }
+
+    /// Classifies it, if it is an error reply.
+    pub(super) fn kind(&self) -> Option<FailureKind> {
+        let AttemptFailure::Rejected(_, error) = *self else {
+            return None;
+        };
+        FailureKind::of(CommandOutcome::Error(error), None)
     }
 
     pub(crate) fn is_dial(&self) -> bool {

@@ -15,6 +15,7 @@ pub(crate) mod failures;
 pub mod findings;
 pub(crate) mod obstacle;
 pub mod origins;
+pub mod owners;
 mod phases;
 pub(crate) mod redirects;
 pub(crate) mod sentinel;

@@ -151,7 +151,7 @@ impl BadState<'_> {
         let (state, own) = (&self.state, self.state.node(node));
         let mut phases = outages.iter().flat_map(|outage| &outage.phases);
         let obstacle = state.why_no_primary(own.shard).filter(|last| {
-            self.is_final && !phases.any(|(_, shown)| *shown == Obstacle::Servers(last.clone()))
+            self.is_final && !phases.any(|(_, shown, _)| *shown == Obstacle::Servers(last.clone()))
         });
         let members: Vec<NodeId> = state.shard_members(own.shard).map(|(id, _)| id).collect();
         let facts = [

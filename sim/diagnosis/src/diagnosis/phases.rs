@@ -3,9 +3,10 @@
 use std::ops::Range;
 
 use crate::events::ClientOutage;
+use crate::state::service::{Demand, Route};
 use rebound_client::{CommandOutcome, WaitReason};
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::results::{Owner, ReadOrWrite};
 use rebound_server::valkey::NodeId;
 
 use super::attempts::{AttemptFailure, Attempts, ReplyWait};
@@ -77,7 +78,7 @@ pub struct DiagnosedOutage {
     /// The time at which service was lost. The client may have noticed later.
     pub(crate) since: Time,
     pub(crate) not_retried: bool,
-    pub(crate) phases: Vec<(Range<Time>, Obstacle)>,
+    pub(crate) phases: Vec<(Range<Time>, Obstacle, Owner)>,
 }
 
 impl DiagnosedOutage {
@@ -127,9 +128,60 @@ impl DiagnosedOutage {
             shard,
             since: segments.first().map_or(outage.since, |first| first.since),
             not_retried,
-            phases,
+            phases: assign_owners(recorder, outage, &phases),
         }
     }
+}
+
+/// Gives each phase its owner, and splits a phase whose owner changes.
+fn assign_owners(
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+    phases: &[(Range<Time>, Obstacle)],
+) -> Vec<(Range<Time>, Obstacle, Owner)> {
+    let changes = recorder.clients[&outage.client].changes.iter().rev();
+    // An outage without a shard is one of commands without a key, such as the last of its kind.
+    let last_route = changes
+        .filter(|(at, _)| *at <= outage.until)
+        .find_map(|(_, change)| {
+            let ClientChange::Traffic(TrafficEvent::Sent(_, Some(command))) = change else {
+                return None;
+            };
+            (command.kind == outage.kind).then_some(command.demand.route)
+        });
+    let route = outage
+        .shard
+        .map(Route::Shard)
+        .or(last_route.filter(|route| *route == Route::AnyNode));
+    let demand = Demand {
+        client: outage.client,
+        route: route.unwrap_or(Route::UnknownShard),
+        writes: outage.kind == ReadOrWrite::Write,
+    };
+    let since = phases
+        .first()
+        .map_or(outage.since, |(period, _)| period.start);
+    let spans = recorder
+        .service
+        .owners_over(demand, since..outage.until, outage.has_ended);
+    let mut owned: Vec<(Range<Time>, Obstacle, Owner)> = Vec::new();
+    for (period, obstacle) in phases {
+        for (span, owner) in &spans {
+            let part = period.start.max(span.start)..period.end.min(span.end);
+            let owner = recorder.service.owner_of_phase(
+                demand,
+                obstacle,
+                *owner,
+                recorder.clients[&outage.client].other_errors,
+            );
+            match owned.last_mut() {
+                _ if part.is_empty() => {}
+                Some(last) if (&last.1, last.2) == (obstacle, owner) => last.0.end = part.end,
+                Some(_) | None => owned.push((part, obstacle.clone(), owner)),
+            }
+        }
+    }
+    owned
 }
 
 /// Gives an obstacle to the segments in which the client sent nothing. If its next command goes to

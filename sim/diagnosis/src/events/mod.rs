@@ -2,8 +2,10 @@
 
 mod annotation;
 mod exchange;
+mod failure;
 mod record;
 
+pub use failure::FailureKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_client::{ClientId, ConnSlot, PendingCommandInfo};

@@ -14,6 +14,8 @@ mod reconfiguration;
 pub mod recording;
 pub(crate) mod refusals;
 mod sentinel;
+#[doc(hidden)]
+pub mod service;
 pub(crate) mod traffic;
 mod update;
 

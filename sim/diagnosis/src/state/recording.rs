@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::events::FailureKind;
 use crate::events::{Annotation, ClientOutage, Event, Record, Sink, TraceLevel};
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, PendingCommandInfo, WaitReason};
 use rebound_engine::{CompactSort, Time};
@@ -10,11 +11,12 @@ use rebound_net::{HostId, OutgoingMessage, TcpEvent};
 use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    Addr, Gate, HashSlot, Message, NodeId, RedirectKind, Reply, ServerEvent,
+    Addr, ErrorKind, Gate, HashSlot, Message, NodeId, RedirectKind, Reply, ServerEvent,
 };
 
 use super::node::closed_gate;
 use super::refusals::Refusals;
+use super::service::{Demand, ServiceHistory};
 use super::traffic::{IssuedCommand, TrafficDecoder, TrafficEvent, observing_host};
 use super::{ClientKnowledge, DeploymentState};
 
@@ -67,6 +69,8 @@ pub(crate) struct ClientHistory {
     /// The start of its first outage, and the end of its last one.
     period: (Time, Time),
     traffic: TrafficDecoder,
+    /// The kind of its last error that the model does not have.
+    pub(crate) other_errors: Option<FailureKind>,
     open: Vec<OpenCommand>,
 }
 
@@ -90,6 +94,7 @@ pub struct OutageRecorder<'a> {
     pub(crate) events: Vec<Record>,
     pub(crate) clients: BTreeMap<ClientId, ClientHistory>,
     pub(crate) refusals: Refusals,
+    pub(crate) service: ServiceHistory,
     pub(crate) annotations: Vec<(Time, HostId, Annotation)>,
     /// By node: the gate that has stopped the last write of any client.
     write_gates: Vec<Option<Gate>>,
@@ -146,6 +151,7 @@ impl<'a> OutageRecorder<'a> {
             events: Vec::new(),
             clients,
             refusals: Refusals::default(),
+            service: ServiceHistory::new(plan),
             annotations: Vec::new(),
             write_gates: vec![None; plan.nodes.len()],
             redirects: BTreeMap::new(),
@@ -232,6 +238,7 @@ impl<'a> OutageRecorder<'a> {
                 kind: ReadOrWrite::of(kind),
                 shard: owner.unwrap_or(NodeId(0)),
                 is_blocking: kind.is_blocking_pop(),
+                demand: Demand::new(client, kind, owner),
                 issued_at: at,
             };
             history.traffic.commands.insert(command, issued);
@@ -240,6 +247,12 @@ impl<'a> OutageRecorder<'a> {
         } = event
             && let Some(command) = history.traffic.commands.remove(&command)
         {
+            if outcome == CommandOutcome::Error(ErrorKind::Other)
+                && let Some(clients) = &self.plan.visit
+            {
+                history.other_errors =
+                    FailureKind::of(outcome, clients.command_error(client, command.number));
+            }
             history.push(
                 at,
                 ClientChange::Traffic(TrafficEvent::Ended(command, outcome)),
@@ -263,6 +276,7 @@ impl Sink for OutageRecorder<'_> {
     }
 
     fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        self.service.annotate(at, host, annotation);
         if host.0 < self.plan.servers() {
             self.refusals.annotate(at, host, annotation);
             if !matches!(annotation, Annotation::Complaint { .. }) {
@@ -278,6 +292,7 @@ impl Sink for OutageRecorder<'_> {
 
     fn record(&mut self, record: &Record) {
         self.refusals.observe(self.plan, record);
+        self.service.observe(record);
         let is_kept = match record.event {
             Event::Net(event) => self.record_net(record.at, event),
             Event::Client(client, event) => {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::service::Demand;
 use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
@@ -15,6 +16,7 @@ pub(crate) struct IssuedCommand {
     pub(crate) kind: ReadOrWrite,
     pub(crate) shard: NodeId,
     pub(crate) is_blocking: bool,
+    pub(crate) demand: Demand,
     pub(crate) issued_at: Time,
 }
 

@@ -86,7 +86,7 @@ impl Wording<'_> {
         match *activity {
             Idle => clause!("{name} had not sent its next command"),
             IdleAfter(ref last) => {
-                clause!("{name} had not tried again since {}", self.failure(last, 1))
+                clause!("{name} had sent nothing since {}", self.failure(last, 1))
             }
             ConnectingOrSending => clause!("{name} was connecting or sending"),
             Connecting(id) => clause!("{name} was connecting to {}", self.node(id)),

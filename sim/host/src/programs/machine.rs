@@ -173,6 +173,7 @@ impl ProgramMachine {
                 &[]
             },
         })?;
+        kernel.follow_file(super::CALLS_FILE.as_ref());
         kernel.call_log = crate::call_logs::create(&options.host_name)?;
         Ok(ProgramMachine {
             kernel,
@@ -226,6 +227,9 @@ impl ProgramMachine {
                 }
                 TracedOutput::Line { process, bytes } => {
                     outputs.push(ProgramOutput::Line(self.history.on_line(process, &bytes)).into())
+                }
+                TracedOutput::Appended { process, bytes } => {
+                    outputs.push(ProgramActivity::CallLine { process, bytes })
                 }
                 TracedOutput::Process(pid, change) => self.history.on_change(pid, change),
                 TracedOutput::InterceptedExec(arguments) => {

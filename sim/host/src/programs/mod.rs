@@ -26,6 +26,10 @@ use rebound_net::{TcpKeepalive, TcpTimeLimits};
 pub use command::ProgramCommand;
 pub use machine::ProgramMachine;
 
+/// The path on a program's machine to which it may append a line for each start and end of a call.
+#[doc(hidden)]
+pub const CALLS_FILE: &str = "/_tmp/rebound-calls.jsonl";
+
 /// The parameters of a [`ProgramMachine`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -137,6 +141,11 @@ pub enum ProgramActivity {
         socket: ProgramSocket,
         count: usize,
     },
+    /// It has appended a line to [`CALLS_FILE`].
+    CallLine {
+        process: u32,
+        bytes: Vec<u8>,
+    },
     /// It has set `TCP_USER_TIMEOUT` or `TCP_SYNCNT` for a connection or an attempt.
     TimeLimits(ProgramSocket, TcpTimeLimits),
 }
@@ -168,6 +177,14 @@ impl fmt::Display for ProgramExit {
 /// A reason why a program cannot run. Its text continues a sentence whose subject is the program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProgramError(String);
+
+impl ProgramError {
+    /// Reports that a program has broken a rule of its caller.
+    #[doc(hidden)]
+    pub fn caused_by(error: &dyn std::error::Error) -> ProgramError {
+        ProgramError(error.to_string())
+    }
+}
 
 impl fmt::Display for ProgramError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -36,6 +36,7 @@ use rebound_net::TcpTimeLimits;
 use self::credentials::Credentials;
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;
+use self::filesystem::followed::FollowedFile;
 pub use self::filesystem::{
     FilePolicy, HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, WORKING_DIRECTORY,
 };
@@ -95,6 +96,11 @@ pub enum TracedOutput {
         process: u32,
         bytes: Vec<u8>,
     },
+    /// A process has completed a line of the [followed](TracedKernel::follow_file) file.
+    Appended {
+        process: u32,
+        bytes: Vec<u8>,
+    },
     Process(u32, ProcessChange),
     InterceptedExec(Vec<String>),
     /// The first process has ended with this wait status.
@@ -147,6 +153,7 @@ pub struct TracedKernel {
     deferred_connects: Vec<KernelOutput>,
     is_isolated: bool,
     standard_output: StandardOutputReader,
+    followed: FollowedFile,
     entropy: SeededEntropy,
     schedule: ScheduleVariation,
     costs: CallCostMeter,
@@ -212,6 +219,7 @@ impl TracedKernel {
             derived_files: Vec::new(),
             deferred_connects: Vec::new(),
             is_isolated: options.is_isolated,
+            followed: FollowedFile::default(),
             standard_output,
             schedule,
             entropy,

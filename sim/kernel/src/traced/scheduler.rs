@@ -111,6 +111,7 @@ impl TracedKernel {
             (self.current_tid, self.current_pid) = (tid, pid);
             self.run_thread(end)?;
         }
+        self.report_appended_lines();
         Ok(std::mem::take(&mut self.output))
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::chains::{RedirectChain, TrackedRedirect};
 use super::event_kind::{EventKind, EventKinds};
+use super::owners::is_mishandled;
 use super::redirects::RedirectChainAnalysis;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -68,7 +69,13 @@ impl BounceCheck {
         let reason = redirects.diagnose();
         let cause = reason.cause();
         findings.mark_affected(cause, client);
-        findings.add(cause, || {
+        let demand = state.demand_of((client, chain.command, chain.kind), None);
+        let is_mishandled = is_mishandled(&self.plan, client, chain);
+        let owner =
+            state
+                .service
+                .owner_of_chain(&reason, demand, chain.hops[0].at..at, is_mishandled);
+        findings.add_owned(cause, owner, || {
             let mut why = Wording(&self.plan).redirect_chain(&chain.hops, &reason);
             if issued.is_none() {
                 why.push_str(" The command is unfinished.");

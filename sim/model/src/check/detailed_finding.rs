@@ -2,12 +2,14 @@
 
 use super::RawFinding;
 use crate::results::FindingDetail;
+use rebound_scenario::results::Owner;
 
 /// A finding and its details. Users can construct a [`RawFinding`], so it cannot gain a field.
 #[derive(Clone, Debug)]
 pub(crate) struct DetailedFinding {
     pub(crate) raw: RawFinding,
     pub(crate) details: Vec<FindingDetail>,
+    pub(crate) owner: Owner,
 }
 
 impl RawFinding {
@@ -17,6 +19,7 @@ impl RawFinding {
         details: impl IntoIterator<Item = FindingDetail>,
     ) -> DetailedFinding {
         DetailedFinding {
+            owner: Owner::Unknown,
             raw: self,
             details: details.into_iter().collect(),
         }

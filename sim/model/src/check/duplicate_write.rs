@@ -11,7 +11,9 @@ use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, WriteRange};
+use rebound_diagnosis::diagnosis::owners::owner_of_cause;
 use rebound_engine::{Time, memory};
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, NodeId, ServerEvent, WriteId};
 
@@ -145,7 +147,17 @@ impl DuplicateWriteCheck {
         if let Some(first) = all.first() {
             let cause = classify_cause(&all);
             findings.mark_affected(cause, client);
-            findings.add(cause, || {
+            // A correct client may resend a command that only stores a value.
+            let is_idempotent = matches!(
+                kind,
+                CommandKind::Set | CommandKind::MSet | CommandKind::Del
+            );
+            let owner = if is_idempotent {
+                Owner::Scenario
+            } else {
+                owner_of_cause(cause)
+            };
+            findings.add_owned(cause, owner, || {
                 RawFinding::of_command(cause, first.at, command, self.describe(kind, &all))
                     .about_node(first.node)
             });

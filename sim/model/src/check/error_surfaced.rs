@@ -1,21 +1,28 @@
 //! The `error-surfaced` check: an error caused by the failover reached an application.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
+use crate::check::observed::{ObservedRun, SurfacedError};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
+use rebound_diagnosis::diagnosis::owners::FailureKind;
+use rebound_diagnosis::state::service::Demand;
 use rebound_engine::Time;
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;
-use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
+use rebound_server::valkey::{CommandKind, ErrorKind, NodeId};
 
-/// The occurrences of one error code.
+/// The occurrences of one error code that have one owner.
 #[derive(Clone, Debug)]
 struct ErrorCount {
     code: &'static str,
-    text: &'static str,
+    owner: Owner,
+    /// The clause that describes the first one.
+    description: String,
     count: u64,
     first: (Time, (ClientId, u32, CommandKind)),
     /// The node that sent the first one, if it was a reply.
@@ -26,6 +33,8 @@ struct ErrorCount {
 pub(super) struct ErrorSurfacedCheck {
     plan: Arc<Plan>,
     kinds: Vec<ErrorCount>,
+    /// The time of each client's first failure since the deployment last changed.
+    noticed: BTreeMap<Demand, Option<Time>>,
 }
 
 impl Check for ErrorSurfacedCheck {
@@ -35,69 +44,70 @@ impl Check for ErrorSurfacedCheck {
         ErrorSurfacedCheck {
             plan: Arc::clone(plan),
             kinds: Vec::new(),
+            noticed: BTreeMap::new(),
         }
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(
             client,
             ClientEvent::Ended {
                 command,
                 kind,
                 outcome,
-                from,
                 ..
             },
         ) = *event
             && outcome != CommandOutcome::Served
+            && let Some(request) = state.failed_request(now, event)
+            && ObservedRun::of(&self.plan).is_none_or(|run| !run.commands.reports_calls(client))
         {
-            self.add(now, (client, command, kind), (outcome, from), findings);
+            let error = SurfacedError {
+                command: (client, command, kind),
+                request,
+                outcome: Some(outcome),
+                message: None,
+            };
+            self.add(&error, state, findings);
         }
     }
 
-    fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
+    fn end(&mut self, _ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        for error in ObservedRun::of(&state.plan)
+            .iter()
+            .flat_map(|run| &run.failed_calls)
+        {
+            self.add(error, state, findings);
+        }
         for kind in &self.kinds {
-            let (at, command) = kind.first;
-            let cause = Cause::Error(kind.code);
-            findings.add(cause, || {
+            let ((at, command), cause) = (kind.first, Cause::Error(kind.code));
+            findings.add_owned(cause, kind.owner, || {
                 // A cluster sends no error of that name, but `MOVED` and `ASK`.
                 let is_cluster_redirect = self.plan.cluster.is_some()
                     && CommandOutcome::Redirect.code() == Some(kind.code);
-                let name = if is_cluster_redirect {
-                    "redirect"
-                } else {
-                    kind.code
+                let noun = match kind.code {
+                    Cause::FAILED_CALL => "failed call".to_owned(),
+                    _ if is_cluster_redirect => "redirect error".to_owned(),
+                    code => format!("{code} error"),
                 };
-                let more = match kind.count {
-                    1 => format!("The only {name} error"),
-                    count => format!("The first of {} {name} errors", grouped(count)),
+                let is_shared = self
+                    .kinds
+                    .iter()
+                    .any(|other| other.code == kind.code && other.owner != kind.owner);
+                let which = match kind.owner {
+                    Owner::Client if is_shared => "avoidable ",
+                    Owner::Scenario if is_shared => "unavoidable ",
+                    Owner::Client | Owner::Scenario | Owner::Servers | Owner::Unknown => "",
                 };
-                let from = kind
-                    .node
-                    .map(|node| format!(" from {}", self.plan.node_name(node)));
-                // The wire does not show what a real library has told its caller.
-                let (subject, end) = if self.plan.is_external(command.0) {
-                    ("client", ", and did not send the request again")
-                } else {
-                    ("application", "")
+                let why = match kind.count {
+                    1 => format!("The only {which}{noun}: {}.", kind.description),
+                    count => format!(
+                        "The first of {} {which}{noun}s: {}.",
+                        grouped(count),
+                        kind.description
+                    ),
                 };
-                let recording = self
-                    .plan
-                    .visit
-                    .as_ref()
-                    .filter(|_| kind.text == ErrorKind::Other.text());
-                let reply =
-                    recording.and_then(|clients| clients.command_error(command.0, command.1));
-                // Only a server's reply starts with a dash, and only that is a quotation.
-                let error = match reply.or(kind.text.strip_prefix('-')) {
-                    Some(reply) => format!("\"{reply}\""),
-                    None => kind.text.to_owned(),
-                };
-                let why = format!(
-                    "{more}: the {subject} got {error}{}{end}.",
-                    from.unwrap_or_default()
-                );
                 RawFinding::of_command(cause, at, command, why)
                     .about_node(kind.node)
                     .during(at, kind.last_at)
@@ -108,45 +118,77 @@ impl Check for ErrorSurfacedCheck {
 
 impl ErrorSurfacedCheck {
     #[cold]
-    fn add(
-        &mut self,
-        at: Time,
-        command: (ClientId, u32, CommandKind),
-        (outcome, from): (CommandOutcome, Addr),
-        findings: &mut Findings,
-    ) {
-        let Some(code) = outcome.code() else { return };
+    fn add(&mut self, error: &SurfacedError, state: &CheckState, findings: &mut Findings) {
+        let (request, at) = (&error.request, error.request.period.end);
+        let code = error
+            .outcome
+            .and_then(|outcome| outcome.code())
+            .unwrap_or(Cause::FAILED_CALL);
         // An application that uses one key as two types gets these with or without a failover.
         let own_fault = matches!(
-            outcome,
-            CommandOutcome::Error(ErrorKind::WrongType | ErrorKind::NotHyperLogLog)
+            error.outcome,
+            Some(CommandOutcome::Error(
+                ErrorKind::WrongType | ErrorKind::NotHyperLogLog
+            ))
         );
         let ignore = &self.plan.checks.error_surfaced.ignore;
         if own_fault || ignore.iter().any(|ignored| ignored == code) {
             return;
         }
-        findings.mark_affected(Cause::Error(code), command.0);
-        if let Some(kind) = self.kinds.iter_mut().find(|kind| kind.code == code) {
+        findings.mark_affected(Cause::Error(code), error.command.0);
+        let owner = state
+            .service
+            .owner_of_error(request, self.noticed.entry(request.demand).or_default());
+        if let Some(kind) = self
+            .kinds
+            .iter_mut()
+            .find(|kind| (kind.code, kind.owner) == (code, owner))
+        {
             kind.count += 1;
             kind.last_at = at;
             return;
         }
-        let text = match outcome {
-            CommandOutcome::Error(error) => error.text(),
-            CommandOutcome::Served => "",
-            CommandOutcome::Redirect => "an unfollowed redirect",
-            CommandOutcome::TimedOut => "no reply in time",
-            CommandOutcome::Disconnected => "a connection error",
-            CommandOutcome::Unreachable => "no connection",
-        };
-        let is_reply = matches!(outcome, CommandOutcome::Error(_) | CommandOutcome::Redirect);
+        let node = request
+            .node
+            .filter(|_| request.kind != FailureKind::Unanswered);
         self.kinds.push(ErrorCount {
             code,
-            text,
+            owner,
+            description: self.describe(error, node),
             count: 1,
-            first: (at, command),
-            node: self.plan.addresses.node(from).filter(|_| is_reply),
+            first: (at, error.command),
+            node,
             last_at: at,
         });
+    }
+
+    fn describe(&self, error: &SurfacedError, node: Option<NodeId>) -> String {
+        let (client, number, _) = error.command;
+        let what = match (&error.message, error.outcome) {
+            (Some(message), _) => return format!("the caller got \"{message}\""),
+            (None, Some(CommandOutcome::Error(kind))) => {
+                let recording = self
+                    .plan
+                    .visit
+                    .as_ref()
+                    .filter(|_| kind == ErrorKind::Other);
+                let reply = recording.and_then(|clients| clients.command_error(client, number));
+                &format!("\"{}\"", reply.unwrap_or(&kind.text()[1..]))
+            }
+            (None, Some(CommandOutcome::Redirect)) => "an unfollowed redirect",
+            (None, Some(CommandOutcome::TimedOut)) => "no reply in time",
+            (None, Some(CommandOutcome::Disconnected)) => "a connection error",
+            (None, Some(CommandOutcome::Unreachable)) => "no connection",
+            (None, Some(CommandOutcome::Served) | None) => "an error",
+        };
+        let from = node.map_or(String::new(), |node| {
+            format!(" from {}", self.plan.node_name(node))
+        });
+        // The wire does not show what a real library has told its caller.
+        if self.plan.is_external(client) {
+            format!("the client got {what}{from}, and did not send the request again")
+        } else {
+            format!("the application got {what}{from}")
+        }
     }
 }

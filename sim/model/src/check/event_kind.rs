@@ -33,8 +33,8 @@ pub(crate) enum EventKind {
     PubSub,
     /// A reply to the operator, or an event of a Sentinel.
     Control,
-    /// A host name got a new target.
-    Repointed,
+    /// Any other event of a process, such as the start of loading or a new host name.
+    Process,
     /// A primary decided on a `PSYNC`.
     Resync,
     /// Any other event. No check subscribes to it.
@@ -81,9 +81,9 @@ impl EventKind {
             ServerEvent::Repeated { .. } => EventKind::Repeated,
             ServerEvent::Published { .. } => EventKind::PubSub,
             ServerEvent::Operator { .. } => EventKind::Control,
-            ServerEvent::Process(ProcessEvent::ReachedBy { .. }) => EventKind::Repointed,
+            ServerEvent::Process(_) => EventKind::Process,
             ServerEvent::Resync { .. } => EventKind::Resync,
-            ServerEvent::Released { .. } | ServerEvent::Process(_) => EventKind::Other,
+            ServerEvent::Released { .. } => EventKind::Other,
         }
     }
 

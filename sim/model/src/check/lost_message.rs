@@ -12,6 +12,7 @@ use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
+use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
 use rebound_engine::{Duration, Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;
@@ -124,7 +125,7 @@ impl Check for LostMessageCheck {
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         let mut subscribers = std::mem::take(&mut self.lost_subscriptions);
         subscribers.extend(std::mem::take(&mut self.active_subscriptions).into_values());
         subscribers
@@ -137,20 +138,34 @@ impl Check for LostMessageCheck {
             let owed = published.partition_point(|message| message.at <= subscriber.since) as u32
                 ..published.partition_point(|message| message.at + self.within <= until) as u32;
             let all = owed.len();
-            if let Some((first, missed)) = subscriber.missed_messages(owed) {
+            if let Some((first, missed)) = subscriber.missed_messages(owed.clone()) {
+                let resumed = subscriber
+                    .received_messages
+                    .iter()
+                    .find(|index| **index > first);
+                let last = &published[*resumed.unwrap_or(&owed.end) as usize - 1];
                 let first = &published[first as usize];
                 let cause = match subscriber.server_at(first.at) {
                     Some((_, Some(_))) => Cause::OtherNode,
                     Some((_, None)) | None => Cause::ConnectionLost,
                 };
                 findings.mark_affected(cause, subscriber.client);
-                findings.add(cause, || {
+                let command = (
+                    subscriber.client,
+                    subscriber.command,
+                    Command::Subscribe(subscriber.channel).kind(),
+                );
+                let server = subscriber
+                    .server_at(last.at)
+                    .and_then(|(_, server)| *server);
+                let gap = UnservedRequest {
+                    demand: state.demand_of(command, None),
+                    period: first.at..last.at,
+                    kind: FailureKind::Unanswered,
+                    node: server.and_then(|address| self.plan.addresses.node(address)),
+                };
+                findings.add_owned(cause, state.service.owner_of_missed_messages(&gap), || {
                     let why = self.describe(subscriber, (missed, all), first);
-                    let command = (
-                        subscriber.client,
-                        subscriber.command,
-                        Command::Subscribe(subscriber.channel).kind(),
-                    );
                     RawFinding::of_command(cause, first.at, command, why)
                 });
             }

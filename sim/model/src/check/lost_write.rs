@@ -163,7 +163,13 @@ impl Check for LostWriteCheck {
                 };
                 findings.mark_affected(cause, acknowledged.command.0);
                 findings.lost_writes.add(acknowledged.at, 1);
-                findings.add(cause, || {
+                let owner = state.service.owner_of_lost_write(
+                    cause,
+                    Some(client),
+                    provenance.acknowledged_by,
+                    acknowledged.at,
+                );
+                findings.add_owned(cause, owner, || {
                     self.build_finding(cause, &acknowledged, lost, &provenance)
                 });
             }
@@ -182,7 +188,10 @@ impl Check for LostWriteCheck {
                 };
                 let cause = provenance.cause();
                 findings.lost_writes.add(write.at, 1);
-                findings.add(cause, || {
+                let owner = state
+                    .service
+                    .owner_of_lost_write(cause, None, Some(node), write.at);
+                findings.add_owned(cause, owner, || {
                     let why = format!(
                         "{} acknowledged {} at {}.{}",
                         self.plan.node_name(node),

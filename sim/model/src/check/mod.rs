@@ -23,12 +23,16 @@ mod lost_message;
 mod lost_write;
 mod missing_redirect;
 mod no_primary;
+#[doc(hidden)]
+pub mod observed;
 mod orphaned_replica;
 mod overstated_wait;
+mod owners;
 mod primaries;
 mod rate_window;
 mod redirects;
 mod role_log;
+mod sentinel_disagreement;
 mod shards;
 mod stale_read;
 mod stale_redirect;
@@ -74,6 +78,7 @@ use self::no_primary::NoPrimaryCheck;
 use self::orphaned_replica::OrphanedReplicaCheck;
 use self::overstated_wait::OverstatedWaitCheck;
 use self::role_log::RoleLog;
+use self::sentinel_disagreement::SentinelDisagreementCheck;
 use self::stale_read::StaleReadCheck;
 use self::stale_redirect::StaleRedirectCheck;
 use self::stuck_client::StuckClientCheck;
@@ -83,12 +88,14 @@ use self::two_primaries::TwoPrimariesCheck;
 use self::undone_migration::UndoneMigrationCheck;
 use self::unvoted_election::UnvotedElectionCheck;
 use crate::inspection::InspectedNodeState;
-use crate::trace::{Event, LostWritesByTime};
+use crate::trace::{Event, LostWritesByTime, Record};
 use rebound_client::{ClientId, WaitReason};
+use rebound_diagnosis::diagnosis::owners::owner_of_cause;
+use rebound_diagnosis::state::service::ServiceHistory;
 use rebound_engine::Time;
 
 use rebound_scenario::results::{
-    Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, RedirectChainHop,
+    Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, Owner, RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -200,6 +207,7 @@ struct CauseFindings {
     /// The affected clients, one bit each.
     affected_clients: Vec<u64>,
     kept_findings: Vec<DetailedFinding>,
+    has_owner: [bool; Owner::ALL.len()],
 }
 
 impl Findings {
@@ -222,10 +230,20 @@ impl Findings {
         self.disabled.contains(&cause.check())
     }
 
-    /// Counts a finding. Calls `found`, which formats it, only if it is kept.
+    /// Counts a finding whose cause decides its owner.
     pub(crate) fn add<F: Into<DetailedFinding>>(
         &mut self,
         cause: Cause,
+        found: impl FnOnce() -> F,
+    ) {
+        self.add_owned(cause, owner_of_cause(cause), found);
+    }
+
+    /// Counts a finding. Calls `found`, which formats it, only if it is kept.
+    pub(crate) fn add_owned<F: Into<DetailedFinding>>(
+        &mut self,
+        cause: Cause,
+        owner: Owner,
         found: impl FnOnce() -> F,
     ) {
         if self.is_disabled(cause) {
@@ -234,8 +252,13 @@ impl Findings {
         let kept = self.max_kept;
         let by_cause = self.by_cause(cause);
         by_cause.total += 1;
-        if by_cause.total <= kept {
-            by_cause.kept_findings.push(found().into());
+        // A verdict for some owners is read from the kept findings, so each owner needs one.
+        let is_first = !std::mem::replace(&mut by_cause.has_owner[owner as usize], true);
+        if by_cause.total <= kept || (is_first && kept > 0) {
+            by_cause.kept_findings.push(DetailedFinding {
+                owner,
+                ..found().into()
+            });
         }
     }
 
@@ -263,6 +286,7 @@ impl Findings {
                 total: 0,
                 affected_clients: Vec::new(),
                 kept_findings: Vec::new(),
+                has_owner: Default::default(),
             });
             self.by_cause.len() - 1
         });
@@ -388,6 +412,8 @@ trait Check: Sized {
 
 /// State that several checks read, or that the report needs even if those checks are off.
 struct CheckState {
+    plan: Arc<Plan>,
+    service: ServiceHistory,
     primaries: PrimaryTracker,
     role_log: RoleLog,
     chains: RedirectChains,
@@ -402,7 +428,7 @@ impl CheckState {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Nodes,
         EventKind::Control,
-        EventKind::Repointed,
+        EventKind::Process,
         EventKind::Hop,
         EventKind::Ended,
     ]);
@@ -414,8 +440,10 @@ impl CheckState {
         self.role_log.primary_lost_among(at, &is_member)
     }
 
-    fn new(plan: &Plan) -> CheckState {
+    fn new(plan: &Arc<Plan>) -> CheckState {
         CheckState {
+            plan: Arc::clone(plan),
+            service: ServiceHistory::new(plan),
             primaries: PrimaryTracker::new(plan),
             role_log: RoleLog::default(),
             chains: RedirectChains::new(plan),
@@ -442,6 +470,15 @@ impl CheckState {
 
     #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, kind: EventKind) {
+        if matches!(
+            kind,
+            EventKind::Nodes | EventKind::Process | EventKind::Control
+        ) {
+            self.service.observe(&Record {
+                at: now,
+                event: *event,
+            });
+        }
         match kind {
             EventKind::Nodes => {
                 if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event
@@ -452,9 +489,13 @@ impl CheckState {
                 self.role_log.observe(now, event);
                 self.failovers.observe(now, event, &self.primaries);
             }
-            EventKind::Repointed => self.role_log.observe(now, event),
+            EventKind::Process => self.role_log.observe(now, event),
             EventKind::Control => self.failovers.observe(now, event, &self.primaries),
-            EventKind::Hop | EventKind::Ended => self.chains.observe(now, event),
+            EventKind::Hop => self.chains.observe(now, event),
+            EventKind::Ended => {
+                self.chains.observe(now, event);
+                self.observe_outcome(now, event);
+            }
             EventKind::Delivered
             | EventKind::Gate
             | EventKind::ReadOnlyGate
@@ -468,7 +509,8 @@ impl CheckState {
         }
     }
 
-    fn reset(&mut self, plan: &Plan) {
+    fn reset(&mut self, plan: &Arc<Plan>) {
+        self.service = ServiceHistory::new(plan);
         self.primaries = PrimaryTracker::new(plan);
         self.role_log = RoleLog::default();
         self.chains.reset();
@@ -530,6 +572,8 @@ macro_rules! checks {
             /// Lets every check judge the final state of the run.
             pub fn end(&mut self, ending: &RunEnd<'_>) {
                 self.state.chains.end();
+                self.state.observe_unfinished_loops(ending.at);
+                self.state.add_observed_findings(&mut self.findings);
                 $(if let Some(check) = &mut self.$field {
                     check.end(ending, &self.state, &mut self.findings);
                 })*
@@ -596,6 +640,7 @@ checks! {
     overstated_wait: OverstatedWait, OverstatedWaitCheck;
     inconsistent_slots: InconsistentSlots, InconsistentSlotsCheck;
     missing_redirect: MissingRedirect, MissingRedirectCheck;
+    sentinel_disagreement: SentinelDisagreement, SentinelDisagreementCheck;
 }
 
 impl Checks {

@@ -9,9 +9,11 @@ use super::event_kind::{EventKind, EventKinds};
 use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
+use rebound_diagnosis::diagnosis::owners::ELECTION_TIME;
 use rebound_diagnosis::words::Wording;
 use rebound_diagnosis::words::join_nodes;
 use rebound_engine::{Duration, Time};
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::NodeId;
 
@@ -78,7 +80,7 @@ impl Check for NoPrimaryCheck {
         let source = |idle: &PrimaryOutage| own.iter().position(|outage| outage.overlaps(idle));
         for (position, outage) in own.iter().enumerate() {
             let cause = self.classify_outage(outage, state);
-            findings.add(cause, || {
+            findings.add_owned(cause, outage.owner(state), || {
                 let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
                 let affected: Vec<&PrimaryOutage> =
                     idle.iter().copied().filter(is_affected).collect();
@@ -87,15 +89,30 @@ impl Check for NoPrimaryCheck {
         }
         let mut unattributed = idle.iter().copied().filter(|idle| source(idle).is_none());
         if let Some(first) = unattributed.next() {
-            findings.add(Cause::ClusterDown, || {
-                let all: Vec<&PrimaryOutage> = std::iter::once(first).chain(unattributed).collect();
-                self.all_idle(&all)
-            });
+            let owners = unattributed.clone().map(|outage| outage.owner(state));
+            findings.add_owned(
+                Cause::ClusterDown,
+                owners.fold(first.owner(state), Owner::min),
+                || {
+                    let all: Vec<&PrimaryOutage> =
+                        std::iter::once(first).chain(unattributed).collect();
+                    self.all_idle(&all)
+                },
+            );
         }
     }
 }
 
 impl PrimaryOutage {
+    fn owner(&self, state: &CheckState) -> Owner {
+        if !self.lasts_until_end {
+            return Owner::Scenario;
+        }
+        state
+            .service
+            .owner_of_final_state(Some(self.shard), self.since..self.until, ELECTION_TIME)
+    }
+
     fn overlaps(&self, other: &PrimaryOutage) -> bool {
         self.since < other.until && other.since < self.until
     }

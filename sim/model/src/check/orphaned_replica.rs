@@ -9,7 +9,7 @@ use crate::check::event_kind::{EventKind, EventKinds};
 use crate::check::primaries::NodeRoleOrDown;
 use crate::check::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_scenario::results::Cause;
+use rebound_scenario::results::{Cause, Owner};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, LinkState, NodeId, ProcessEvent, ServerEvent};
 
@@ -105,7 +105,14 @@ impl Check for OrphanedReplicaCheck {
             if let Some(link) = link
                 && let Some(found) = self.judge(node, *link, ending.at, state)
             {
-                findings.add(found.cause, || found);
+                // Without Sentinel or a cluster, only the operator can repoint a replica.
+                let is_manual = self.plan.sentinel.is_none() && self.plan.cluster.is_none();
+                let owner = if is_manual && found.cause == Cause::DeadPrimary {
+                    Owner::Scenario
+                } else {
+                    Owner::Servers
+                };
+                findings.add_owned(found.cause, owner, || found);
             }
         }
     }

@@ -4,10 +4,13 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::role_log::RoleTransition;
-use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd, UnfinishedCommand};
+use crate::check::observed::ObservedRun;
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, WaitReason};
+use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
 use rebound_engine::{Duration, Time};
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
 use rebound_server::valkey::NodeId;
@@ -26,22 +29,36 @@ impl StuckClientCheck {
         now: Time,
         command: (ClientId, u32, CommandKind),
         took: Duration,
+        (key, state): (u32, &CheckState),
         findings: &mut Findings,
     ) {
         let issued_at = Time(now.0 - took.0);
         let waited = now.since(issued_at.max(self.healed_at));
         if waited > self.within {
             findings.mark_affected(Cause::EndedLate, command.0);
-            findings.add(Cause::EndedLate, || {
-                let late = if issued_at < self.healed_at {
-                    let healed_at = self.healed_at;
-                    format!(", and {waited} of that after the fault phase ended, at {healed_at}")
-                } else {
-                    String::new()
-                };
-                let why = format!("The command took {took}{late}; {} is allowed.", self.within);
-                RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
-            });
+            let wait = UnservedRequest {
+                demand: state.demand_of(command, Some(key)),
+                period: issued_at..now,
+                kind: FailureKind::Unanswered,
+                node: None,
+            };
+            findings.add_owned(
+                Cause::EndedLate,
+                state.service.owner_of_wait(&wait, true),
+                || {
+                    let late = if issued_at < self.healed_at {
+                        let healed_at = self.healed_at;
+                        format!(
+                            ", and {waited} of that after the fault phase ended, at {healed_at}"
+                        )
+                    } else {
+                        String::new()
+                    };
+                    let why = format!("The command took {took}{late}; {} is allowed.", self.within);
+                    RawFinding::of_command(Cause::EndedLate, now, command, why)
+                        .during(issued_at, now)
+                },
+            );
         }
     }
 }
@@ -59,13 +76,13 @@ impl Check for StuckClientCheck {
     }
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
-        if let Event::Client(client, ClientEvent::Ended { command, kind, took, .. }) = *event
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
+        if let Event::Client(client, ClientEvent::Ended { command, kind, took, key, .. }) = *event
             && took > self.within
             // A blocking pop waits for its list, not for a failover.
             && !kind.is_blocking_pop()
         {
-            self.judge(now, (client, command, kind), took, findings);
+            self.judge(now, (client, command, kind), took, (key, state), findings);
         }
     }
 
@@ -80,7 +97,7 @@ impl Check for StuckClientCheck {
             };
             let cause = classify_cause(unfinished.waits);
             findings.mark_affected(cause, unfinished.command.0);
-            findings.add(cause, || {
+            findings.add_owned(cause, self.owner_of_unfinished(unfinished, ending.at, state), || {
                 let why = format!(
                     "The command was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
                     unfinished.issued_at,
@@ -107,6 +124,27 @@ fn classify_cause(waits: Option<WaitReason>) -> Cause {
 }
 
 impl StuckClientCheck {
+    fn owner_of_unfinished(
+        &self,
+        command: &UnfinishedCommand,
+        end: Time,
+        state: &CheckState,
+    ) -> Owner {
+        let node = match command.waits {
+            Some(
+                WaitReason::Reply(to) | WaitReason::Element(to) | WaitReason::Retry { to, .. },
+            ) => state.node_at(&self.plan, to, end),
+            _ => None,
+        };
+        let wait = UnservedRequest {
+            demand: state.demand_of(command.command, None),
+            period: command.issued_at..end,
+            kind: FailureKind::Unanswered,
+            node,
+        };
+        state.service.owner_of_wait(&wait, command.waits.is_none())
+    }
+
     /// Reports the external clients that were stuck without an open command, once each.
     fn judge_stalls(&self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         let stalls = self.plan.visit.iter().flat_map(|it| it.stalls());
@@ -123,11 +161,24 @@ impl StuckClientCheck {
             }
             reported.push(client);
             findings.mark_affected(stall.cause.into(), stall.command.0);
-            findings.add(stall.cause.into(), || {
-                let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
-                RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
-                    .during(stall.since, stall.until)
-            });
+            let (_, number, _) = stall.command;
+            let failure =
+                ObservedRun::of(&self.plan).and_then(|run| run.commands.failure(client, number));
+            let wait = UnservedRequest {
+                demand: state.demand_of(stall.command, None),
+                period: stall.since..stall.until,
+                kind: failure.unwrap_or(FailureKind::Unanswered),
+                node: None,
+            };
+            findings.add_owned(
+                stall.cause.into(),
+                state.service.owner_of_wait(&wait, stall.has_ended),
+                || {
+                    let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
+                    RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
+                        .during(stall.since, stall.until)
+                },
+            );
         }
     }
 

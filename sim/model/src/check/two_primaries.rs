@@ -8,8 +8,10 @@ use super::primaries::NodeRoleOrDown;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, CommandOutcome};
+use rebound_diagnosis::diagnosis::owners::{DEMOTION_TIME, ELECTION_TIME};
 use rebound_diagnosis::words::{join_nodes, join_with_and};
 use rebound_engine::{Duration, Time};
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;
 use rebound_server::valkey::NodeId;
@@ -63,9 +65,18 @@ impl Check for TwoPrimariesCheck {
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for overlap in self.overlap.iter().flatten() {
-            self.judge(ending.at, overlap, "the end of the run", findings);
+            let repair_time = self
+                .plan
+                .sentinel
+                .as_ref()
+                .map_or(ELECTION_TIME, |_| DEMOTION_TIME);
+            let period = overlap.since.max(state.service.last_fault_at)..ending.at;
+            let owner = state
+                .service
+                .owner_of_final_state(None, period, repair_time);
+            self.judge(ending.at, overlap, "the end of the run", owner, findings);
         }
     }
 }
@@ -116,7 +127,7 @@ impl TwoPrimariesCheck {
                 NodeRoleOrDown::Primary => format!("{name} stopped accepting writes"),
             }
         });
-        self.judge(now, &overlap, &until, findings);
+        self.judge(now, &overlap, &until, Owner::Scenario, findings);
     }
 
     /// Records that `shard` has several `primaries`.
@@ -147,7 +158,14 @@ impl TwoPrimariesCheck {
         self.any = true;
     }
 
-    fn judge(&self, now: Time, overlap: &PrimaryOverlap, until: &str, findings: &mut Findings) {
+    fn judge(
+        &self,
+        now: Time,
+        overlap: &PrimaryOverlap,
+        until: &str,
+        owner: Owner,
+        findings: &mut Findings,
+    ) {
         let PrimaryOverlap {
             since,
             all_primaries,
@@ -163,7 +181,7 @@ impl TwoPrimariesCheck {
             1 => Cause::OneWritten,
             _ => Cause::SeveralWritten,
         };
-        findings.add(cause, || {
+        findings.add_owned(cause, owner, || {
             let names: Vec<&str> = all_primaries
                 .iter()
                 .map(|node| self.plan.node_name(*node))

@@ -7,7 +7,7 @@ use rebound_scenario::results::BudgetExhaustion;
 
 use super::{Scheduler, WorldState};
 use crate::check::UnfinishedCommand;
-use crate::observed::RunConclusion;
+use crate::check::observed::RunConclusion;
 
 impl WorldState {
     /// Ends the timeline, inspects the nodes, and returns everything else that the report needs.

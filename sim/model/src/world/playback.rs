@@ -17,7 +17,7 @@ use rebound_server::valkey::{
 };
 
 use super::recorder::TraceRecorder;
-use crate::observed::{ObservedCommands, ObservedRun};
+use crate::check::observed::{ObservedCommands, ObservedRun};
 use crate::trace::{
     Annotation, Event, OutgoingMessage, Record, ServerCoverage, Sink, SinkWithTraceLevel,
 };
@@ -33,12 +33,6 @@ pub(super) fn play<'a>(
     let checks = &mut recorder.checks;
     checks.findings = observed.run.findings.clone();
     checks.set_kept_findings(sink.findings());
-    for found in &observed.findings {
-        if let Some((client, ..)) = found.command {
-            checks.findings.mark_affected(found.cause, client);
-        }
-        checks.findings.add(found.cause, || found.clone());
-    }
     for (id, node) in (0..).map(NodeId).zip(&observed.run.nodes) {
         checks.inspected_state_mut(id).clone_from(&node.inspection);
     }
@@ -206,6 +200,7 @@ impl Sink for TracePlayback<'_> {
         // A machine's resolver serves all of its clients.
         for host in self.hosts_of(host).map(HostId) {
             self.sink.annotate(at, host, annotation);
+            self.recorder.checks.annotate(at, host, annotation);
         }
     }
 

@@ -2,9 +2,9 @@
 
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StopReason, StreamId};
 use rebound_net::HostId;
-use rebound_scenario::results::Cause;
 use rebound_scenario::results::FindingDetail;
-use rebound_scenario::scenario::programs::{ProgramEvent, ProgramInput};
+use rebound_scenario::results::{Cause, Owner};
+use rebound_scenario::scenario::programs::{NO_SCENARIO, OPERATOR, ProgramEvent, ProgramInput};
 use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
 
 use super::faults::FaultUndo;
@@ -132,7 +132,17 @@ impl ActiveRun<'_> {
                 let found = || {
                     RawFinding::of_nodes(cause, now, why).with_details([FindingDetail::Site(site)])
                 };
-                self.state.recorder.checks.findings.add(cause, found);
+                let owner = match self.state.plan.program_name(program) {
+                    // A program that starts its own servers may be testing either side.
+                    _ if self.state.plan.name == NO_SCENARIO => Owner::Unknown,
+                    OPERATOR => Owner::Servers,
+                    _ => Owner::Client,
+                };
+                self.state
+                    .recorder
+                    .checks
+                    .findings
+                    .add_owned(cause, owner, found);
             }
             // The launcher returns the error, so this reason is never reported.
             ProgramEvent::Broken => sched.stop(StopReason::Deadline),

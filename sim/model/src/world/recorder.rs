@@ -116,6 +116,9 @@ impl TraceRecorder {
     ) {
         self.hash.absorb_net(now, event);
         self.counters.observe_net(event);
+        if let TcpEvent::Dialled { from, to, .. } = *event {
+            self.steps.on_dial(now, from, to);
+        }
         self.metrics.observe_net(now, event);
         if sink.wants_records() || self.checks.has_subscriber(EventKind::of_net(event)) {
             self.publish(sink, now, &Event::Net(*event));
@@ -171,6 +174,7 @@ impl ActiveRun<'_> {
     /// Passes an annotation to the sink. Its line, if it has one, goes to the log and the hash.
     pub(super) fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
         self.sink.annotate(now, host, annotation);
+        self.state.recorder.checks.annotate(now, host, annotation);
         if let Some(line) = Wording(&self.state.plan).annotation(annotation) {
             self.state.recorder.hash.absorb_log(now, host, &line);
             self.sink.log(now, host, &line);

@@ -7,13 +7,15 @@ use super::external_clients::ExternalClientConnections;
 use super::inspection::nodes_at_end;
 use super::{ActiveRun, RunProgress, Scheduler, WorldState, playback};
 use crate::check::Checks;
-use crate::observed::{KeptNodeState, ObservedRun, UnjudgedRun};
+use crate::check::observed::{KeptNodeState, ObservedRun, UnjudgedRun};
 use crate::real::{self, ServerError};
 use crate::trace::{Sink, SinkWithTraceLevel, TraceTape};
 use rebound_engine::{
     LegacyScheduleStream, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
 };
-use rebound_scenario::results::{ClientGroupTally, ReadOrWrite, RunExtensions, RunReport};
+use rebound_scenario::results::{
+    CallCounts, ClientGroupTally, ReadOrWrite, RunExtensions, RunReport,
+};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::ExternalClients;
 use rebound_scenario::scenario::programs::RunChoices;
@@ -363,10 +365,10 @@ impl ScenarioRunner {
     /// Returns the results of the last run that its [`RunReport`] has no field for.
     #[doc(hidden)]
     pub fn extensions(&self) -> RunExtensions {
+        let traffic = ObservedRun::of(&self.plan).map_or(&[][..], |observed| &observed.traffic);
         RunExtensions {
-            traffic: ObservedRun::of(&self.plan)
-                .map(|observed| observed.traffic.clone())
-                .unwrap_or_default(),
+            calls: CallCounts::total(traffic),
+            traffic: traffic.to_vec(),
             programs: self.plan.program_reports(),
         }
     }

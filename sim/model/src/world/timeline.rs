@@ -5,7 +5,8 @@ use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
 use rebound_scenario::scenario::{
-    ActionTarget, RequiredProcessState, SentinelTarget, StepTiming, TimelineAction, Trigger,
+    ActionKind, ActionTarget, RequiredProcessState, SentinelTarget, StepTiming, TimelineAction,
+    Trigger,
 };
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 
@@ -109,13 +110,23 @@ impl ActiveRun<'_> {
             None
         };
         let fault_active = self.has_active_fault();
-        match self.why_ineffective(action, sentinel, now) {
-            Some(problem) => self.state.recorder.steps.skip(step, problem),
-            None => self
-                .state
+        if let Some(problem) = self.why_ineffective(action, sentinel, now) {
+            return self.state.recorder.steps.skip(step, problem);
+        }
+        let state = &mut *self.state;
+        state.recorder.steps.start(step, sentinel, fault_active);
+        let is_idle = if let ActionTarget::Paths(paths) = action.target() {
+            let mut pairs = state.plan.pairs(paths).into_iter();
+            !pairs.any(|(from, to)| state.net.is_path_in_use(from, to))
+        } else {
+            action.kind() == ActionKind::Refuse
+        };
+        if is_idle {
+            let until = now + action.duration().unwrap_or_default();
+            state
                 .recorder
                 .steps
-                .start(step, sentinel, fault_active),
+                .await_dial(step, until.min(state.plan.limits.heal_at));
         }
     }
 

@@ -7,15 +7,15 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::{
     Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects,
-    FindingIdentity, MODEL, ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
+    FindingIdentity, MODEL, Owner, ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::RecordedClients;
 use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
 use super::recorder::TraceRecorder;
+use crate::check::observed::{ObservedRun, RunConclusion};
 use crate::check::{DetailedFinding, NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
-use crate::observed::{ObservedRun, RunConclusion};
 use crate::real::RealServersReport;
 
 impl TraceRecorder {
@@ -108,6 +108,10 @@ impl TraceRecorder {
                 metrics.replace_outages(id, &observed.outages);
             }
             metrics.end_outages(id, left.at);
+            // A request may stay unanswered long after its caller has got a timeout.
+            let reports_calls =
+                ObservedRun::of(plan).is_some_and(|run| run.commands.reports_calls(id));
+            let oldest = oldest.filter(|pending| !reports_calls || pending.kind.is_blocking_pop());
             stuck.extend(oldest.map(|pending| UnfinishedCommand {
                 command: (id, pending.command, pending.kind),
                 issued_at: pending.issued_at,
@@ -148,7 +152,14 @@ impl TraceRecorder {
         };
         let causes = self.checks.causes();
         let mut found = self.checks.take_detailed_findings();
-        found.sort_by_key(|found| harm::finding_sort_key(&found.raw, conclusion.at));
+        found.sort_by_key(|found| {
+            let is_fixable =
+                found.owner != Owner::Scenario && !found.raw.cause.check().is_inconclusive();
+            (
+                !is_fixable,
+                harm::finding_sort_key(&found.raw, conclusion.at),
+            )
+        });
         let mut commands = self.counters.commands.clone();
         commands.unfinished = self.counters.open_commands();
         let groups = self.metrics.groups();
@@ -231,6 +242,7 @@ fn format_finding(
     let DetailedFinding {
         raw: found,
         details,
+        owner,
     } = found;
     let mut data = FindingCauseAndSubjects::new(found.cause);
     data.node = found.node;
@@ -239,6 +251,7 @@ fn format_finding(
     data.period = Some(found.period).filter(|(since, until)| since < until);
     data.events = found.events;
     data.details = details;
+    data.owner = owner;
     let client = data.client.map(|client| plan.client_name(client));
     let whose = client
         .as_ref()

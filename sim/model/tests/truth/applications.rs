@@ -36,7 +36,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::ErrorSurfaced],
-        r#"The (?:first of {n}|only) {code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
+        r#"The (?:first of {n}|only) (?P<part>(?:un)?avoidable )?{code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
         |c| {
             let code = &*c.text("code").replace("redirect", "REDIRECT");
             let failed = c.seen.events().filter(|(_, event)| {
@@ -47,12 +47,22 @@ pub const SENTENCES: &[Sentence] = &[
                 .name("n")
                 .map_or(Some(1), |n| n.as_str().replace(',', "").parse().ok())?;
             let failed: Vec<&(Time, Event)> = failed.collect();
-            let (at, Event::Client(_, ClientEvent::Ended { from, .. })) = failed.first()? else {
+            // The trace does not say which errors were avoidable, so their count is only bounded.
+            let is_part = c.words.name("part").is_some();
+            let index = failed
+                .iter()
+                .position(|(at, _)| !is_part || at.0 == c.finding.at_ns)?;
+            let (at, Event::Client(_, ClientEvent::Ended { from, .. })) = failed[index] else {
                 return None;
             };
             let sender = c.words.name("a").map(|name| name.as_str());
             let is_sender = sender.is_none_or(|name| c.seen.names().listener(*from) == name);
-            Some(failed.len() == told && at.0 == c.finding.at_ns && is_sender)
+            let is_count = if is_part {
+                told + index.max(1) <= failed.len()
+            } else {
+                failed.len() == told
+            };
+            Some(is_count && at.0 == c.finding.at_ns && is_sender)
         },
     ),
     (

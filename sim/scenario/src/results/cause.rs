@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use rebound_client::CommandOutcome;
+use rebound_server::valkey::ErrorKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
@@ -335,6 +337,14 @@ pub enum Cause {
     /// The run does not show why a command was redirected again.
     #[strum(serialize = "unknown")]
     UnknownRedirects,
+    /// A Sentinel names a node that is a replica or is down.
+    NotAPrimary,
+    /// The Sentinels name different primaries.
+    DifferentPrimaries,
+    /// No request of a program concerned what the steps and faults affected.
+    Untouched,
+    /// A program reported a write as successful, and no node had executed it.
+    NeverExecuted,
 }
 
 impl From<StallReason> for Cause {
@@ -348,6 +358,22 @@ impl From<StallReason> for Cause {
 }
 
 impl Cause {
+    /// The error code of a program's failed call that had no failure on the wire.
+    #[doc(hidden)]
+    pub const FAILED_CALL: &str = "CALL";
+
+    /// Returns the cause of `check` with this name.
+    pub(super) fn named(check: CheckId, name: &str) -> Option<Cause> {
+        use CommandOutcome::{Disconnected, Redirect, TimedOut, Unreachable};
+        let replies = ErrorKind::ALL.iter().copied().map(CommandOutcome::Error);
+        let outcomes = replies.chain([Redirect, TimedOut, Disconnected, Unreachable]);
+        let codes = outcomes
+            .filter_map(|outcome| outcome.code())
+            .chain([Cause::FAILED_CALL]);
+        let mut all = Cause::all().chain(codes.map(Cause::Error));
+        all.find(|cause| cause.check() == check && cause.name() == name)
+    }
+
     /// Returns every cause except [`Cause::Error`].
     pub fn all() -> impl Iterator<Item = Cause> {
         Cause::iter().filter(|cause| !matches!(cause, Cause::Error(_)))
@@ -382,7 +408,9 @@ impl Cause {
             | Cause::OtherShard
             | Cause::ConfirmedByWait
             | Cause::UnconfirmedByWait
+            | Cause::NeverExecuted
             | Cause::Unseen => CheckId::LostWrite,
+            Cause::NotAPrimary | Cause::DifferentPrimaries => CheckId::SentinelDisagreement,
             Cause::EffectAgain | Cause::NoEffect => CheckId::DuplicateWrite,
             Cause::SeveralWritten | Cause::OneWritten | Cause::NoneWritten => CheckId::TwoPrimaries,
             Cause::PrimaryDied | Cause::PrimaryDemoted | Cause::NeverOne | Cause::ClusterDown => {
@@ -400,9 +428,10 @@ impl Cause {
             | Cause::NeverRecovered
             | Cause::NoServerKnown => CheckId::StuckClient,
             Cause::ConnectionLost | Cause::OtherNode | Cause::LostPop => CheckId::LostMessage,
-            Cause::NoCommands | Cause::UnknownInput | Cause::IdenticalRequests => {
-                CheckId::NotJudged
-            }
+            Cause::NoCommands
+            | Cause::Untouched
+            | Cause::UnknownInput
+            | Cause::IdenticalRequests => CheckId::NotJudged,
             Cause::Error(_) => CheckId::ErrorSurfaced,
             Cause::ByClient | Cause::ByServer => CheckId::ConnectionStorm,
             Cause::ToReplica | Cause::ToDeadNode | Cause::ToNobody => CheckId::StaleRedirect,

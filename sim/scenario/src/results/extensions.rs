@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::ClientTraffic;
+use super::{CallCounts, ClientTraffic};
 use crate::scenario::programs::ProgramReport;
 
 /// The results of a run that have no field in `RunReport`, which users can construct.
@@ -18,4 +18,7 @@ pub struct RunExtensions {
     /// The failures on the connections of real clients. Missing if the run had no real client.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub traffic: Vec<ClientTraffic>,
+    /// The calls that programs reported in `REBOUND_CALLS`. If it is missing, the counts are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calls: Option<CallCounts>,
 }

@@ -1,5 +1,6 @@
 //! Structured data of a check violation: its cause, subjects and preceding failover events.
 
+use super::Owner;
 use rebound_engine::Time;
 
 use crate::results::{Cause, FindingDetail};
@@ -27,6 +28,9 @@ pub struct FindingCauseAndSubjects {
     /// The facts that are more specific than the cause.
     #[doc(hidden)]
     pub details: Vec<FindingDetail>,
+    /// The party that is responsible.
+    #[doc(hidden)]
+    pub owner: Owner,
 }
 
 impl FindingCauseAndSubjects {
@@ -40,6 +44,7 @@ impl FindingCauseAndSubjects {
             period: None,
             events: Vec::new(),
             details: Vec::new(),
+            owner: Owner::Unknown,
         }
     }
 }

@@ -9,6 +9,7 @@ mod finding_data;
 mod finding_detail;
 mod identity;
 mod latencies;
+mod owner;
 mod real_servers;
 mod resyncs;
 mod run;
@@ -47,6 +48,8 @@ pub use finding_detail::FindingDetail;
 #[doc(hidden)]
 pub use identity::FindingIdentity;
 pub use latencies::{LatencyHistogram, LatencyReport};
+#[doc(hidden)]
+pub use owner::{OwnedCause, Owner, OwnerTally};
 pub use real_servers::{RealServersReport, can_judge};
 pub use resyncs::ResyncCounts;
 pub use run::{
@@ -66,4 +69,4 @@ pub use sweep::{
 };
 pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};
 #[doc(hidden)]
-pub use traffic::ClientTraffic;
+pub use traffic::{CallCounts, ClientTraffic, RepeatedMessage};

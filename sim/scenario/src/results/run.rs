@@ -6,18 +6,18 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::CheckId;
 use super::cause::{CauseCount, Causes};
 use super::finding_data::FindingCauseAndSubjects;
 use super::resyncs::ResyncCounts;
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepReport};
+use super::{Cause, CheckId, Owner};
 use rebound_client::ClientId;
 use strum::IntoStaticStr;
 
 /// The model version. One scenario, behaviour and seed give one trace and one set of findings within
 /// a version. `.ci/update-model --raise` raises it, and a test fails if a run changes without that.
-pub const MODEL: &str = "13";
+pub const MODEL: &str = "14";
 
 /// The verdict on a run.
 #[derive(
@@ -116,7 +116,8 @@ pub struct RunReport {
     pub resyncs: BTreeMap<String, ResyncCounts>,
     /// Connections that were opened.
     pub connections_opened: u64,
-    /// The first few findings of each cause, the most harmful first.
+    /// The first few findings of each cause, with at least one for each of its owners. Those that
+    /// someone can fix come first, and then the most harmful.
     pub findings: Vec<Finding>,
     /// The number of findings of each check, including those that `findings` omits.
     pub findings_total: BTreeMap<String, u64>,
@@ -198,7 +199,7 @@ pub struct BounceCounts {
 }
 
 /// A violation that a check found.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Finding {
     /// The check.
@@ -222,9 +223,56 @@ pub struct Finding {
     /// The command that replays the run.
     pub replay: String,
     /// The typed data from which the fields above were rendered. A report that was read from JSON
-    /// has none.
-    #[serde(skip)]
+    /// has only the cause and the owner, or nothing if its release had no owners.
+    // This struct is released and cannot gain a field, so JSON shows the owner in this one's place.
+    #[serde(rename = "owner", default, skip_serializing_if = "Option::is_none")]
+    #[serde(serialize_with = "serialize_owner")]
+    #[schemars(with = "Option<Owner>", description = "The party that is responsible.")]
     pub data: Option<FindingCauseAndSubjects>,
+}
+
+fn serialize_owner<S: serde::Serializer>(
+    data: &Option<FindingCauseAndSubjects>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    data.as_ref().map(|data| data.owner).serialize(serializer)
+}
+
+impl<'de> Deserialize<'de> for Finding {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields, expecting = "struct Finding")]
+        struct StoredFinding {
+            check: CheckId,
+            #[serde(default)]
+            cause: String,
+            at_ns: u64,
+            node: Option<String>,
+            client: Option<String>,
+            command: Option<String>,
+            chain: Vec<RedirectChainHop>,
+            why: String,
+            replay: String,
+            owner: Option<Owner>,
+        }
+        let stored = StoredFinding::deserialize(deserializer)?;
+        let known = Cause::named(stored.check, &stored.cause).zip(stored.owner);
+        Ok(Finding {
+            check: stored.check,
+            cause: stored.cause,
+            at_ns: stored.at_ns,
+            node: stored.node,
+            client: stored.client,
+            command: stored.command,
+            chain: stored.chain,
+            why: stored.why,
+            replay: stored.replay,
+            data: known.map(|(cause, owner)| FindingCauseAndSubjects {
+                owner,
+                ..FindingCauseAndSubjects::new(cause)
+            }),
+        })
+    }
 }
 
 impl RunReport {
@@ -282,10 +330,12 @@ pub struct FindingsOfCause<'r> {
 }
 
 impl<'r> FindingsOfCause<'r> {
-    /// Returns the findings, those with the most redirects first.
+    /// Returns the findings that someone can fix first, and then those with the most redirects.
     pub fn worst_first(&self) -> Vec<&'r Finding> {
         let mut findings = self.findings.clone();
-        findings.compact_sort_by_key(|finding| std::cmp::Reverse(finding.chain.len()));
+        findings.compact_sort_by_key(|finding| {
+            (finding.owner(), std::cmp::Reverse(finding.chain.len()))
+        });
         findings
     }
 }

@@ -17,7 +17,7 @@ use super::steps::{BudgetExhaustion, StepSweepSummary};
 ///
 /// It is the same, byte for byte, however many threads or machines shared the work.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+// Unknown fields are allowed, because `rebound sweep` also prints the owners of the findings.
 pub struct SweepReport {
     /// Always `rebound.sweep/1`.
     pub schema: String,

@@ -21,7 +21,7 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-use super::{CheckId, RealServersReport};
+use super::{CheckId, OwnerTally, RealServersReport};
 
 /// The maximum length of each list of seeds.
 const MAX_LISTED: usize = 10;
@@ -66,6 +66,8 @@ pub struct SweepTally {
     /// By the site of a crash: the number of runs, and the lowest seed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     crashes: BTreeMap<String, (u64, u64)>,
+    #[serde(default, skip_serializing_if = "OwnerTally::is_empty")]
+    owners: OwnerTally,
 }
 
 /// A seed and the hash of its run's trace.
@@ -121,6 +123,7 @@ impl SweepTally {
             keep_minimum(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
+        self.owners.add(seed, run);
         for site in run
             .real_servers
             .iter()
@@ -161,6 +164,7 @@ impl SweepTally {
             keep_minimum(&mut self.finding_first, check, *seed);
         }
         self.causes.merge(other.causes);
+        self.owners.merge(other.owners);
         StepSweepSummary::merge_all(&mut self.steps, other.steps);
         self.add_limits(other.stopped, &other.checks_off);
         self.add_hops(&other.hops, &other.bounces);
@@ -253,6 +257,12 @@ impl SweepTally {
             || self.worst.last().is_some_and(|last| {
                 max_chain > last.max_chain || (max_chain == last.max_chain && seed < last.mark.seed)
             })
+    }
+
+    /// Returns the owners of the findings, for which the report has no field.
+    #[doc(hidden)]
+    pub fn owners(&self) -> &OwnerTally {
+        &self.owners
     }
 
     /// Returns the number of runs with each verdict.

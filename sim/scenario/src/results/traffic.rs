@@ -27,4 +27,44 @@ pub struct ClientTraffic {
     pub unread_replies: u64,
     /// Interrupted subscriptions that are not judged, because scripts or servers publish to them.
     pub unjudged_subscriptions: u64,
+    /// The calls that the program reported in `REBOUND_CALLS`. Missing if it reported none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub calls: Option<CallCounts>,
+    /// The message that the program printed most often since the first fault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repeated_message: Option<RepeatedMessage>,
+}
+
+/// The calls that programs have reported.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CallCounts {
+    /// Calls that started.
+    pub started: u64,
+    /// Calls that ended with an error.
+    pub failed: u64,
+    /// Calls that never ended.
+    pub unfinished: u64,
+}
+
+impl CallCounts {
+    /// Returns the sum over the programs that report their calls, if any does.
+    pub fn total(traffic: &[ClientTraffic]) -> Option<CallCounts> {
+        let counts = traffic.iter().filter_map(|program| program.calls);
+        counts.reduce(|sum, more| CallCounts {
+            started: sum.started + more.started,
+            failed: sum.failed + more.failed,
+            unfinished: sum.unfinished + more.unfinished,
+        })
+    }
+}
+
+/// Lines of a program's output that differ only in their numbers.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RepeatedMessage {
+    /// The first of them.
+    pub text: String,
+    /// Their number.
+    pub count: u64,
 }

@@ -138,6 +138,8 @@ pub enum ActionKind {
     DnsDown,
     SlowDns,
     RemoveRecord,
+    /// Only a spelling: the plan has a [`Cut`](Self::Cut) in its place.
+    Partition,
     /// The action of a step without `do`. A scenario cannot name it.
     Wait,
 }
@@ -271,9 +273,11 @@ impl ActionKind {
                 real_time: Err("live runs do not support names"),
                 ..OPERATOR
             },
-            ActionKind::Cut | ActionKind::Clog | ActionKind::Spike | ActionKind::Refuse => {
-                NETWORK_FAULT
-            }
+            ActionKind::Cut
+            | ActionKind::Partition
+            | ActionKind::Clog
+            | ActionKind::Spike
+            | ActionKind::Refuse => NETWORK_FAULT,
             ActionKind::Loss => ActionDescription {
                 real_time: Err("a TCP proxy cannot drop segments"),
                 ..NETWORK_FAULT

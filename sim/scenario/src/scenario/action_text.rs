@@ -45,6 +45,7 @@ impl ActionKind {
         match self {
             ActionKind::Point
             | ActionKind::Cut
+            | ActionKind::Partition
             | ActionKind::Reset
             | ActionKind::Pause
             | ActionKind::Crash

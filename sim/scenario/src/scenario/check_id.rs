@@ -90,6 +90,8 @@ pub enum CheckId {
     ProgramFailed,
     /// A real client's traffic or an unknown input prevents a verdict, so the run is inconclusive.
     NotJudged,
+    /// The Sentinels do not agree on a running primary at the end of the run.
+    SentinelDisagreement,
 }
 
 /// The properties of a check that reports, audits and drivers depend on.
@@ -451,6 +453,14 @@ impl CheckId {
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
                 real_time: Err("it concerns only real clients"),
+            },
+            CheckId::SentinelDisagreement => CheckDescription {
+                summary: "The Sentinels did not agree on a running primary at the end.",
+                class: CheckClass::Servers,
+                harm: Harm::NoRecovery,
+                follows_outage: false,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the state of several servers at one instant"),
             },
             CheckId::ProgramFailed => CheckDescription {
                 summary: "A program exited with an error.",

@@ -120,6 +120,7 @@ check_settings! {
         BudgetExceeded: budget_exceeded, CheckToggle;
         BrokenDurability: broken_durability, DurabilityCheckConfig;
         StillBlocked: still_blocked, StillBlockedCheckConfig;
+        SentinelDisagreement: sentinel_disagreement, CheckToggle;
     }
 }
 

@@ -226,6 +226,12 @@ pub trait RecordedClients: Debug + Send + Sync {
         &[]
     }
 
+    /// Returns the times at which nodes refused a request as they would have refused any client's.
+    #[doc(hidden)]
+    fn refusals(&self) -> &[(NodeId, Time)] {
+        &[]
+    }
+
     /// Describes the data commands that the model rejected and a real server would have executed.
     fn unmodelled_commands(&self) -> Option<&str> {
         None

@@ -508,8 +508,14 @@ pub enum ActionSpec {
         /// 9.0).
         failover: FailoverMode,
     },
-    /// A network partition: every segment on the paths is lost for a while. Retransmissions
-    /// continue.
+    /// A network partition: no segment passes between hosts of different groups for a while.
+    Partition {
+        /// Two or more groups of hosts. A host that is in none of them reaches all.
+        groups: Vec<PathEndHosts>,
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
+        lasts: Option<Duration>,
+    },
+    /// Every segment on the paths is lost for a while. Retransmissions continue.
     Cut(PathOutageSpec),
     /// Everything on the paths is held for a while, then released in order, at once.
     Clog(PathOutageSpec),
@@ -678,6 +684,7 @@ impl ActionSpec {
             ActionSpec::Command { .. } => ActionKind::Command,
             ActionSpec::Point { .. } => ActionKind::Point,
             ActionSpec::Sentinel { .. } => ActionKind::Sentinel,
+            ActionSpec::Partition { .. } => ActionKind::Partition,
             ActionSpec::Cut(_) => ActionKind::Cut,
             ActionSpec::Clog(_) => ActionKind::Clog,
             ActionSpec::Spike { .. } => ActionKind::Spike,
@@ -714,6 +721,7 @@ impl ActionSpec {
             ActionSpec::Command { .. }
             | ActionSpec::Point { .. }
             | ActionSpec::Sentinel { .. }
+            | ActionSpec::Partition { .. }
             | ActionSpec::Cut(_)
             | ActionSpec::Clog(_)
             | ActionSpec::Spike { .. }

@@ -243,6 +243,8 @@ const LISTS: &[&str] = &[
 /// object's fields in order, which no author intends.
 fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
     match value {
+        // The groups of a partition are lists themselves.
+        Value::Array(_) if field == "groups" => None,
         Value::Array(_) if !LISTS.contains(&field) => Some(path.to_owned()),
         Value::Array(items) => (items.iter().enumerate())
             .find_map(|(index, item)| misplaced_list(item, &format!("{path}[{index}]"), "")),

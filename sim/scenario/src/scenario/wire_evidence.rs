@@ -69,12 +69,19 @@ pub struct PossibleWrite {
     pub evidence: WriteEvidence,
     /// The slot of its first key, in a cluster.
     pub slot: Option<HashSlot>,
+    /// The most by which it can have raised the node's change count, if there is a limit.
+    #[doc(hidden)]
+    pub max_changes: Option<u64>,
 }
 
 impl PossibleWrite {
     /// Describes a request.
     pub fn new(evidence: WriteEvidence, slot: Option<HashSlot>) -> PossibleWrite {
-        PossibleWrite { evidence, slot }
+        PossibleWrite {
+            evidence,
+            slot,
+            max_changes: None,
+        }
     }
 }
 

@@ -25,6 +25,10 @@ pub(super) fn write_evidence(
             (reply.kind, &*reply.text),
             (b':' | b'*' | b'%' | b'~', b"0")
         );
+    // `HSET` counts only the new fields in its reply, but it stores all.
+    if args[0].is_keyword("hset") || args[0].is_keyword("hmset") {
+        return Some(WriteEvidence::Certain);
+    }
     if !WriteEvidence::is_in_reply(kind) {
         return Some(if has_result {
             WriteEvidence::Likely
@@ -44,6 +48,25 @@ pub(super) fn write_evidence(
         _ => has_result,
     };
     wrote.then_some(WriteEvidence::Certain)
+}
+
+/// Returns the most by which a request can have raised `server.dirty`, which counts keys, fields
+/// and elements. A script or a transaction has no such limit.
+pub(super) fn max_changes(evidence: WriteEvidence, args: &[Arg], reply: &RespToken) -> Option<u64> {
+    let counted = matches!(reply.kind, b':' | b'*' | b'~')
+        .then(|| String::from_utf8_lossy(&reply.text).parse().ok())
+        .flatten();
+    let operands = args.len().saturating_sub(2) as u64;
+    Some(match &*args[0].to_keyword() {
+        "eval" | "evalsha" | "fcall" | "exec" => return None,
+        "mset" | "msetnx" | "hset" | "hmset" => operands.div_ceil(2),
+        "lpush" | "rpush" => operands,
+        "del" | "unlink" | "lpop" | "rpop" | "sadd" | "srem" | "hdel" | "zrem" | "xack" => {
+            counted.unwrap_or(1)
+        }
+        _ if evidence == WriteEvidence::Certain => 1,
+        _ => operands.max(counted.unwrap_or(1)),
+    })
 }
 
 /// Returns true if the `counts` in the reply to `WAIT` or `WAITAOF` reach those that were asked for,

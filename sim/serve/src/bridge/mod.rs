@@ -6,6 +6,7 @@
 mod evidence;
 mod execution;
 mod loopback;
+mod pushes;
 mod relay;
 mod replay;
 mod replies;

@@ -15,9 +15,11 @@ use rebound_sim::valkey::{
 };
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::evidence::{is_wait_satisfied, write_evidence};
+use super::evidence::{is_wait_satisfied, max_changes, write_evidence};
+use super::pushes::SubscriberMode;
 use super::{RealClientBridge, RealClientIo, loopback};
 use crate::commands::ServerKind;
+use crate::observer::is_usage_error;
 use crate::resp::tokens::{RespToken, join, split_reply};
 use crate::resp::{Arg, RespFrame};
 
@@ -25,7 +27,7 @@ use crate::resp::{Arg, RespFrame};
 #[derive(Debug)]
 struct OutputPiece {
     bytes: Vec<u8>,
-    /// The first tokens of the frame that it completes, if any.
+    /// The first tokens of the frame that it completes, if any, and its first later failure.
     frame: Vec<RespToken>,
 }
 
@@ -43,8 +45,7 @@ pub(super) struct RealServerConnectionState {
     partial: Vec<u8>,
     /// The number of bytes of `partial` that have been sent on.
     sent_ahead: usize,
-    /// True if the connection has ever subscribed, so that arrays may be messages.
-    is_subscriber: bool,
+    subscriber: SubscriberMode,
     /// In a cluster, the slot of the last write, which is also that of an `EXEC` after it.
     last_slot: Option<HashSlot>,
     incoming: VecDeque<OutputPiece>,
@@ -56,6 +57,12 @@ pub(crate) fn opaque_message(bytes: &[u8]) -> Message {
         len: bytes.len() as u32,
         sum: xxh3_64(bytes) as u32,
     }
+}
+
+/// Returns whether a token is an error other than the application's own. `EXEC` returns the errors
+/// of its commands inside its array.
+pub(super) fn is_failure(token: &RespToken) -> bool {
+    matches!(token.kind, b'-' | b'!') && !is_usage_error(&String::from_utf8_lossy(&token.text))
 }
 
 pub(super) fn summary(first: &RespToken) -> String {
@@ -109,14 +116,14 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             let asked = relay
                 .pending
                 .front()
-                .and_then(|(_, call)| self.requests[call].args.first());
+                .map_or(&[][..], |(_, call)| &self.requests[call].args);
             let is = |names: &[&str]| {
-                asked.is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)))
+                asked
+                    .first()
+                    .is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)))
             };
-            let subscribes = is(&["subscribe", "psubscribe", "ssubscribe"]);
             let names_servers = at_sentinel || is(&["cluster", "role", "info"]);
-            let pushed = is_pushed(&frame, asked, relay.is_subscriber);
-            relay.is_subscriber |= subscribes && frame[0].kind != b'-';
+            let pushed = relay.subscriber.is_pushed(&frame, asked);
             let answered = (!pushed).then(|| relay.pending.pop_front()).flatten();
             if let Some((_, call)) = answered {
                 self.record_evidence(call, &frame, &mut relay.last_slot);
@@ -132,7 +139,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             };
             used += length;
             self.size += bytes.len();
-            frame.truncate(KEPT_TOKENS);
+            let failure = frame.drain(frame.len().min(KEPT_TOKENS)..).find(is_failure);
+            frame.extend(failure);
             relay.incoming.push_back(OutputPiece { bytes, frame });
             replies.push(match answered {
                 Some((request, call)) => (
@@ -179,7 +187,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             *last_slot = request.slot;
         }
         let evidence = write_evidence(request.kind, &request.args, &reply[0]);
-        request.possible_write = evidence.map(|evidence| PossibleWrite::new(evidence, *last_slot));
+        request.possible_write = evidence.map(|evidence| {
+            let mut write = PossibleWrite::new(evidence, *last_slot);
+            write.max_changes = max_changes(evidence, &request.args, &reply[0]);
+            write
+        });
     }
 
     /// Hands the client the next piece of a real server's output. Returns the start of the frame that
@@ -209,17 +221,4 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 .on_wait_counted(call, is_wait_satisfied(&request.args, counts));
         }
     }
-}
-
-/// Returns true if a reply is a message for a subscriber, not the answer to the command `asked`.
-fn is_pushed(tokens: &[RespToken], asked: Option<&Arg>, is_subscriber: bool) -> bool {
-    let [header, first, ..] = tokens else {
-        return false;
-    };
-    let name = String::from_utf8_lossy(&first.text);
-    let may_be_pushed = header.kind == b'>' || (is_subscriber && header.kind == b'*');
-    // `SUBSCRIBE a b` is confirmed twice. The first confirmation counts as its reply.
-    let confirms = asked.is_some_and(|arg| arg.is_keyword(&name));
-    let of_pub_sub = name.ends_with("message") || name.ends_with("subscribe");
-    may_be_pushed && !confirms && (header.kind == b'>' || of_pub_sub)
 }

@@ -4,9 +4,10 @@ use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
 use rebound_sim::valkey::{ExternalRequestId, Reply};
 
-use super::relay::summary;
+use super::relay::{is_failure, summary};
 use super::{DeliveredReply, RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
+use crate::observer::is_usage_error;
 use crate::resp::RespFrame;
 use crate::resp::tokens::{RespToken, split_reply};
 
@@ -79,7 +80,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let summary = if self.is_real {
             let frame = self.deliver_relayed(conn);
             self.observe_wait(call, frame.iter().filter_map(RespToken::to_integer));
-            summary(&frame[0])
+            summary(
+                frame
+                    .iter()
+                    .find(|token| is_failure(token))
+                    .unwrap_or(&frame[0]),
+            )
         } else {
             let frame = self.build_reply_frame(conn, call, reply);
             if frame.size() > MAX_REPLY_BYTES {
@@ -96,7 +102,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             for message in std::mem::take(postponed) {
                 self.send(conn, &message);
             }
-            frame.summary()
+            nested_failure(&frame).unwrap_or(&frame).summary()
         };
         self.observer.on_reply(call, reply, &summary);
         let (connection, kind) = (&self.connections[conn as usize], self.requests[&call].kind);
@@ -158,4 +164,14 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             (None, other) => unreachable!("no real client's request is answered by {other:?}"),
         }
     }
+}
+
+/// Returns the first result of `EXEC` that is a failure.
+fn nested_failure(frame: &RespFrame) -> Option<&RespFrame> {
+    let RespFrame::Array(results) = frame else {
+        return None;
+    };
+    results
+        .iter()
+        .find(|result| matches!(result, RespFrame::Error(text) if !is_usage_error(text)))
 }

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::client::{
-    ClientEvent, ClientId, CommandOutcome, ConnSlot, PendingCommandInfo, ReadResult, WaitReason,
-    WriteRange, WrittenKeys, is_bounce,
+    ClientEvent, ClientId, ConnSlot, PendingCommandInfo, ReadResult, WaitReason, WriteRange,
+    WrittenKeys, is_bounce,
 };
-use rebound_sim::observed::ObservedCommands;
+use rebound_sim::observed::{FailureKind, ObservedCommands};
 use rebound_sim::scenario::external_clients::ClientExitState;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{CommandKind, ExternalRequestId};
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, RedirectKind};
 
 use super::clients::InferredClients;
 use super::history::SessionOperationHistory;
@@ -50,6 +50,12 @@ pub(crate) struct ClientCommands {
     pub(super) resends: BTreeMap<AttemptId, Resend>,
     /// The numbers of hops and of bounces of each redirected command, by its last attempt.
     pub chains: BTreeMap<AttemptId, [u32; 2]>,
+    /// The last attempts of the commands that did not follow a redirect properly.
+    mishandled: BTreeSet<AttemptId>,
+    /// The attempts whose callers never learned of a success.
+    pub(super) unacknowledged: BTreeSet<AttemptId>,
+    /// The programs that are judged by the calls that they report.
+    pub(super) programs_with_calls: BTreeSet<usize>,
     /// The records between a command's issue and its end, in order of time.
     inner_records: Vec<(AttemptId, Record)>,
     pub departures: Vec<ClientExitState>,
@@ -77,6 +83,9 @@ impl ClientCommands {
             command_indices: Vec::new(),
             end_order: Vec::new(),
             chains: BTreeMap::new(),
+            mishandled: BTreeSet::new(),
+            unacknowledged: BTreeSet::new(),
+            programs_with_calls: BTreeSet::new(),
             inner_records: Vec::new(),
             history: SessionOperationHistory::default(),
             facts,
@@ -118,6 +127,7 @@ impl ClientCommands {
     /// Counts every resend after a redirect as a hop, wherever it goes.
     fn add_hops(&mut self) {
         let (mut chains, mut records) = (BTreeMap::new(), Vec::new());
+        let mut mishandled = BTreeSet::new();
         for command in self.resent_commands() {
             let (client, number, _) = self.identify(command);
             let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
@@ -137,6 +147,13 @@ impl ClientCommands {
                 (hops, bounces) = (hops + 1, bounces + u32::from(bounce));
                 chains.insert(command.last, [hops, bounces]);
                 let redirect = self.facts.redirects[index as usize];
+                let target = self.connection_of(next);
+                // An older connection to a name may lead to the name's former target.
+                let follows = target.server() == redirect.to
+                    || (target.address == redirect.to && target.opened_at >= attempt.ended);
+                if !follows || (matches!(redirect.kind, RedirectKind::Ask(_)) && !next.is_asking) {
+                    mishandled.insert(command.last);
+                }
                 let hop = ClientEvent::Hop {
                     command: number,
                     kind: attempt.kind,
@@ -156,7 +173,7 @@ impl ClientCommands {
                 ));
             }
         }
-        self.chains = chains;
+        (self.chains, self.mishandled) = (chains, mishandled);
         self.add_records(records);
     }
 
@@ -282,6 +299,19 @@ impl ClientCommands {
         }
     }
 
+    /// Returns whether the client has read an attempt's reply, and has not failed its caller.
+    pub(super) fn is_acknowledged(&self, id: AttemptId) -> bool {
+        self.facts.attempt(id).is_read && !self.unacknowledged.contains(&id)
+    }
+
+    /// Returns the program of a real client.
+    pub(super) fn program_of(&self, client: ClientId) -> Option<usize> {
+        let programs = self.clients.by_program.iter().enumerate();
+        let mut by_client =
+            programs.flat_map(|(program, clients)| std::iter::repeat_n(program, clients.len()));
+        by_client.nth(client.0.checked_sub(self.first_client)? as usize)
+    }
+
     fn issue_record(&self, command: &ObservedCommand) -> Record {
         let ((client, number, kind), operation) =
             (self.identify(command), self.history.operation(command.last));
@@ -302,16 +332,7 @@ impl ClientCommands {
         let ((client, number, kind), operation) =
             (self.identify(command), self.history.operation(command.last));
         let last = self.facts.attempt(command.last);
-        let outcome = match last.outcome {
-            AttemptOutcome::Served | AttemptOutcome::Declined | AttemptOutcome::Cancelled => {
-                CommandOutcome::Served
-            }
-            AttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
-            AttemptOutcome::Failed(outcome) => outcome,
-            AttemptOutcome::Unanswered | AttemptOutcome::Withdrawn => {
-                unreachable!("it is unfinished")
-            }
-        };
+        let outcome = last.outcome.for_command().expect("the command has ended");
         let [hops, bounces] = self.chains.get(&command.last).copied().unwrap_or_default();
         let event = ClientEvent::Ended {
             command: number,
@@ -322,8 +343,9 @@ impl ClientCommands {
             took: last.ended.since(self.facts.attempt(command.first).begun),
             writes: match operation {
                 Some(operation) => operation.writes,
-                None if last.is_read => self.history.other_writes(&last.writes),
-                // A write is acknowledged only once the client has read the reply.
+                None if self.is_acknowledged(command.last) => {
+                    self.history.other_writes(&last.writes)
+                }
                 None => WriteRange::NONE,
             },
             from: self.connection_of(last).server(),
@@ -338,6 +360,21 @@ impl ClientCommands {
 }
 
 impl ObservedCommands for ClientCommands {
+    fn failure(&self, client: ClientId, command: u32) -> Option<FailureKind> {
+        self.facts
+            .failure_of(self.facts.attempt(self.numbered(client, command)?.last))
+    }
+
+    fn mishandles_redirect(&self, client: ClientId, command: u32) -> bool {
+        self.numbered(client, command)
+            .is_some_and(|command| self.mishandled.contains(&command.last))
+    }
+
+    fn reports_calls(&self, client: ClientId) -> bool {
+        self.program_of(client)
+            .is_some_and(|program| self.programs_with_calls.contains(&program))
+    }
+
     fn owner(&self, connection: ConnSlot) -> ClientId {
         self.client_id(self.clients.owners[connection.0 as usize])
     }

@@ -16,6 +16,7 @@ use rebound_sim::valkey::CommandKind;
 use super::commands::ClientCommands;
 use super::outages::shard_of;
 use super::resends::MAX_RESEND_DELAY;
+use super::unanswered::was_blocked;
 use crate::classify::is_subscription;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::resp::Arg;
@@ -157,7 +158,7 @@ impl ConsumerTraffic<'_> {
         // A pop that a node has blocked shows that the consumer was working until that one failed.
         let earliest = failed.clone().last();
         if let Some(&first) = failed
-            .find(|id| facts.attempt(**id).was_executed())
+            .find(|id| was_blocked(facts.attempt(**id)))
             .or(earliest)
         {
             let (at, what) = self.describe_failure(facts.attempt(first))?;
@@ -188,7 +189,9 @@ impl ConsumerTraffic<'_> {
             .iter()
             .map(|attempt| self.all.owner_of(attempt))
             .collect();
-        let fetch = self.find_fetch_script();
+        let fetch = self
+            .find_fetch_script()
+            .filter(|_| !is_subscription(self.last.kind));
         later.iter().any(|attempt| {
             // A job that was under way may still end with a fetch.
             let is_fetch = fetch.is_some()

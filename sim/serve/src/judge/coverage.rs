@@ -61,6 +61,13 @@ pub(super) fn count_traffic(
     for (program, _) in &facts.servers.failed_lookups {
         traffic[*program].failed_lookups += 1;
     }
+    for (own, caller) in traffic.iter_mut().zip(&facts.callers) {
+        own.calls = caller.counts();
+        own.repeated_message = facts
+            .servers
+            .disturbed_at
+            .and_then(|since| caller.most_repeated_message(since));
+    }
     for connection in unjudged {
         traffic[program_of(*connection)].unjudged_subscriptions += 1;
     }

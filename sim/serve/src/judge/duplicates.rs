@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use rebound_engine::CompactSort;
 use rebound_sim::check::{NodeAtEnd, RawFinding};
-use rebound_sim::observed::UnjudgedRun;
-use rebound_sim::results::Cause;
+use rebound_sim::observed::{Attribution, UnjudgedRun};
+use rebound_sim::results::{Cause, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, ServerEvent, WriteId};
@@ -70,7 +70,7 @@ impl<'a> SurvivingWrites<'a> {
     /// Adds a finding for each repeated command, and returns a record for each certain one.
     pub(super) fn find_duplicates(
         &self,
-        findings: &mut Vec<RawFinding>,
+        findings: &mut Vec<(RawFinding, Attribution)>,
     ) -> Vec<(AttemptId, Record)> {
         let (facts, mut records) = (&self.all.facts, Vec::new());
         for command in self.all.resent_commands() {
@@ -104,7 +104,15 @@ impl<'a> SurvivingWrites<'a> {
             let changed = found
                 .as_ref()
                 .is_some_and(|found| found.cause == Cause::EffectAgain);
-            findings.extend(found);
+            let owner = match facts.attempt(last).repeat_effect {
+                _ if !is_certain => Owner::Unknown,
+                // A correct client may resend a command that only stores a value.
+                RepeatEffect::Overwrites => Owner::Scenario,
+                RepeatEffect::Claims | RepeatEffect::Removes | RepeatEffect::Accumulates => {
+                    Owner::Client
+                }
+            };
+            findings.extend(found.map(|found| (found, Attribution::To(owner))));
             // Reports count these records as writes, so a third execution adds none.
             if is_certain {
                 let id = executed[1];
@@ -216,7 +224,7 @@ impl<'a> SurvivingWrites<'a> {
     pub(super) fn find_lost_pops(&self) -> impl Iterator<Item = RawFinding> {
         let facts = &self.all.facts;
         (0..).zip(&facts.attempts).filter_map(move |(id, pop)| {
-            if pop.repeat_effect != RepeatEffect::Removes || pop.is_read || !self.holders.iter().any(|node| contains(node, pop)) {
+            if pop.repeat_effect != RepeatEffect::Removes || self.all.is_acknowledged(id) || !self.holders.iter().any(|node| contains(node, pop)) {
                 return None;
             }
             let connection = self.all.connection_of(pop);
@@ -227,7 +235,7 @@ impl<'a> SurvivingWrites<'a> {
             if !is_troubled && (is_stopping || !pop.kind.is_blocking_pop()) {
                 return None;
             }
-            let fate = if pop.outcome == AttemptOutcome::Served {
+            let fate = if pop.is_read { "its caller got an error" } else if pop.outcome == AttemptOutcome::Served {
                 "the client never read the reply"
             } else {
                 "the reply never reached the client"

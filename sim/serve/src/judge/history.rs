@@ -59,7 +59,7 @@ impl SessionOperationHistory {
                 .is_some_and(|reply| reply.starts_with('-'));
             if is_error
                 || attempt.kind == CommandKind::Exec
-                || (attempt.is_served() && !attempt.is_read)
+                || (attempt.is_served() && !all.is_acknowledged(id))
             {
                 return None;
             }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, Time};
 use rebound_sim::check::RawFinding;
+use rebound_sim::observed::{Attribution, Demand, FailureKind, UnservedRequest};
 use rebound_sim::results::{Cause, ReadOrWrite};
 use rebound_sim::scenario::Plan;
 use rebound_sim::text::grouped;
@@ -25,7 +26,7 @@ use crate::resp::Arg;
 /// The result for all subscribers.
 #[derive(Default)]
 pub(super) struct MissedMessages {
-    pub findings: Vec<RawFinding>,
+    pub findings: Vec<(RawFinding, Attribution)>,
     /// The periods between the end of a subscription and its renewal.
     pub outages: Vec<ClientOutage>,
     /// The connection of each interrupted subscription whose publisher is not a real client.
@@ -216,10 +217,28 @@ impl<'a> SubscriptionJudge<'a> {
                 .filter(|((at, _), is_received)| *is_received || is_owed(*at)),
         );
         let mut lost = owed.iter().filter(|(_, is_received)| !is_received);
-        if let Some((first, _)) = lost.next() {
+        let gaps = owed.split(|(_, is_received)| *is_received);
+        let gaps = gaps.filter_map(|gap| Some(gap.first()?.0.0..gap.last()?.0.0));
+        if let Some((first, _)) = lost.next()
+            && let Some(period) = gaps.max_by_key(|gap| gap.end.since(gap.start))
+            && let Some(found) = self.describe(parts, **first, [1 + lost.count(), owed.len()])
+        {
+            let attempt = self.all.facts.attempt(parts[0].attempt);
+            let client = self.all.client_id(self.all.owner_of(attempt));
+            // The subscription that it has had for most of that time, if any.
+            let middle = Time(period.start.0.midpoint(period.end.0));
+            let current = parts
+                .iter()
+                .find(|part| (part.since..part.until).contains(&middle));
+            let gap = UnservedRequest {
+                demand: Demand::new(client, attempt.kind, shard_of(self.plan, attempt)),
+                period,
+                kind: FailureKind::Unanswered,
+                node: current.and_then(|part| self.connection(part).node),
+            };
             missed
                 .findings
-                .extend(self.describe(parts, **first, [1 + lost.count(), owed.len()]));
+                .push((found, Attribution::MissedMessages(gap)));
         }
     }
 

@@ -8,10 +8,13 @@
 //! | `resends`, `commands` | The attempts that belong to one command, and its hops |
 //! | `outages`, `consumers` | The periods without service |
 //! | `duplicates`, `messages` | Repeated writes, lost pops and lost messages |
+//! | `calls` | Errors, outages and acknowledgements as a program's callers saw them |
+//! | `service` | The outages from the wire and from the calls, joined |
 //! | `history` | The operations for `stale-read` and `linearizability` |
-//! | `coverage` | The counts of failures, and what the run cannot show |
+//! | `coverage`, `untouched` | The counts of failures, and what the run cannot show |
 //! | `recording` | All of these, in the form that the checks and the views read |
 
+mod calls;
 mod clients;
 mod commands;
 mod consumers;
@@ -24,7 +27,9 @@ mod recording;
 mod resends;
 mod scripts;
 mod senders;
+mod service;
 mod unanswered;
+mod untouched;
 
 pub(crate) use clients::name;
 pub(crate) use commands::ClientCommands;

@@ -4,16 +4,21 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use rebound_engine::Time;
 use rebound_sim::client::ClientId;
-use rebound_sim::observed::{ObservedRun, UnjudgedRun};
+use rebound_sim::observed::{Attribution, ObservedRun, UnjudgedRun};
+use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
 use rebound_sim::scenario::wire_evidence::ClientStall;
-use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, WriteId};
+use rebound_sim::trace::ClientOutage;
+use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, NodeId, WriteId};
 
 use super::commands::ClientCommands;
 use super::duplicates::SurvivingWrites;
 use super::history::SessionOperationHistory;
-use super::{consumers, coverage, messages, outages};
+use super::service::{ServiceFindings, refusals};
+use super::unanswered::REPLY_TIME;
+use super::{coverage, messages, untouched};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
 use crate::observer::{AttemptId, RequestAttempt, TrafficObserver};
@@ -31,6 +36,7 @@ pub(crate) struct JudgedRecording {
     pub commands: Arc<ClientCommands>,
     observed: ObservedRun,
     stalls: Vec<ClientStall>,
+    refusals: Vec<(NodeId, Time)>,
     /// See [`confirmations`].
     confirmations: BTreeMap<(u32, AttemptId), bool>,
     /// See [`SurvivingWrites::surviving_originals`].
@@ -65,34 +71,47 @@ impl JudgedRecording {
         run: UnjudgedRun,
     ) -> JudgedRecording {
         let (plan, mut all) = (&*config.plan, ClientCommands::of(config, facts));
+        let mut service = ServiceFindings::of(plan, &all);
+        all.unacknowledged = service.unacknowledged;
+        all.programs_with_calls = service.programs_with_calls;
         // A history renumbers keys and writes, which would collide with those of modelled clients.
         if all.client_id(0) == ClientId(0) {
             all.history = SessionOperationHistory::of(&all, &model.store);
         }
-        let mut findings = coverage::find_idle_programs(config, &all);
+        let cut_short = coverage::describe_early_end(config, &all);
+        let mut unjudged = coverage::find_idle_programs(config, &all);
+        // A fault that has held up a program has touched it, whatever it was aimed at.
+        let is_long =
+            |outage: &ClientOutage| !outage.has_ended || outage.until > outage.since + REPLY_TIME;
+        if cut_short.is_none() && !service.outages.iter().any(is_long) {
+            unjudged.extend(untouched::find(plan, &all));
+        }
+        let owned_by = |owner| move |found| (found, Attribution::To(owner));
+        let mut findings = Vec::from_iter(unjudged.into_iter().map(owned_by(Owner::Unknown)));
         let writes = SurvivingWrites::new(plan, &all, &run);
         let repetitions = writes.find_duplicates(&mut findings);
-        findings.extend(writes.find_lost_pops());
+        findings.extend(
+            writes
+                .find_lost_pops()
+                .chain(service.unexecuted_writes)
+                .map(owned_by(Owner::Client)),
+        );
         let surviving_originals = writes.surviving_originals();
         all.add_records(repetitions);
         let missed = messages::find_missed(plan, &all);
         findings.extend(missed.findings);
-        // A stalled consumer comes first, because it explains the most.
-        let (mut outages, mut stalls): (Vec<_>, Vec<_>) =
-            consumers::find_stalled(plan, &all).into_iter().unzip();
-        let (other_outages, other_stalls) = outages::find(plan, &all);
-        outages.extend(other_outages.into_iter().chain(missed.outages));
-        stalls.extend(other_stalls);
+        service.outages.extend(missed.outages);
         let commands = Arc::new(all);
         JudgedRecording {
             config: config.clone(),
             session: Default::default(),
             program_digest: None,
-            cut_short: coverage::describe_early_end(config, &commands),
-            stalls,
+            cut_short,
+            stalls: service.stalls,
+            refusals: refusals(plan, &commands),
             confirmations: confirmations(&commands.facts),
             surviving_originals,
-            ordinary_dial_counts: coverage::ordinary_dial_counts(plan, &commands, &outages),
+            ordinary_dial_counts: coverage::ordinary_dial_counts(plan, &commands, &service.outages),
             channels: model
                 .store
                 .channels()
@@ -102,7 +121,9 @@ impl JudgedRecording {
             observed: ObservedRun {
                 run,
                 commands: commands.clone(),
-                outages,
+                outages: service.outages,
+                failed_calls: service.failed_calls,
+
                 findings,
                 traffic: coverage::count_traffic(plan, &commands, &missed.unjudged),
             },
@@ -183,8 +204,9 @@ impl RecordedClients for JudgedRecording {
     }
 
     fn command_error(&self, client: ClientId, command: u32) -> Option<&str> {
-        self.reply(self.last_attempt(client, command)?.request)?
-            .strip_prefix('-')
+        self.commands
+            .facts
+            .error_of(self.last_attempt(client, command)?)
     }
 
     fn command_slot(&self, client: ClientId, command: u32) -> Option<HashSlot> {
@@ -194,6 +216,10 @@ impl RecordedClients for JudgedRecording {
     fn ordinary_dial_count(&self, client: ClientId) -> u32 {
         let index = client.0.checked_sub(self.commands.client_id(0).0);
         index.map_or(0, |index| self.ordinary_dial_counts[index as usize])
+    }
+
+    fn refusals(&self) -> &[(NodeId, Time)] {
+        &self.refusals
     }
 
     fn stalls(&self) -> &[ClientStall] {

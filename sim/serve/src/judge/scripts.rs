@@ -8,11 +8,12 @@ use rebound_sim::valkey::CommandKind;
 use super::resends::MAX_RESEND_DELAY;
 use crate::observer::{AttemptOutcome, TrafficObserver};
 
-/// Marks each `NOSCRIPT` as a failure, unless its program soon got another reply for that script.
+/// Marks each `NOSCRIPT` as a failure, unless its program soon got another reply for that script
+/// and slot.
 ///
 /// A new primary lacks the scripts of the old one, and some libraries load theirs only at start-up.
 pub(super) fn fail_unloaded(facts: &mut TrafficObserver) {
-    let mut next_calls: BTreeMap<(Option<usize>, u32), Time> = BTreeMap::new();
+    let mut next_calls: BTreeMap<_, Time> = BTreeMap::new();
     for attempt in facts.attempts.iter_mut().rev() {
         if attempt.family == 0 || attempt.kind == CommandKind::Exec {
             continue;
@@ -20,6 +21,7 @@ pub(super) fn fail_unloaded(facts: &mut TrafficObserver) {
         let script = (
             facts.connections[attempt.connection as usize].program,
             attempt.family,
+            attempt.slot,
         );
         if attempt.outcome != AttemptOutcome::Declined {
             next_calls.insert(script, attempt.begun);

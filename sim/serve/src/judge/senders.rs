@@ -1,6 +1,6 @@
 //! Groups connections by their process and their declared name.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
 
@@ -23,8 +23,14 @@ pub(super) struct ConnectionSender<'a> {
 pub(super) fn identify_senders<'a>(
     facts: &'a TrafficObserver,
 ) -> Vec<Option<ConnectionSender<'a>>> {
-    let origin =
-        |connection: &'a ObservedConnection| (connection.identity.label(), connection.process);
+    let renamed = successor_labels(facts);
+    let origin = |connection: &'a ObservedConnection| {
+        let declared = (connection.identity.label(), connection.process);
+        (
+            renamed.get(&declared).copied().unwrap_or(declared.0),
+            connection.process,
+        )
+    };
     let mut last_close = BTreeMap::new();
     for connection in &facts.connections {
         let latest: &mut Time = last_close.entry(origin(connection)).or_default();
@@ -62,4 +68,45 @@ pub(super) fn identify_senders<'a>(
         })
     });
     senders.collect()
+}
+
+/// A label, and the process that uses it.
+type LabelInProcess<'a> = (Option<&'a Arg>, Option<u32>);
+
+/// Maps each label to the earlier one whose client it continues.
+///
+/// A client that names only its first connection, as an RQ worker does, returns without that name.
+/// Another puts a counter into each name.
+fn successor_labels(facts: &TrafficObserver) -> BTreeMap<LabelInProcess<'_>, Option<&Arg>> {
+    let used = BTreeSet::from_iter(facts.attempts.iter().map(|attempt| attempt.connection));
+    let used = || {
+        used.iter()
+            .map(|number| facts.connection(*number))
+            .filter(|connection| connection.process.is_some())
+    };
+    let mut last_closes = BTreeMap::new();
+    for connection in used().filter(|connection| connection.identity.name.is_some()) {
+        let latest: &mut Time = last_closes
+            .entry((connection.identity.label(), connection.process))
+            .or_default();
+        *latest = facts.end_of(connection).max(*latest);
+    }
+    // A name that ends before any fault has simply finished its work.
+    last_closes.retain(|_, closed| facts.servers.disturbed_at.is_some_and(|at| at <= *closed));
+    let (mut renamed, mut seen) = (BTreeMap::new(), BTreeSet::new());
+    for connection in used() {
+        let own = (connection.identity.label(), connection.process);
+        let has_ended = |(_, process): &LabelInProcess<'_>, closed: &mut Time| {
+            *process == own.1 && *closed <= connection.opened_at
+        };
+        if (seen.insert(own) || connection.identity.name.is_none())
+            && let Some((earlier, _)) = last_closes.extract_if(.., has_ended).next()
+        {
+            let label = renamed.get(&earlier).copied().unwrap_or(earlier.0);
+            // Several names that return as unnamed connections can no longer be told apart.
+            let joined = *renamed.entry(own).or_insert(label);
+            renamed.insert(earlier, joined);
+        }
+    }
+    renamed
 }

@@ -12,10 +12,17 @@ pub(super) const REPLY_TIME: Duration = Duration::millis(50);
 /// A connection that ends within this time of its program's last one ends with the program.
 const EXIT_TIME: Duration = Duration::secs(1);
 
+/// Returns whether a node has accepted a blocking pop, and has not answered at once with an error.
+pub(super) fn was_blocked(attempt: &RequestAttempt) -> bool {
+    let is_rejected = attempt.outcome == AttemptOutcome::OTHER_ERROR
+        && attempt.ended < attempt.begun + REPLY_TIME;
+    attempt.kind.is_blocking_pop() && attempt.executed <= attempt.ended && !is_rejected
+}
+
 /// Returns the time from which a failed or unanswered attempt was not being served. A pop that is
 /// blocked on a running node is being served until its timeout.
 pub(super) fn unserved_since(facts: &TrafficObserver, attempt: &RequestAttempt) -> Time {
-    if !attempt.kind.is_blocking_pop() || attempt.executed > attempt.ended {
+    if !was_blocked(attempt) {
         return attempt.begun;
     }
     let connection = facts.connection(attempt.connection);

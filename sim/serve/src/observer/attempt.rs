@@ -19,6 +19,10 @@ pub(crate) struct RequestAttempt {
     pub thread: u32,
     /// The request that describes it. For a transaction, that is the first one with a key.
     pub request: ExternalRequestId,
+    /// The request whose reply has decided its outcome.
+    pub deciding_request: ExternalRequestId,
+    /// True if it directly follows `ASKING`.
+    pub is_asking: bool,
     /// A hash of its program and of all its arguments.
     pub fingerprint: u64,
     /// A hash of its script, or of the first command of its transaction. Otherwise zero.
@@ -88,4 +92,16 @@ impl AttemptOutcome {
     /// A failure with an error that the model does not have. Findings quote the reply.
     pub(crate) const OTHER_ERROR: AttemptOutcome =
         AttemptOutcome::Failed(CommandOutcome::Error(ErrorKind::Other));
+
+    /// Returns the outcome of a command whose last attempt has this one, unless it is unfinished.
+    pub(crate) fn for_command(self) -> Option<CommandOutcome> {
+        match self {
+            AttemptOutcome::Served | AttemptOutcome::Declined | AttemptOutcome::Cancelled => {
+                Some(CommandOutcome::Served)
+            }
+            AttemptOutcome::Redirected(_) => Some(CommandOutcome::Redirect),
+            AttemptOutcome::Failed(outcome) => Some(outcome),
+            AttemptOutcome::Unanswered | AttemptOutcome::Withdrawn => None,
+        }
+    }
 }

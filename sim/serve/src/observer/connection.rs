@@ -88,6 +88,8 @@ pub(super) struct OpenConnectionState {
     /// The transaction whose `EXEC` has not been sent.
     pub transaction: Option<AttemptId>,
     pub last_reply_at: Time,
+    /// True if its last request was `ASKING`.
+    pub is_asking: bool,
     pub delivered_bytes: u64,
     pub read_bytes: u64,
     /// The answered attempts, each with the value of `read_bytes` at which its reply is read.
@@ -216,7 +218,7 @@ impl TrafficObserver {
 /// The first name and library that a connection has declared, whether or not a server heard it.
 #[derive(Debug, Default)]
 pub(crate) struct DeclaredIdentity {
-    name: Option<Arg>,
+    pub name: Option<Arg>,
     pub library: Option<Arg>,
     pub version: Option<Arg>,
 }

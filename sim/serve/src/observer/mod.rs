@@ -5,6 +5,7 @@
 //! server's end afterwards (`servers`). The model and real servers look the same from here.
 
 mod attempt;
+mod caller;
 mod connection;
 mod pubsub;
 mod replies;
@@ -13,8 +14,10 @@ mod servers;
 mod texts;
 
 pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};
+pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
 pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
 pub(crate) use pubsub::{ObservedPublish, ObservedSubscription, SubscriptionKind};
+pub(crate) use replies::is_usage_error;
 pub(crate) use requests::SentRequest;
 pub(crate) use servers::ServerHistory;
 pub(crate) use texts::RequestTexts;
@@ -23,6 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::observed::FailureKind;
 use rebound_sim::valkey::{ExternalRequestId, Redirect, WriteId};
 
 use self::connection::OpenConnectionState;
@@ -73,6 +77,8 @@ pub(crate) struct TrafficObserver {
     /// The programs that have had a connection with another program.
     pub programs_with_peers: BTreeSet<usize>,
     pub end: Option<ServeEndReason>,
+    /// By program. Empty under `serve`.
+    pub callers: Vec<CallerLog>,
     /// By program: the highest latency of a healthy deployment.
     healthy_latencies: Vec<Duration>,
 }
@@ -115,6 +121,18 @@ impl TrafficObserver {
         self.consumed_keys
             .get(&attempt.fingerprint)
             .map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the way in which an attempt has failed, if it has.
+    pub(crate) fn failure_of(&self, attempt: &RequestAttempt) -> Option<FailureKind> {
+        FailureKind::of(attempt.outcome.for_command()?, self.error_of(attempt))
+    }
+
+    /// Returns the error with which an attempt was answered, without its dash.
+    pub(crate) fn error_of(&self, attempt: &RequestAttempt) -> Option<&str> {
+        self.texts
+            .reply(attempt.deciding_request)?
+            .strip_prefix('-')
     }
 
     /// Returns the first exit of a connection's program at or after `since`.

@@ -1,5 +1,6 @@
 //! Records replies as they reach the client's socket, and as the client reads them.
 
+use crate::classify::is_subscription;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Reply};
 
@@ -18,9 +19,47 @@ const USAGE_ERRORS: [ErrorKind; 9] = [
     ErrorKind::WatchInTransaction,
 ];
 
-/// The errors that depend on a server's state or configuration, and that the model does not have.
-/// They count only for commands, because libraries ignore them in optional parts of a handshake.
-const SERVER_STATE_ERRORS: [&str; 5] = ["BUSY", "MISCONF", "NOAUTH", "NOPERM", "OOM"];
+/// The starts of the errors with which a healthy server answers a request that makes no sense for
+/// its data. Applications provoke some on purpose, as when they create a group that may exist.
+const USAGE_ERROR_TEXTS: [&str; 20] = [
+    "BUSYGROUP",
+    "BUSYKEY",
+    "CROSSSLOT",
+    "EXECABORT Transaction discarded because of previous",
+    "WRONGTYPE",
+    "ERR Can't execute",
+    "ERR Command not allowed inside",
+    "ERR MULTI calls",
+    "ERR The ID specified",
+    "ERR WATCH inside",
+    "ERR hash value is not",
+    "ERR increment",
+    "ERR index out of range",
+    "ERR invalid expire time",
+    "ERR no such key",
+    "ERR syntax error",
+    "ERR unknown command",
+    "ERR unknown subcommand",
+    "ERR value is",
+    "ERR wrong number of arguments",
+];
+
+/// Returns whether an error, without its dash, is known to be the proper answer to its request.
+pub(crate) fn is_usage_error(text: &str) -> bool {
+    USAGE_ERROR_TEXTS
+        .iter()
+        .any(|start| text.starts_with(start))
+}
+
+/// Returns the outcome of a command with an error that the trace does not describe.
+fn outcome_of_error(text: &str) -> Option<AttemptOutcome> {
+    // Whether `NOSCRIPT` is a failure depends on what the client does next.
+    if is_usage_error(text) || text.starts_with("NOSCRIPT") {
+        return None;
+    }
+    let error = ErrorKind::from_text(text).unwrap_or(ErrorKind::Other);
+    (!USAGE_ERRORS.contains(&error)).then_some(AttemptOutcome::Failed(CommandOutcome::Error(error)))
+}
 
 impl TrafficObserver {
     /// Records that bytes have reached a client's socket.
@@ -45,7 +84,7 @@ impl TrafficObserver {
     }
 
     /// Records that the bytes delivered so far complete the reply to a connection's oldest request.
-    /// `text` is the reply's summary.
+    /// `text` is the summary of the reply, or of the first failure among the results of `EXEC`.
     pub(crate) fn on_reply(&mut self, request: ExternalRequestId, reply: Reply, text: &str) {
         let number = self.texts.connection_of(request);
         self.texts.set_reply(request, text);
@@ -70,8 +109,11 @@ impl TrafficObserver {
             }
             return;
         };
-        let is_refused = code.is_some_and(|code| SERVER_STATE_ERRORS.contains(&code));
-        let failure = failure.or(is_refused.then_some(AttemptOutcome::OTHER_ERROR));
+        // Other errors count only for commands, because libraries ignore them in a handshake.
+        let failure = failure.or_else(|| outcome_of_error(text.strip_prefix('-')?));
+        // A subscriber gets no messages after an error, whatever its reason.
+        let is_unsubscribed = code.is_some() && is_subscription(awaited.kind);
+        let failure = failure.or(is_unsubscribed.then_some(AttemptOutcome::OTHER_ERROR));
         let attempt = &mut self.attempts[id as usize];
         if awaited.ends_attempt {
             // The reads of a client in real time cannot be seen.
@@ -95,6 +137,7 @@ impl TrafficObserver {
                 AttemptOutcome::Served
             };
             (attempt.outcome, attempt.ended) = (failure.unwrap_or(healthy), self.now);
+            attempt.deciding_request = request;
         }
         if self.is_late(number, held_until) {
             self.delays.entry(id).or_insert(held_until);

@@ -41,6 +41,11 @@ fn script_hash(args: &[Arg]) -> Option<u64> {
     Some(xxh3_64_with_seed(identity.as_bytes(), 0))
 }
 
+/// Returns whether a `WAIT` or `WAITAOF` asks for a replica. Only then is it about a failover.
+fn awaits_replicas(args: &[Arg]) -> bool {
+    matches!(args, [.., replicas, _timeout] if replicas.to_integer() > Some(0))
+}
+
 impl TrafficObserver {
     /// Records a request on an open connection, and returns its ID.
     pub(crate) fn on_request(&mut self, request: &SentRequest<'_>) -> ExternalRequestId {
@@ -68,7 +73,7 @@ impl TrafficObserver {
         };
         if let Some(attempt) = attempt {
             self.extend_attempt(attempt, request, ends_attempt);
-        } else if kind == CommandKind::Wait {
+        } else if kind == CommandKind::Wait && awaits_replicas(args) {
             let attempts_before = self.attempts.len() as u32;
             let wait = ObservedWait {
                 connection: number,
@@ -84,6 +89,7 @@ impl TrafficObserver {
             .push(number, attempt, args, request.keys.first().copied());
         let state = self.open.entry(number).or_default();
         state.transaction = attempt.filter(|_| !ends_attempt);
+        state.is_asking = kind == CommandKind::Asking;
         if request.expects_reply {
             state.awaited.push_back(AwaitedReply {
                 kind,
@@ -104,6 +110,8 @@ impl TrafficObserver {
             connection: request.connection,
             thread: request.thread,
             request: self.texts.next_id(),
+            deciding_request: self.texts.next_id(),
+            is_asking: self.open[&request.connection].is_asking,
             fingerprint: self.connection(request.connection).program.unwrap_or(0) as u64,
             family: 0,
             slot: None,

@@ -10,6 +10,9 @@ use crate::config::SessionConfig;
 pub(super) const NO_TLS: &str = "it began a TLS handshake, but the simulated servers have no TLS; \
     turn TLS off for this test, for example with redis:// in place of rediss://";
 
+pub(super) const BUFFERED_CALLS: &str = "its calls in REBOUND_CALLS take no time, so they were only \
+    counted; write each line at once, without a buffer";
+
 /// Returns whether the first bytes of a connection are a TLS handshake record (RFC 8446, 5.1).
 pub(super) fn is_tls_handshake(bytes: &[u8]) -> bool {
     matches!(bytes, [22, 3, 0..=4, ..])

@@ -62,6 +62,7 @@ impl ProgramSet {
         let renew = |program: &ListedProgram| ListedProgram {
             command: program.command.clone(),
             report: Arc::clone(&program.report),
+            caller: Mutex::default(),
             ended: EndedExecutions {
                 summaries: Mutex::default(),
                 kept_files: kept_files.clone(),

@@ -4,7 +4,7 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::{Duration, Time};
 use rebound_host::programs::{
-    ProgramActivity, ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions,
+    CALLS_FILE, ProgramActivity, ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions,
     ProgramOutput, ProgramSocket,
 };
 use rebound_net::ConnectFailure;
@@ -19,6 +19,7 @@ use super::routes::{ProgramRoute, ProgramRoutes};
 use super::{ListedProgram, advice};
 use crate::addresses::{ServerAddresses, host_name_variables};
 use crate::config::SessionConfig;
+use crate::observer::InvalidCallLine;
 
 const SIGTERM: i32 = 15;
 
@@ -74,6 +75,10 @@ impl<'a> ProgramInstance<'a> {
         if !options.is_self_contained {
             options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
         }
+        options
+            .variables
+            .push(("REBOUND_CALLS".to_owned(), CALLS_FILE.to_owned()));
+        program.caller().restart();
         if config.plan.dns().is_configured {
             options.variables.extend(host_name_variables(&own));
         }
@@ -136,7 +141,18 @@ impl<'a> ProgramInstance<'a> {
             self.machine.answer_dns(socket, &bytes);
         }
         let activities = self.machine.run_observed(now)?;
+        self.read_calls(now, &activities)
+            .map_err(|error| ProgramError::caused_by(&error))?;
         Ok(self.queue_steps(now, activities, table))
+    }
+
+    fn read_calls(&self, now: Time, activities: &[ProgramActivity]) -> Result<(), InvalidCallLine> {
+        for activity in activities {
+            if let ProgramActivity::CallLine { process, bytes } = activity {
+                self.program.caller().on_call_line(now, *process, bytes)?;
+            }
+        }
+        Ok(())
     }
 
     /// Takes the connection between programs with this number.
@@ -159,6 +175,7 @@ impl<'a> ProgramInstance<'a> {
         for activity in activities {
             let output = match activity {
                 ProgramActivity::Output(output) => output,
+                ProgramActivity::CallLine { .. } => continue,
                 ProgramActivity::Thread { thread: next, .. } => {
                     thread = next;
                     continue;
@@ -199,7 +216,10 @@ impl<'a> ProgramInstance<'a> {
                     socket: ProgramSocket(socket),
                     bytes,
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
-                ProgramOutput::Line(line) => self.log(format!("prints: {line}"), table),
+                ProgramOutput::Line(line) => {
+                    self.log(format!("prints: {line}"), table);
+                    self.program.caller().printed.push((now, line));
+                }
                 ProgramOutput::Exited(exit) => return self.judge_exit(now, exit, table),
                 ProgramOutput::ServerExec { .. } => {}
             }

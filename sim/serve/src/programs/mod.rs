@@ -27,6 +27,7 @@ use self::frontend::ProgramClientIo;
 use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
 use crate::judge::JudgedRecording;
+use crate::observer::CallerLog;
 
 /// The programs of a command line, for [`Plan::with_programs`].
 #[derive(Debug, Default)]
@@ -42,9 +43,14 @@ struct ListedProgram {
     command: ProgramCommand,
     report: Arc<Mutex<ProgramReport>>,
     ended: EndedExecutions,
+    caller: Mutex<CallerLog>,
 }
 
 impl ListedProgram {
+    fn caller(&self) -> MutexGuard<'_, CallerLog> {
+        self.caller.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn report(&self) -> MutexGuard<'_, ProgramReport> {
         // Its sets only grow, so a panic cannot have left it inconsistent.
         self.report.lock().unwrap_or_else(PoisonError::into_inner)
@@ -62,6 +68,7 @@ impl ProgramSet {
             command,
             report: Arc::new(Mutex::new(report)),
             ended: EndedExecutions::default(),
+            caller: Mutex::default(),
         });
     }
 
@@ -95,6 +102,16 @@ impl ProgramLauncher for ProgramSet {
         let digest = run.extend_hash(bridge.traffic_hash());
         let overdue = bridge.frontend.describe_overdue();
         bridge.frontend.finish()?;
+        for program in &programs {
+            let caller = std::mem::take(&mut *program.caller());
+            if caller.is_buffered() {
+                program
+                    .report()
+                    .warnings
+                    .insert(advice::BUFFERED_CALLS.to_owned());
+            }
+            bridge.observer.callers.push(caller);
+        }
         let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
         recording.program_digest = Some(format!("{digest:032x}"));
         recording.cut_short = overdue.or(recording.cut_short);

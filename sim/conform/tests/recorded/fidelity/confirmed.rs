@@ -60,6 +60,7 @@ impl ExistingEvidence {
             "../server",
             "../client",
             "../scenario",
+            "../../tests/cli",
         ] {
             functions(&package.join(folder), &mut tests);
         }

@@ -7,15 +7,15 @@
 
 use std::collections::BTreeSet;
 
-use rebound_sim::scenario::wire_evidence::WriteEvidence;
+use rebound_sim::scenario::wire_evidence::{PossibleWrite, WriteEvidence};
 use rebound_sim::valkey::{ExternalRequestId, HashSlot, NodeId, WriteId};
 
 /// A node's last change count, and the requests that it has answered since.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ChangeCountInterval {
     count: Option<u64>,
-    certain_writes: u64,
-    undecided: Vec<(WriteEvidence, ExternalRequestId, WriteId)>,
+    certain_changes: u64,
+    undecided: Vec<(PossibleWrite, ExternalRequestId, WriteId)>,
 }
 
 impl ChangeCountInterval {
@@ -27,17 +27,17 @@ impl ChangeCountInterval {
         !self.undecided.is_empty()
     }
 
-    pub(super) fn add_certain(&mut self) {
-        self.certain_writes += 1;
+    pub(super) fn add_certain(&mut self, changes: u64) {
+        self.certain_changes += changes;
     }
 
     pub(super) fn add_undecided(
         &mut self,
-        evidence: WriteEvidence,
+        request: PossibleWrite,
         call: ExternalRequestId,
         write: WriteId,
     ) {
-        self.undecided.push((evidence, call, write));
+        self.undecided.push((request, call, write));
     }
 
     /// Starts the next interval at `count`, and returns the undecided requests that wrote. If there
@@ -47,15 +47,31 @@ impl ChangeCountInterval {
         let mut ended = std::mem::take(self);
         self.count = count;
         // A finished snapshot lowers the count, and then nothing is known.
-        let unexplained = ended.count.zip(count).map_or(0, |(before, after)| {
-            after.saturating_sub(before + ended.certain_writes)
+        let mut unexplained = ended.count.zip(count).map_or(0, |(before, after)| {
+            after.saturating_sub(before + ended.certain_changes)
         });
-        let is_likely = |request: &(WriteEvidence, _, _)| request.0 == WriteEvidence::Likely;
-        if ended.certain_writes > 0 || ended.undecided.iter().any(is_likely) {
-            ended.undecided.retain(is_likely);
+        let rank = |(request, ..): &(PossibleWrite, _, _)| {
+            (
+                request.max_changes.is_none(),
+                request.evidence != WriteEvidence::Likely,
+            )
+        };
+        ended.undecided.sort_by_key(rank);
+        let mut written = Vec::new();
+        for alike in ended
+            .undecided
+            .chunk_by(|one, other| rank(one) == rank(other))
+        {
+            let possible = alike
+                .iter()
+                .filter(|(request, ..)| request.max_changes != Some(0));
+            for (request, call, write) in possible.take(unexplained as usize) {
+                written.push((*call, *write));
+                // Weaker evidence counts only for the changes that these requests cannot have made.
+                unexplained = unexplained.saturating_sub(request.max_changes.unwrap_or(u64::MAX));
+            }
         }
-        let written = ended.undecided.into_iter().zip(0..unexplained);
-        written.map(|((_, call, write), _)| (call, write)).collect()
+        written
     }
 }
 
@@ -100,6 +116,7 @@ mod tests {
             (&[Likely][..], 10, &[][..]),
             (&[Unlikely], 11, &[0]),
             (&[Certain, Likely], 11, &[]),
+            (&[Certain, Unlikely], 12, &[1]),
             (&[Unlikely, Likely], 15, &[1]),
             (&[Likely, Likely, Likely], 12, &[0, 1]),
             (&[Likely], 1, &[]),
@@ -108,9 +125,13 @@ mod tests {
             interval.advance(Some(10));
             for (number, evidence) in (0..).zip(requests) {
                 if *evidence == Certain {
-                    interval.add_certain();
+                    interval.add_certain(1);
                 } else {
-                    interval.add_undecided(*evidence, ExternalRequestId(number), WriteId(number));
+                    interval.add_undecided(
+                        PossibleWrite::new(*evidence, None),
+                        ExternalRequestId(number),
+                        WriteId(number),
+                    );
                 }
             }
             let found =

@@ -388,7 +388,7 @@ impl Checks {
             observers[index].is_current(),
         );
         self.set_commands.on_executed(now, op);
-        self.change_counts[index].add_certain();
+        self.change_counts[index].add_certain(1);
         if observers[index].is_primary() {
             self.durability.on_write_acknowledged(index, op);
         }
@@ -413,9 +413,9 @@ impl Checks {
         }
         let interval = &mut self.change_counts[usize::from(node.0)];
         if request.evidence != WriteEvidence::Certain {
-            interval.add_undecided(request.evidence, call, write);
+            interval.add_undecided(request, call, write);
         } else if let Some(external) = &mut context.external {
-            interval.add_certain();
+            interval.add_certain(request.max_changes.unwrap_or(1));
             external.record_write(call, write);
         }
     }

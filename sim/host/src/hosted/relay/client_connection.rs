@@ -239,7 +239,7 @@ impl ServerSideClientConnection {
             return 0;
         };
         let replication = replies.replication_at_reply(true);
-        let read_error = |text: &str| translate_failover_error(plan, text, replication);
+        let read_error = |text: &str| translate_failover_error(plan, self.node, text, replication);
         let server = ReplyingRealServer::new(self.node, &read_error);
         let was_primary = replies.replication()[0].role == Role::Primary;
         let mut answered_writes = 0;

@@ -5,8 +5,8 @@ use rebound_sim::real::Context;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::{request, value};
 use rebound_sim::valkey::{
-    Command, CommandKind, ErrorKind, Gate, GateVerdict, MessageId, RedirectKind, ReplOp,
-    ReplicationStatus, Reply, Script, StoredValue, shard_channel,
+    AddressBook, Command, CommandKind, ErrorKind, Gate, GateVerdict, MessageId, NodeId,
+    RedirectKind, ReplOp, ReplicationStatus, Reply, Script, StoredValue, shard_channel,
 };
 
 use crate::hosted::addresses;
@@ -23,6 +23,7 @@ pub(super) fn can_write(command: Command) -> bool {
 /// and would occur without a failover too.
 pub(super) fn translate_failover_error(
     plan: &Plan,
+    sender: Option<NodeId>,
     text: &str,
     replication: ReplicationStatus,
 ) -> Option<Reply> {
@@ -31,7 +32,11 @@ pub(super) fn translate_failover_error(
         .strip_prefix("ERR Error running script")
         .and_then(|rest| rest.split_once(": -"));
     let text = quoted.map_or(text, |(_, error)| error);
-    let address = |host: &str, port| addresses::lookup_with_port(plan, host, port);
+    let address = |host: &str, port| match host {
+        // The client is to keep the host that it has dialled (`cluster-preferred-endpoint-type`).
+        "" => sender.map(AddressBook::of),
+        _ => addresses::lookup_with_port(plan, host, port),
+    };
     let error = Resp::Error(text.to_owned());
     let reply = answer(CommandKind::Unknown, &error, replication, address).ok()?;
     let is_failover = verdict(reply) != GateVerdict::Passed

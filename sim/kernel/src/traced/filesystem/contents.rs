@@ -65,6 +65,7 @@ impl TracedKernel {
         if file.is_private && file.is_writable {
             let (path, inode) = (file.path.clone(), file.inode);
             self.filesystem.count_written_bytes(count as u64)?;
+            self.before_write(&path);
             self.on_file_changed(&path, inode, libc::IN_MODIFY);
         }
         PASS_TO_LINUX

@@ -9,6 +9,7 @@ mod changes;
 mod container;
 mod contents;
 mod export;
+pub(super) mod followed;
 mod inodes;
 mod locks;
 mod machine_files;

@@ -145,6 +145,9 @@ impl TracedKernel {
             }
             Ok(_) => return unsupported("open of a device"),
         };
+        if has(libc::O_TRUNC) || file.metadata.is_none() {
+            self.before_truncation(&file.path);
+        }
         let staged = self.shared.stage_string(real_path.as_os_str().as_bytes())?;
         let fd = self.execute_on_linux(Sysno::open, [staged, flags as u64, mode.into()])?;
         let is_private = file.is_private || real_path != file.host_path;

@@ -9,9 +9,11 @@ use super::bus::BusLinks;
 use super::inspection::StreamArrival;
 use super::process::Process;
 use super::{ActiveRun, Scheduler};
+use crate::check::RawFinding;
 use crate::real;
 use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{ConnId, HostId};
+use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
     AddressBook, Behaviour, Command, ConnSlot, HostClock, InitialClusterLayout, Input, NodeId,
@@ -135,6 +137,20 @@ pub(super) struct ServerHandle(pub(super) NodeId);
 impl Process for ServerHandle {
     fn start(&self, run: &mut ActiveRun<'_>, restarted: bool, sched: &mut Scheduler) {
         let id = self.0;
+        let model = run.modelled_server(id);
+        if let Some(version) = model.server.unloadable_rdb_version(model.behaviour.base) {
+            let name = run.state.plan.node_name(id);
+            let why = format!(
+                "{name} refused to start: its version cannot load its file of RDB version {version}."
+            );
+            let found = RawFinding::of_nodes(Cause::ServerCrashed, sched.now(), why);
+            run.state
+                .recorder
+                .checks
+                .findings
+                .add(found.cause, || found);
+            return run.on_server_panicked(id, sched);
+        }
         let start = if restarted {
             ServerStartMode::Now
         } else {

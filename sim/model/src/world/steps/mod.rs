@@ -9,6 +9,7 @@ use std::sync::Arc;
 use crate::inspection::RawCommandReply;
 use crate::trace::{Event, FaultKind};
 use rebound_engine::Time;
+use rebound_net::HostId;
 use rebound_scenario::results::{StepOutcome, StepReport};
 use rebound_scenario::scenario::{Plan, SentinelAction, TimelineAction};
 use rebound_server::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
@@ -32,6 +33,8 @@ pub(super) enum TimelineStepProblem {
     /// The program of the group at this index was in the wrong state, which the text gives.
     ProgramState(usize, &'static str),
     HostIsDown(InstanceId),
+    /// No connection was open on the paths of a network fault, and none was dialled while it lasted.
+    NoTraffic,
     NoLeader,
     /// `REPLICAOF` names an address at which nothing listens.
     UnknownPrimary(Addr),
@@ -101,6 +104,8 @@ pub(super) struct TimelineStepTracker {
     error_replies: Vec<String>,
     /// The steps that have sent commands to Sentinels, in order.
     sentinel_steps: Vec<(SentinelId, usize)>,
+    /// The network faults that have met no connection so far, each as its step and its end.
+    idle_faults: Vec<(usize, Time)>,
 }
 
 impl TimelineStepTracker {
@@ -119,6 +124,7 @@ impl TimelineStepTracker {
             dead_sentinels: Vec::new(),
             error_replies: Vec::new(),
             sentinel_steps: Vec::new(),
+            idle_faults: Vec::new(),
         }
     }
 
@@ -132,6 +138,7 @@ impl TimelineStepTracker {
         self.dead_sentinels.clear();
         self.error_replies.clear();
         self.sentinel_steps.clear();
+        self.idle_faults.clear();
     }
 
     pub(super) fn is_running(&self, sentinel: SentinelId) -> bool {
@@ -212,6 +219,23 @@ impl TimelineStepTracker {
             };
             self.operations.extend(failovers.map(started));
         }
+    }
+
+    /// Records that a network fault has no effect unless a connection is dialled before `until`.
+    pub(super) fn await_dial(&mut self, step: usize, until: Time) {
+        self.idle_faults.push((step, until));
+    }
+
+    #[inline]
+    pub(super) fn on_dial(&mut self, now: Time, from: HostId, to: HostId) {
+        let plan = &self.plan;
+        let is_met = |action: &TimelineAction| {
+            matches!(action, TimelineAction::Paths(paths, ..) if plan.joins(paths, from, to))
+                || matches!(action, TimelineAction::Refuse(node, _) if plan.node_host(*node) == to)
+        };
+        self.idle_faults.retain(|&(step, until)| {
+            now >= until || !plan.timeline[step].action.parts().iter().any(is_met)
+        });
     }
 
     /// Records the first problem of a step. A failure replaces an interruption.
@@ -435,6 +459,9 @@ impl TimelineStepTracker {
 
     /// Ends the run. `untriggered` lists the steps that still wait for their `when` condition.
     pub(super) fn end(&mut self, untriggered: impl Iterator<Item = usize>) {
+        while let Some((step, _)) = self.idle_faults.pop() {
+            self.skip(step, TimelineStepProblem::NoTraffic);
+        }
         for step in untriggered {
             self.statuses[step] = (
                 StepOutcome::NeverTriggered,

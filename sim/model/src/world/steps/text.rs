@@ -2,8 +2,8 @@
 
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::{
-    AwaitedState, Plan, StepTiming, StepWait, TimelineAction, Trigger, TriggerMessage, escape,
-    nearest,
+    ActionTarget, AwaitedState, Plan, StepTiming, StepWait, TimelineAction, Trigger,
+    TriggerMessage, escape, nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
@@ -98,6 +98,7 @@ pub(super) fn describe_problem(
         TimelineStepProblem::HostIsDown(dead) => {
             format!("The host of {} was down.", process(dead))
         }
+        TimelineStepProblem::NoTraffic => describe_no_traffic(&plan.timeline[index].action),
         TimelineStepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
         TimelineStepProblem::UnknownPrimary(address) => unknown_address(plan, address),
         TimelineStepProblem::Rejected(node, command, reply) => {
@@ -135,6 +136,18 @@ pub(super) fn describe_problem(
             plan.limits.load_until
         ),
     }
+}
+
+fn describe_no_traffic(action: &TimelineAction) -> String {
+    let ActionTarget::Paths(paths) = action.target() else {
+        return "No host dialled the node meanwhile. Open connections are unaffected, so add a \"reset\".".to_owned();
+    };
+    let hint = if paths.both_ways {
+        "Check the hosts and the time."
+    } else {
+        "\"from\" names the hosts that open the connections: clients, Sentinels and replicas dial a primary. Swap the ends, add \"both_ways\": true, or use \"partition\"."
+    };
+    format!("It met no connection and no dial. {hint}")
 }
 
 fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {

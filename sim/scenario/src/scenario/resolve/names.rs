@@ -281,6 +281,45 @@ impl<'s> ScenarioNameTable<'s> {
         }
     }
 
+    /// Resolves the paths between the groups of a partition.
+    pub fn ends_of_partition(
+        &self,
+        path: &str,
+        groups: &[PathEndHosts],
+    ) -> Result<Vec<(HostSelector, HostSelector)>> {
+        let (mut earlier, mut pairs) = (Vec::new(), Vec::new());
+        for (index, group) in groups.iter().enumerate() {
+            let path = format!("{path}[{index}]");
+            let hosts = self.end(&path, group)?;
+            for (host, name) in hosts.iter().zip(&group.0) {
+                if earlier.contains(host) {
+                    bail!(
+                        path,
+                        "\"{name}\" is in an earlier group too: expected each host in one group"
+                    );
+                }
+                let peers = earlier
+                    .iter()
+                    .filter(|peer| why_unconnected(**peer, *host, name, true).is_none());
+                pairs.extend(peers.map(|peer| (*peer, *host)));
+                if pairs.len() > MAX_PAIRS {
+                    bail!(
+                        path,
+                        "too many pairs of names: expected {MAX_PAIRS} at most"
+                    );
+                }
+            }
+            earlier.extend(hosts);
+        }
+        if pairs.is_empty() {
+            bail!(
+                path,
+                "the partition separates no server: expected two or more groups, such as [[\"a\"], [\"b\", \"c\"]]"
+            );
+        }
+        Ok(pairs)
+    }
+
     /// Resolves one end of a set of paths.
     fn end(&self, path: &str, end: &PathEndHosts) -> Result<Vec<HostSelector>> {
         match &end.0[..] {

@@ -352,6 +352,17 @@ fn single_action(
                 SentinelAction::Commands(vec![commands]),
             )
         }
+        ActionSpec::Partition { groups, lasts } => {
+            let ends = names.ends_of_partition(&at("groups"), groups)?;
+            TimelineAction::Paths(
+                Paths {
+                    ends,
+                    both_ways: true,
+                },
+                PathFault::Cut(None),
+                duration(lasts)?,
+            )
+        }
         ActionSpec::Cut(between) => TimelineAction::Paths(
             paths(&between.from, &between.to, between.both_ways)?,
             PathFault::Cut(between.direction.map(resolve_direction)),

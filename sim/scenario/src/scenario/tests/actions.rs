@@ -14,6 +14,7 @@ fn examples() -> Vec<(Value, &'static str, &'static str)> {
         (r#"{"point": {"name": "db", "to": ["a", "b"]}}"#, "point db to a, b", "point/db"),
         (r#"{"sentinel": {"failover": "classic"}}"#, "SENTINEL FAILOVER on sentinel/0", "command/sentinel/0"),
         (r#"{"cut": {"from": "a", "to": "b"}}"#, "cut the connections from a to b for 2s", "cut/a>b"),
+        (r#"{"partition": {"groups": ["a", ["b"]]}}"#, "cut the connections between a and b for 2s", "cut/a>b"),
         (r#"{"clog": {"from": "a", "to": "b"}}"#, "stall the connections from a to b for 2s", "clog/a>b"),
         (r#"{"spike": {"from": "a", "to": "b", "extra": "1ms"}}"#, "add latency to the connections from a to b for 2s", "spike/a>b"),
         (r#"{"loss": {"from": "a", "to": "b", "loss_ppm": 1}}"#, "drop some packets of the connections from a to b for 2s", "loss/a>b"),

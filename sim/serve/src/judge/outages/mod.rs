@@ -18,7 +18,7 @@ use rebound_sim::valkey::NodeId;
 use self::periods::{OutagePeriodFinder, UnservedPeriod};
 use super::commands::ClientCommands;
 use super::resends::MAX_RESEND_DELAY;
-use super::unanswered::unserved_since;
+use super::unanswered::{unserved_since, was_blocked};
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::step::ServeEndReason;
 
@@ -61,7 +61,7 @@ struct ClientDialHistory {
 
 /// Returns the time at which an attempt was served. A pop is served once a node blocks it.
 fn served_at(attempt: &RequestAttempt) -> Option<Time> {
-    if attempt.kind.is_blocking_pop() && attempt.executed <= attempt.ended {
+    if was_blocked(attempt) {
         Some(attempt.executed)
     } else {
         attempt.is_served().then_some(attempt.ended)

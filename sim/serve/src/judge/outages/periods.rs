@@ -252,6 +252,22 @@ impl OutagePeriodFinder<'_> {
             .and_then(|number| facts.connection(number).node);
         let is_at_last_node = node.is_some() && node == gap.previous.and_then(node_of);
         let is_foreign = !is_at_last_node && node.is_some_and(|node| !self.is_in_shard(node));
+        // Dials in the background do not explain why a busy client has stopped using their shard.
+        let is_dial_in_vain = setback
+            .connection
+            .is_some_and(|number| facts.connection(number).failure.is_some());
+        let has_stopped = || match gap.next {
+            Some(_) => gap.until.since(gap.since) > gap.usual_length + MAX_RESEND_DELAY,
+            None => self.has_given_up(gap, &self.extend(gap, None, setback)),
+        };
+        if is_dial_in_vain
+            && node.is_some()
+            && !is_foreign
+            && (is_in_outage || gap.was_active_at(setback.since))
+            && has_stopped()
+        {
+            return true;
+        }
         if let Some(next) = gap.next {
             let has_reconnected = self.all.connection_of(next).opened_at >= setback.since;
             return is_used_by(next)

@@ -7,15 +7,18 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use rebound_client::{ClientId, ConnSlot, PendingCommandInfo};
+use rebound_client::{ClientId, CommandOutcome, ConnSlot, PendingCommandInfo};
 use rebound_engine::{RecordedChoice, Time};
-use rebound_scenario::results::{BudgetExhaustion, ClientTraffic, StepReport};
+use rebound_scenario::results::{BudgetExhaustion, ClientTraffic, Owner, StepReport};
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{Dataset, DroppedWrites, ExternalRequestId};
+use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, ExternalRequestId};
 
 use crate::check::{Findings, NodeAtEnd, RawFinding, UnfinishedCommand};
 use crate::inspection::InspectedNodeState;
 use crate::trace::{ClientOutage, Record, Sink, TraceTape};
+
+pub use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
+pub use rebound_diagnosis::state::service::Demand;
 
 /// The state of a stopped run that its report needs, apart from the nodes.
 #[derive(Clone, Debug)]
@@ -90,6 +93,35 @@ pub trait ObservedCommands: Debug + Send + Sync {
 
     /// Returns the trace records of the commands, in order of time.
     fn records(&self) -> Box<dyn Iterator<Item = Record> + '_>;
+
+    /// Returns the way in which a command's last attempt failed, if it did.
+    fn failure(&self, client: ClientId, command: u32) -> Option<FailureKind>;
+
+    /// Returns whether a command did not go where a redirect led, or went there without `ASKING`.
+    fn mishandles_redirect(&self, client: ClientId, command: u32) -> bool;
+
+    /// Returns whether a client's errors are in [`ObservedRun::failed_calls`].
+    fn reports_calls(&self, client: ClientId) -> bool;
+}
+
+/// The owner of an observer's finding, or the facts that decide it.
+#[derive(Clone, Debug)]
+pub enum Attribution {
+    To(Owner),
+    /// The longest period in which a subscriber missed every message.
+    MissedMessages(UnservedRequest),
+}
+
+/// An error that has reached an application.
+#[derive(Clone, Debug)]
+pub struct SurfacedError {
+    /// The command. A call that sent nothing is represented by an earlier command like its own.
+    pub command: (ClientId, u32, CommandKind),
+    pub request: UnservedRequest,
+    /// The failure on the wire, if there was one.
+    pub outcome: Option<CommandOutcome>,
+    /// The error that a program has reported for its call.
+    pub message: Option<String>,
 }
 
 /// An executed run with the observer's conclusions. Running a plan that has one starts no process.
@@ -100,7 +132,9 @@ pub struct ObservedRun {
     /// All outages of the real clients.
     pub outages: Vec<ClientOutage>,
     /// The findings that depend on the contents of requests, which the trace lacks.
-    pub findings: Vec<RawFinding>,
+    pub findings: Vec<(RawFinding, Attribution)>,
+    /// In the order of their ends.
+    pub failed_calls: Vec<SurfacedError>,
     pub traffic: Vec<ClientTraffic>,
 }
 
