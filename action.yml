@@ -38,6 +38,9 @@ inputs:
   programs:
     description: "check, sweep: GROUP=COMMAND for each client group that a program replaces, one per line"
     default: ""
+  fail-on:
+    description: "check, sweep: the owners whose findings fail the step, such as client or client,servers; empty for all"
+    default: ""
   options:
     description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
     default: ""
@@ -101,6 +104,7 @@ runs:
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
+        FAIL_ON: ${{ inputs.fail-on }}
         SCENARIOS: ${{ inputs.scenarios }}
         SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
         ARCHIVE: ${{ inputs.archive }}
@@ -130,6 +134,9 @@ runs:
         switch annotations "$ANNOTATIONS"
         if [ -n "$ARCHIVE" ] && [ -n "$BINARY" ]; then
             refuse "The inputs archive and binary both name a Rebound: remove one."
+        fi
+        if [ "$COMMAND" != check ] && [ "$COMMAND" != sweep ] && [ -n "$FAIL_ON" ]; then
+            refuse "The input fail-on is for check and sweep: remove it."
         fi
         if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF" ]; then
             refuse "The inputs baseline and diff are for an audit: expected command: audit."
@@ -226,6 +233,7 @@ runs:
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
+        FAIL_ON: ${{ inputs.fail-on }}
         OPTIONS: ${{ inputs.options }}
         JOBS: ${{ inputs.jobs }}
         BINARY: ${{ inputs.binary }}
@@ -269,6 +277,7 @@ runs:
         case $COMMAND in
         check)
             option --scenarios "$SCENARIOS"
+            option --fail-on "$FAIL_ON"
             option --server "$SERVER"
             option --seeds-per-scenario "$SEEDS_PER_SCENARIO"
             option --program "${PROGRAM:+clients=$PROGRAM}"
@@ -277,6 +286,7 @@ runs:
         sweep)
             option --seeds "$SEEDS"
             option --behaviour "$BEHAVIOUR"
+            option --fail-on "$FAIL_ON"
             option --program "${PROGRAM:+clients=$PROGRAM}"
             each_line --program= "$PROGRAMS"
             option --server "$SERVER"

@@ -8,6 +8,7 @@ use rebound_batch::baseline::{
 };
 use rebound_sim::results::SweepReport;
 
+use super::FailOnArgument;
 use super::input::{ReportInput, read_input};
 use crate::exit::Failure;
 use crate::render::report::ReportDocument;
@@ -27,6 +28,8 @@ pub struct BaselineArguments {
         default_missing_value = "all"
     )]
     exit_zero_on_findings: Option<ExitZeroOn>,
+    #[command(flatten)]
+    pub fail_on: FailOnArgument,
 }
 
 /// The findings that do not fail the command.
@@ -39,9 +42,11 @@ enum ExitZeroOn {
 }
 
 impl BaselineArguments {
-    /// Returns whether either option was given.
+    /// Returns whether any of the options was given.
     pub fn is_given(&self) -> bool {
-        !self.since.is_empty() || self.exit_zero_on_findings.is_some()
+        !self.since.is_empty()
+            || self.exit_zero_on_findings.is_some()
+            || self.fail_on.owners().is_some()
     }
 
     /// Returns whether `--since` was given.
@@ -104,7 +109,7 @@ fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
 pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfReport, Failure> {
     match document {
         ReportDocument::Run(run) => Ok((&run.report).into()),
-        ReportDocument::Sweep(report) => Ok((&**report).into()),
+        ReportDocument::Sweep(report, _) => Ok((&**report).into()),
         ReportDocument::SideBySide(_)
         | ReportDocument::Compare(_)
         | ReportDocument::Check(_)

@@ -17,7 +17,7 @@ use crate::arguments::stdin;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{ReportDocument, ReportPageKind};
+use crate::render::report::{PrintedSweepReport, ReportDocument, ReportPageKind};
 
 /// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 11] = [
@@ -81,7 +81,9 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     };
     let found = if is_checkpoint(path) {
         ReportInput::Document(match inspect(path, &find_scenario)? {
-            ReportFromCheckpoints::Sweep(sweep) => ReportDocument::Sweep(Box::new(sweep.report)),
+            ReportFromCheckpoints::Sweep(sweep) => {
+                ReportDocument::Sweep(Box::new(sweep.report), sweep.owners)
+            }
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
             _ => return Err(unsupported()),
@@ -235,31 +237,15 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
             }))
         }
         ReportPageKind::Sweep => {
-            ReportDocument::Sweep(Box::new(match strip_process_fields(bytes) {
-                None => deserialize(bytes, kind)?,
-                Some(bytes) => deserialize(&bytes, kind)?,
-            }))
+            // The flattened form would lose the position of an error.
+            let report = deserialize(bytes, kind)?;
+            let whole: PrintedSweepReport = deserialize(bytes, kind)?;
+            ReportDocument::Sweep(Box::new(report), whole.owners)
         }
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
     })
-}
-
-/// Returns a sweep's report without the fields that describe one process, if it has any.
-fn strip_process_fields(bytes: &[u8]) -> Option<Vec<u8>> {
-    const FIELDS: [&str; 4] = [
-        "wall_ns",
-        "events_per_s",
-        "seeds_per_s",
-        "unsupported_calls",
-    ];
-    let names: JsonFieldNames = serde_json::from_slice(bytes).ok()?;
-    FIELDS.iter().find(|field| names.contains_key(**field))?;
-    let mut report: Value = serde_json::from_slice(bytes).ok()?;
-    let fields = report.as_object_mut()?;
-    fields.retain(|name, _| !FIELDS.contains(&name.as_str()));
-    serde_json::to_vec(&report).ok()
 }
 
 fn deserialize<T: DeserializeOwned>(mut bytes: &[u8], kind: ReportPageKind) -> Result<T, String> {

@@ -7,6 +7,7 @@ pub mod input;
 mod jobs;
 mod load;
 mod overrides;
+mod owners;
 mod programs;
 mod run;
 mod scripts;
@@ -25,6 +26,7 @@ pub use load::{
     load_plan, report_all,
 };
 pub use overrides::{OverrideArguments, check_modelled};
+pub use owners::FailOnArgument;
 pub use programs::{ProgramArguments, is_input_file};
 pub use run::{BehaviourAndSetArguments, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range, parse_shard};

@@ -60,7 +60,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             warn_if_other_model("the result", &sweep.report.model);
             let earlier = arguments.since.load(&sweep.report.scenario);
             earlier.and_then(|earlier| {
-                let finished = FinishedSweep::stored(&sweep, &earlier);
+                let finished = FinishedSweep {
+                    fail_on: arguments.since.fail_on.owners(),
+                    ..FinishedSweep::stored(&sweep, &earlier)
+                };
                 finished.print(&mut ci_report, out)?;
                 Ok(finished.exit(&arguments.since))
             })
@@ -104,6 +107,11 @@ fn print_audit(
             "--since is for sweeps: an audit compares with its --baseline",
         ));
     }
+    if arguments.since.fail_on.owners().is_some() {
+        return Err(Failure::usage(
+            "--fail-on is for sweeps: an audit judges only the servers",
+        ));
+    }
     // This refuses `--exit-zero-on-findings=known`, which needs `--since`.
     arguments.since.load(&report.server)?;
     warn_if_other_model("the result", &report.model);
@@ -121,7 +129,7 @@ fn print_comparison(
 ) -> Result<Exit, Failure> {
     if arguments.since.is_given() {
         return Err(Failure::usage(
-            "--since and --exit-zero-on-findings are about findings, and a comparison has none",
+            "--fail-on, --since and --exit-zero-on-findings are about findings, and a comparison has none",
         ));
     }
     warn_if_other_model("the result", &report.model);

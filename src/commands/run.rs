@@ -7,12 +7,14 @@ use clap::Args;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{Cause, Finding, RunExtensions, RunReport, StepReport, Verdict};
+use rebound_sim::results::{
+    Cause, CheckId, Finding, FindingsOfCause, Owner, RunExtensions, RunReport, StepReport, Verdict,
+};
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 
-use crate::arguments::{RunArguments, session};
+use crate::arguments::{FailOnArgument, RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
@@ -20,10 +22,10 @@ use crate::render::text::format::{
     not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::{
-    Abbreviations, OneScreenReport, SummaryOpening, findings, model_limits, outages, paragraph,
-    warnings,
+    Abbreviations, OneScreenReport, SummaryOpening, findings, model_limits, outages, owners,
+    paragraph, traffic, warnings,
 };
-use crate::render::text::{executions, latency, programs};
+use crate::render::text::{executions, latency, programs, width};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -43,6 +45,8 @@ pub struct Arguments {
     /// Write the clients' operations to a file, as a Jepsen history in EDN
     #[arg(long, value_name = "FILE")]
     history: Option<PathBuf>,
+    #[command(flatten)]
+    fail_on: FailOnArgument,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -64,12 +68,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             explanation: explained.explanation.clone(),
             names: Abbreviations::of(&case.plan),
             verified: arguments.verify,
+            fail_on: arguments.fail_on.owners(),
             ..RunOutputExtras::default()
         };
         let text = text(out, report, &context);
         out.text(&text)?;
     }
-    Ok(Exit::of_run(report))
+    Ok(match (Exit::of_run(report), arguments.fail_on.owners()) {
+        (Exit::Flagged, Some(owners)) => report.verdict_for(owners).into(),
+        (exit, _) => exit,
+    })
 }
 
 /// Executes and explains the run, and writes the requested files. The run is repeated if it has an
@@ -168,6 +176,7 @@ pub struct RunOutputExtras<'a> {
     pub names: Abbreviations,
     /// True if the run was repeated with the same result.
     pub verified: bool,
+    pub fail_on: Option<&'a [Owner]>,
 }
 
 /// The most lines of a run's text without `--verbose`.
@@ -177,7 +186,9 @@ const MAX_LINES: usize = 40;
 pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
     let mut layout = OneScreenReport::default();
     let verdict = verdict(out, report.verdict);
-    layout.required(format!("{}: {verdict}\n", run_title(report)));
+    let deciding = report.verdict_for(context.fail_on.unwrap_or(&Owner::ALL));
+    let excuse = owners::excuse(context.fail_on, report.verdict, deciding);
+    layout.required(format!("{}: {verdict}{excuse}\n", run_title(report)));
     // The figures of such a run describe another deployment.
     let lacks_setting = report.findings.iter().any(|finding| {
         [
@@ -234,8 +245,23 @@ fn add_body(
     if out.verbose() {
         add_outages(layout, out, context);
         layout.required(render_findings(out, report, context));
+    } else if context
+        .fail_on
+        .is_some_and(|owners| owners.contains(&Owner::Scenario))
+    {
+        add_causes(layout, out, report, report.by_cause(), context);
     } else {
-        add_causes(layout, out, report, context);
+        let (shown, folded) = owners::split_causes(report);
+        add_causes(layout, out, report, shown, context);
+        layout.required(owners::folded_text(folded));
+    }
+    for message in context
+        .extensions
+        .traffic
+        .iter()
+        .filter_map(traffic::repeated_message)
+    {
+        layout.required(format!("\n{}", paragraph(&message, "")));
     }
     for (name, execution) in executions::named(&context.extensions.programs) {
         // A test suite runs many commands that are meant to fail.
@@ -259,7 +285,9 @@ fn add_body(
         layout.optional(0, warnings::text(out, warning));
     }
     layout.required("\n");
-    let figures = RunOrSweepMetrics::of_run(report).explained(&context.explanation);
+    let figures = RunOrSweepMetrics::of_run(report)
+        .explained(&context.explanation)
+        .with_callers(&context.extensions);
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));
@@ -302,9 +330,9 @@ fn add_causes(
     layout: &mut OneScreenReport,
     out: &Output,
     report: &RunReport,
+    mut causes: Vec<FindingsOfCause<'_>>,
     context: &RunOutputExtras<'_>,
 ) {
-    let mut causes = report.by_cause();
     // The opening has already said that the run is incomplete.
     causes.retain(|group| !group.findings[0].check.is_inconclusive());
     let Some((main, others)) = causes.split_first() else {
@@ -329,6 +357,15 @@ fn add_causes(
         add_outages(layout, out, context);
     }
     let mut explained_checks = BTreeSet::from([finding.check]);
+    let mut others = Vec::from_iter(others);
+    // Lost writes matter whoever caused them, so they do not compete for space.
+    if let Some(index) = others
+        .iter()
+        .position(|group| group.findings[0].check == CheckId::LostWrite)
+        && explained_checks.insert(CheckId::LostWrite)
+    {
+        layout.required(truncate(&explain(others.remove(index).worst_first()[0])));
+    }
     let further = others.iter().map(|group| {
         let worst = group.worst_first()[0];
         let another = if worst.check == finding.check {
@@ -448,10 +485,15 @@ fn explain_in_run(
 
 /// Returns a finding's heading and its explanation, after a blank line.
 pub fn explain(out: &Output, finding: &Finding, names: &Abbreviations) -> String {
+    let check = finding.check.name();
+    let circumstances = names.apply(&findings::circumstances(finding));
+    let owner = format!("(owner: {})", finding.owner().name());
+    let fits =
+        textwrap::core::display_width(&format!("{check} {circumstances} {owner}")) <= width::text();
     format!(
-        "\n{} {}\n{}",
-        out.paint(Style::Bold, finding.check.name()),
-        names.apply(&findings::circumstances(finding)),
+        "\n{} {circumstances}{}{owner}\n{}",
+        out.paint(Style::Bold, check),
+        if fits { " " } else { "\n  " },
         paragraph(&names.explanation(finding), "  ")
     )
 }

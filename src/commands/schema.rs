@@ -4,7 +4,6 @@ use clap::{Args, ValueEnum};
 use rebound_batch::audit::AuditReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
-use rebound_batch::swarm::FaultSearchReport;
 use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
@@ -19,10 +18,10 @@ use crate::commands::init::InitReport;
 use crate::commands::policies::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
-use crate::commands::sweep::TimedSweepReport;
+use crate::commands::sweep::PrintedSearchReport;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::report::CheckReport;
+use crate::render::report::{CheckReport, PrintedSweepReport};
 
 /// Arguments of `rebound schema`.
 #[derive(Args)]
@@ -92,8 +91,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
         SchemaName::Run => out.json(&schema_for!(rebound_batch::explain::ExplainedRunReport)),
-        SchemaName::Sweep => out.json(&schema_for!(TimedSweepReport)),
-        SchemaName::Swarm => out.json(&schema_for!(FaultSearchReport)),
+        SchemaName::Sweep => out.json(&schema_for!(PrintedSweepReport)),
+        SchemaName::Swarm => out.json(&schema_for!(PrintedSearchReport)),
         SchemaName::Compare => out.json(&schema_for!(CompareReport)),
         SchemaName::Replay => out.json(&schema_for!(StoryLine)),
         SchemaName::State => out.json(&schema_for!(RunStateReport)),

@@ -9,13 +9,14 @@ use rebound_batch::check::{
     CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
 };
 use rebound_batch::compare::{CompareProgress, CompareResult};
-use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_until_failure};
+use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
     ProgressListener, RegressionCheckOptions, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport,
     SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
+use rebound_sim::results::OwnerTally;
 use rebound_sim::scenario::escape;
 
 use self::minutely::MinutelyLines;
@@ -31,22 +32,22 @@ mod title_bar;
 const SEEDS_TEMPLATE: &str = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
 
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
-pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failure> {
+pub fn sweep(options: &SweepOptions, out: &Output) -> Result<(SweepResult, OwnerTally), Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(rebound_batch::sweep(options, &mut observer)?)
+    Ok(rebound_batch::sweep_with_owners(options, &mut observer)?)
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
 pub fn swarm(
     options: &FaultSearchOptions,
     out: &Output,
-) -> Result<(FaultSearchResult, Option<FaultSearchFailure>), Failure> {
+) -> Result<(FaultSearchResult, OwnerTally, Option<FaultSearchFailure>), Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(swarm_until_failure(options, &mut observer))
+    Ok(swarm_with_owners(options, &mut observer))
 }
 
 /// Runs an audit. The first Ctrl-C returns the results so far.

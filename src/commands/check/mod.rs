@@ -14,7 +14,8 @@ use rebound_batch::{Error, RegressionCheckOptions};
 
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, report_all,
+    FailOnArgument, JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments,
+    report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
@@ -40,11 +41,13 @@ pub struct Arguments {
     passed: bool,
     /// Update regressions.json with the current results. With real servers or programs, also add
     /// flagged seeds, and the seeds of scenarios that an audit has saved
-    #[arg(long, conflicts_with = "overrides")]
+    #[arg(long, conflicts_with_all = ["overrides", "fail_on"])]
     bless: bool,
     /// With --bless, keep this seed wherever its run is flagged, and search no others; repeatable
     #[arg(long = "seed", value_name = "N", requires = "bless")]
     seeds_to_keep: Vec<u64>,
+    #[command(flatten)]
+    fail_on: FailOnArgument,
     #[command(flatten)]
     servers: RealServerArguments,
     #[command(flatten)]
@@ -94,6 +97,7 @@ fn check_and_print(
         program_groups: arguments.programs.groups()?.collect(),
         attach_programs: Some(&attach_programs),
         seeds_to_keep: &arguments.seeds_to_keep,
+        fail_on: arguments.fail_on.owners(),
     };
     let (checks, skipped) = match progress::check(&options, &subject, out) {
         Ok(checks) => checks,

@@ -60,8 +60,8 @@ fn sweep_document(
         detail: true,
         ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
-    let swept = progress::sweep(&options, out)?;
-    Ok(ReportDocument::Sweep(Box::new(swept.report)))
+    let (swept, owners) = progress::sweep(&options, out)?;
+    Ok(ReportDocument::Sweep(Box::new(swept.report), owners))
 }
 
 fn comparison_document(

@@ -31,7 +31,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report
         .figures
         .splice(..0, warning.map(|warning| ("warning", warning)));
-    let report = ReportDocument::Sweep(Box::new(finished.report.clone()));
+    let report = ReportDocument::Sweep(Box::new(finished.report.clone()), finished.owners.clone());
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
     let checks = judged_checks(
@@ -74,11 +74,23 @@ fn summary_metrics(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> 
 impl FinishedSweep<'_> {
     fn check_case(&self, check: CheckId) -> CiCase {
         let of = |counts: &BTreeMap<String, u64>| counts.get(check.name()).copied().unwrap_or(0);
-        let findings = of(&self.report.findings);
-        let first = self.report.finding_first.get(check.name());
+        let findings = if self.counts(check.name(), None) {
+            of(&self.report.findings)
+        } else {
+            0
+        };
+        let deciding = self.owners.iter().find(|found| {
+            found.check == check
+                && self
+                    .fail_on
+                    .is_some_and(|owners| found.owner.may_be_among(owners))
+        });
+        let first = deciding
+            .map(|found| &found.first_seed)
+            .or(self.report.finding_first.get(check.name()));
         let first = first.and_then(|seed| seed.parse().ok());
         // For bounces, the seed with the longest chain is a better example than the first seed.
-        let longest = featured_seed(self.report).filter(|_| check == CheckId::Bounce);
+        let longest = featured_seed(self).filter(|_| check == CheckId::Bounce);
         let (flagged, runs) = (of(&self.report.finding_seeds), self.report.seeds.done);
         let found = (findings > 0).then(|| {
             format!(
@@ -111,10 +123,10 @@ impl FinishedSweep<'_> {
     }
 
     fn verdict_case(&self) -> CiCase {
-        let seed = seed_to_inspect(self.report);
+        let seed = seed_to_inspect(self);
         let failed_steps = self.report.steps.iter().filter(|step| step.failed > 0);
         CiCase {
-            status: self.verdict().into(),
+            status: self.deciding_verdict().into(),
             expected: "every run clean".to_owned(),
             found: format!(
                 "{}; {}",

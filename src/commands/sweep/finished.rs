@@ -6,17 +6,18 @@ use std::sync::Arc;
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
-use rebound_sim::results::{SweepReport, Verdict};
+use rebound_sim::results::{Owner, OwnerTally, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
 
-use super::{TimedSweepReport, cases, text};
+use super::{cases, text};
 use crate::arguments::baseline::{self, BaselineArguments};
 use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
-use crate::render::text::format::{model_notice, scenario_file};
+use crate::render::report::PrintedSweepReport;
+use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
 
 /// A sweep's result, with its inputs.
 pub struct FinishedSweep<'a> {
@@ -28,6 +29,9 @@ pub struct FinishedSweep<'a> {
     /// The requested seeds. A sweep that was stopped has run fewer.
     pub seeds: &'a Seeds,
     pub report: &'a SweepReport,
+    pub owners: &'a OwnerTally,
+    /// The value of `--fail-on`.
+    pub fail_on: Option<&'a [Owner]>,
     /// This process's statistics. `None` for a merged sweep.
     pub progress: Option<&'a SweepProgress>,
     /// The status of each finding relative to the `--since` reports.
@@ -41,6 +45,7 @@ impl<'a> FinishedSweep<'a> {
     pub fn new(
         options: &'a SweepOptions,
         report: &'a SweepReport,
+        owners: &'a OwnerTally,
         progress: Option<&'a SweepProgress>,
         earlier: &[FindingsOfReport],
     ) -> FinishedSweep<'a> {
@@ -49,6 +54,8 @@ impl<'a> FinishedSweep<'a> {
             behaviour: options.behaviour,
             requested: None,
             seeds: &options.seeds,
+            owners,
+            fail_on: None,
             report,
             progress,
             followed: baseline::classify(earlier, report),
@@ -66,6 +73,8 @@ impl<'a> FinishedSweep<'a> {
             behaviour: sweep.behaviour,
             requested: None,
             seeds: &sweep.seeds,
+            owners: &sweep.owners,
+            fail_on: None,
             report: &sweep.report,
             progress: None,
             followed: baseline::classify(earlier, &sweep.report),
@@ -121,7 +130,11 @@ impl<'a> FinishedSweep<'a> {
             self.behaviour.name
         );
         cases::add(ci_report, self);
-        let mut timed = TimedSweepReport::new(self.report, self.progress.filter(|_| self.timing));
+        let mut timed = PrintedSweepReport::new(
+            self.report,
+            self.owners,
+            self.progress.filter(|_| self.timing),
+        );
         timed.unsupported_calls.extend(
             self.programs()
                 .into_iter()
@@ -150,14 +163,46 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// Returns the exit code, taking `--exit-zero-on-findings` into account.
+    /// Returns whether the findings of a check, or of one of its causes, count under `--fail-on`.
+    pub fn counts(&self, check: &str, cause: Option<&str>) -> bool {
+        self.fail_on.is_none_or(|deciding| {
+            self.owners
+                .of(check, cause)
+                .iter()
+                .any(|owner| owner.may_be_among(deciding))
+        })
+    }
+
+    /// Returns the verdict without the findings that `--fail-on` excuses.
+    pub fn deciding_verdict(&self) -> Verdict {
+        let mut checks = self.report.findings.keys();
+        if self.fail_on.is_none()
+            || checks.any(|check| !is_inconclusive(check) && self.counts(check, None))
+        {
+            self.verdict()
+        } else if self
+            .report
+            .findings
+            .keys()
+            .any(|check| is_inconclusive(check))
+            || self.report.steps.iter().any(|step| step.failed > 0)
+        {
+            Verdict::Inconclusive
+        } else {
+            self.verdict_ignoring_findings()
+        }
+    }
+
+    /// Returns the exit code, taking `--fail-on` and `--exit-zero-on-findings` into account.
     pub fn exit(&self, baseline: &BaselineArguments) -> Exit {
         let idle_runs = idle_programs(&self.report.causes).map_or(0, |idle| idle.runs);
         if self.report.verdicts.total() == idle_runs {
             return Exit::NothingRan;
         }
-        let verdict = self.verdict();
-        if verdict == Verdict::Flagged && !baseline.fails(&self.followed) {
+        let verdict = self.deciding_verdict();
+        let mut statuses = self.followed.clone();
+        statuses.retain(|status| self.counts(status.same.check.name(), Some(&status.same.cause)));
+        if verdict == Verdict::Flagged && !baseline.fails(&statuses) {
             self.verdict_ignoring_findings().into()
         } else {
             verdict.into()

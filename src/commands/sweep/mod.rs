@@ -4,10 +4,9 @@ mod cases;
 mod finished;
 mod swarm;
 mod text;
-mod timing;
 
 pub use finished::FinishedSweep;
-pub use timing::TimedSweepReport;
+pub use swarm::PrintedSearchReport;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -97,11 +96,18 @@ fn sweep_and_print(
         detail: arguments.detail,
         max_time: arguments.max_time,
     };
-    let result = progress::sweep(&options, out)?;
+    let (result, owners) = progress::sweep(&options, out)?;
     let finished = FinishedSweep {
         timing: arguments.timing,
+        fail_on: arguments.baseline.fail_on.owners(),
         requested: arguments.behaviour.behaviour.clone(),
-        ..FinishedSweep::new(&options, &result.report, Some(&result.progress), &earlier)
+        ..FinishedSweep::new(
+            &options,
+            &result.report,
+            &owners,
+            Some(&result.progress),
+            &earlier,
+        )
     };
     finished.print(ci_report, out)?;
     result.saved?;

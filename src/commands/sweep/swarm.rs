@@ -10,7 +10,10 @@ use rebound_batch::swarm::{
     MinimalFaultSet,
 };
 use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
+use rebound_sim::results::{Owner, OwnerTally};
 use rebound_sim::scenario::scenario_arguments;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::Arguments;
 use super::finished::FinishedSweep;
@@ -20,6 +23,7 @@ use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::text::format::server_options;
 use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
+use crate::render::text::summary::owners::{folded_text, is_folded};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 
@@ -39,6 +43,19 @@ pub struct SwarmArguments {
     /// Save a scenario for each way to trigger a finding in this folder (with --swarm)
     #[arg(long, value_name = "DIR", requires = "swarm")]
     keep: Option<PathBuf>,
+}
+
+/// The result of a fault search: `rebound sweep --swarm --format json`.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "SwarmReport")]
+pub struct PrintedSearchReport<'a> {
+    #[serde(flatten)]
+    report: &'a FaultSearchReport,
+    /// The owners of the findings. Missing if no run was flagged.
+    #[serde(skip_serializing_if = "OwnerTally::is_empty")]
+    #[schemars(with = "Option<OwnerTally>")]
+    owners: &'a OwnerTally,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -61,7 +78,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
         max_time: arguments.max_time,
     };
-    let (result, failure) = progress::swarm(&options, out)?;
+    let (result, owners, failure) = progress::swarm(&options, out)?;
     let report = &result.report;
     if let Some(folder) = &swarm.keep {
         save_finds(&report.finds, folder)?;
@@ -73,12 +90,27 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let first = options.seeds.0.start;
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
-    let finished = FinishedSweep::new(&sweep, &report.sweep, Some(&result.progress), &earlier);
+    let finished = FinishedSweep {
+        fail_on: arguments.baseline.fail_on.owners(),
+        ..FinishedSweep::new(
+            &sweep,
+            &report.sweep,
+            &owners,
+            Some(&result.progress),
+            &earlier,
+        )
+    };
     let printed = if failure.is_some() && report.sweep.seeds.done == 0 {
         Ok(())
     } else {
-        out.report(report, |out| text(out, arguments, &finished, report))
-            .and_then(|()| out.flush())
+        out.report(
+            &PrintedSearchReport {
+                report,
+                owners: &owners,
+            },
+            |out| text(out, arguments, &finished, report),
+        )
+        .and_then(|()| out.flush())
     };
     match failure {
         Some(failure) => Err(save_failure(failure, swarm.keep.as_deref(), &finished)),
@@ -163,7 +195,24 @@ fn text(
         finished.seeds,
         verdict(out, finished.verdict())
     );
-    text.push_str(&render_findings(&report.finds));
+    let owner_of = |find: &FaultSearchFinding| {
+        finished
+            .owners
+            .of(find.same.check.name(), Some(&find.same.cause))
+            .pop_first()
+            .unwrap_or_default()
+    };
+    let ranked = report
+        .finds
+        .iter()
+        .map(|find| (owner_of(find), find))
+        .sorted_by_key(|(owner, find)| (*owner, find.same.check.description().harm));
+    let (folded, shown): (Vec<_>, Vec<_>) = ranked
+        .partition(|(owner, find)| !out.verbose() && is_folded(find.same.check.name(), *owner));
+    text.push_str(&render_findings(&shown));
+    text.push_str(&folded_text(
+        folded.iter().map(|(_, find)| find.same.check.name()),
+    ));
     if !out.quiet() {
         text.push_str(&crate::render::text::baseline::text(&finished.followed));
         text.push_str(&render_warnings(out, finished));
@@ -172,7 +221,11 @@ fn text(
         text.push_str(&render_coverage(out, &report.coverage));
     }
     if !report.finds.is_empty() {
-        text.push_str(&render_commands(&report.finds, arguments, finished));
+        text.push_str(&render_commands(
+            if shown.is_empty() { &folded } else { &shown },
+            arguments,
+            finished,
+        ));
     }
     text
 }
@@ -198,27 +251,23 @@ fn render_coverage(out: &Output, report: &CoverageReport) -> String {
     text
 }
 
-/// Lists the findings and their triggers, those of the most harmful checks first.
-fn render_findings(finds: &[FaultSearchFinding]) -> String {
+/// Lists the findings and their triggers.
+fn render_findings(finds: &[(Owner, &FaultSearchFinding)]) -> String {
     if finds.is_empty() {
         return String::new();
     }
-    let finds = finds
-        .iter()
-        .sorted_by_key(|find| find.same.check.description().harm)
-        .collect_vec();
     let mut table = AlignedTable::new(2, [Right, Right, Left]).min_widths(&[8]);
     table.push(["runs", "first seed", "found"]);
-    for find in &finds {
+    for (owner, find) in finds {
         table.push([
             grouped(find.runs),
             find.first_seed.clone(),
-            find.same.to_string(),
+            format!("{} (owner: {})", find.same, owner.name()),
         ]);
     }
     let triggers = finds
         .iter()
-        .map(|find| wrap(&describe_triggers(&find.ways), &" ".repeat(26)));
+        .map(|(_, find)| wrap(&describe_triggers(&find.ways), &" ".repeat(26)));
     let mut text = "\n".to_owned();
     for (row, below) in table.lines().zip(once(String::new()).chain(triggers)) {
         text += &format!("{row}\n{below}");
@@ -228,7 +277,7 @@ fn render_findings(finds: &[FaultSearchFinding]) -> String {
 
 /// Returns the commands that reproduce the findings, after a blank line.
 fn render_commands(
-    finds: &[FaultSearchFinding],
+    finds: &[(Owner, &FaultSearchFinding)],
     arguments: &Arguments,
     finished: &FinishedSweep<'_>,
 ) -> String {
@@ -237,7 +286,7 @@ fn render_commands(
         Some(folder) => {
             for (find, way) in finds
                 .iter()
-                .filter_map(|find| Some((find, find.ways.first()?)))
+                .filter_map(|(_, find)| Some((find, find.ways.first()?)))
             {
                 let path = folder.join(find.path(way));
                 let path = finished.arguments_of_variant(&path);

@@ -3,11 +3,12 @@
 use std::iter::once;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{
-    ChainLengthBucket, MODEL, RunReport, SweepReport, TruncatedSeedList, Verdict,
+    ChainLengthBucket, MODEL, Owner, OwnerTally, RunReport, SweepReport, TruncatedSeedList, Verdict,
 };
 use rebound_sim::scenario::Plan;
 
@@ -20,6 +21,7 @@ use crate::render::text::format::{
 };
 use crate::render::text::programs;
 use crate::render::text::summary::Abbreviations;
+use crate::render::text::summary::owners::{excuse, folded_text, is_folded, owner_names};
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 use crate::render::text::summary::{SummaryOpening, outages, paragraph};
 use crate::render::text::table::AlignedTable;
@@ -30,10 +32,15 @@ use crate::render::text::{baseline, latency, width};
 pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let report = finished.report;
     let mut text = format!(
-        "{}, seeds {}: {}\n",
+        "{}, seeds {}: {}{}\n",
         programs::subject(&report.scenario, &report.behaviour),
         finished.seeds,
-        verdict(out, finished.verdict())
+        verdict(out, finished.verdict()),
+        excuse(
+            finished.fail_on,
+            finished.verdict(),
+            finished.deciding_verdict()
+        )
     );
     if !out.quiet() {
         text.push_str(&render_body(out, finished));
@@ -41,7 +48,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
         let caveats = SummaryOpening::of_sweep(report).caveats;
         text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
     }
-    if let Some(seed) = featured_seed(report) {
+    if let Some(seed) = featured_seed(finished) {
         if !out.quiet() {
             text.push('\n');
         }
@@ -66,7 +73,7 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let names =
         current_plan(finished).map_or_else(Abbreviations::default, |it| Abbreviations::of(it));
     text.extend(featured.map(|run| run.text(out, &names)));
-    if let (Some(seed), Some(plan)) = (seed_to_inspect(report), current_plan(finished)) {
+    if let (Some(seed), Some(plan)) = (seed_to_inspect(finished), current_plan(finished)) {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
             plan.arguments(),
@@ -74,7 +81,7 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         );
     }
     text += &render_warnings(out, finished);
-    text += &render_findings(out, report);
+    text += &render_findings(out, report, finished.owners);
     text += &baseline::text(&finished.followed);
     text.push('\n');
     text += &render_metrics(out, finished);
@@ -127,7 +134,7 @@ struct FeaturedRun {
 impl FeaturedRun {
     /// Repeats the seed that the text points to, since a sweep keeps no explanations.
     fn of(finished: &FinishedSweep<'_>) -> Option<FeaturedRun> {
-        let seed = featured_seed(finished.report)?;
+        let seed = featured_seed(finished)?;
         let plan = Arc::clone(current_plan(finished)?);
         let (report, all) = run_with_phases(&RunSpec::new(plan, finished.behaviour, seed)).ok()?;
         let outage = all.into_iter().next().filter(outages::is_notable);
@@ -141,7 +148,10 @@ impl FeaturedRun {
     /// Returns the phases of the outage, and the most harmful finding.
     fn text(&self, out: &Output, names: &Abbreviations) -> String {
         let mut findings = self.report.worst_first().into_iter();
-        let finding = findings.find(|it| !it.check.is_inconclusive());
+        let finding = findings.find(|finding| {
+            !finding.check.is_inconclusive()
+                && (out.verbose() || !is_folded(finding.check.name(), finding.owner()))
+        });
         let outranks_outage = finding.is_some_and(|it| !it.check.description().follows_outage);
         let finding = finding.map_or(String::new(), |it| run::explain(out, it, names));
         let outage = self.outage.as_ref().map_or(String::new(), |outage| {
@@ -245,11 +255,11 @@ pub fn worst(report: &SweepReport) -> Option<String> {
     Some(format!("{worst}: seed (longest chain)"))
 }
 
-fn render_findings(out: &Output, report: &SweepReport) -> String {
+fn render_findings(out: &Output, report: &SweepReport, owners: &OwnerTally) -> String {
     let mut table =
-        AlignedTable::new(2, [Left, Right, Right, Right, Left]).min_widths(&[18, 6, 6, 10]);
-    table.push(["check", "seeds", "", "findings", "first seed"]);
-    let mut push = |label: &str, seeds, findings, first_seed: &str| {
+        AlignedTable::new(2, [Left, Right, Right, Right, Left, Left]).min_widths(&[18, 6, 6, 10]);
+    table.push(["check", "seeds", "", "findings", "first seed", "owner"]);
+    let mut push = |label: &str, seeds, findings, first_seed: &str, owner: &str| {
         let share = share(seeds, report.seeds.done);
         table.push([
             label,
@@ -257,25 +267,40 @@ fn render_findings(out: &Output, report: &SweepReport) -> String {
             &share,
             &grouped(findings),
             first_seed,
+            owner,
         ]);
     };
-    for (check, findings) in &report.findings {
+    let owner_of = |check: &str| owners.of(check, None).pop_first().unwrap_or_default();
+    let ranked = report
+        .findings
+        .iter()
+        .sorted_by_key(|(check, _)| owner_of(check));
+    let (folded, shown): (Vec<_>, Vec<_>) =
+        ranked.partition(|(check, _)| !out.verbose() && is_folded(check, owner_of(check)));
+    for &(check, findings) in &shown {
         let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
         let first_seed = report.finding_first.get(check).map_or("", String::as_str);
-        push(check, seeds, *findings, first_seed);
+        push(check, seeds, *findings, first_seed, "");
         for (cause, tally) in report.causes.get(check).into_iter().flatten() {
             push(
                 &format!("  {cause}"),
                 tally.runs,
                 tally.findings,
                 &tally.first_seed,
+                &owner_names(&owners.of(check, Some(cause))),
             );
         }
     }
     let mut text = String::new();
-    if !report.findings.is_empty() {
-        text = format!("\n{}", table.render());
+    if !shown.is_empty() {
+        // In a narrow terminal, the owner takes the place of the number of findings.
+        let is_narrow = table.width() > width::table();
+        text = format!(
+            "\n{}",
+            table.render_columns((1..6).filter(|column| *column != 3 || !is_narrow))
+        );
     }
+    text += &folded_text(folded.iter().map(|(check, _)| check));
     let mut lists = seed_row("flagged", &report.flagged_seeds);
     lists.push_str(&seed_row("inconclusive", &report.inconclusive_seeds));
     if let Some(worst) = worst(report).filter(|_| out.verbose()) {
@@ -334,9 +359,18 @@ fn seed_row(label: &str, seeds: &TruncatedSeedList) -> String {
 }
 
 /// Returns the seed to show as an example: the one with the longest chain if it is known to be
-/// flagged, or else the lowest flagged seed.
-pub fn featured_seed(report: &SweepReport) -> Option<u64> {
+/// flagged, or else the lowest flagged seed. A finding that someone can fix takes precedence.
+pub fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
+    let report = finished.report;
     let first = report.flagged_seeds.first.first()?;
+    let wanted = finished.fail_on.unwrap_or(&[Owner::Servers, Owner::Client]);
+    let fixable = finished
+        .owners
+        .iter()
+        .find(|found| found.owner.may_be_among(wanted));
+    if let Some(found) = fixable.filter(|found| found.runs < report.flagged_seeds.count) {
+        return found.first_seed.parse().ok();
+    }
     let worst = report.worst_seeds.first();
     let worst = worst.filter(|worst| {
         report.flagged_seeds.count == report.seeds.done
@@ -346,6 +380,7 @@ pub fn featured_seed(report: &SweepReport) -> Option<u64> {
 }
 
 /// Returns the featured seed or, if no run is flagged, the first inconclusive one.
-pub fn seed_to_inspect(report: &SweepReport) -> Option<u64> {
-    featured_seed(report).or_else(|| report.inconclusive_seeds.first.first()?.parse().ok())
+pub fn seed_to_inspect(finished: &FinishedSweep<'_>) -> Option<u64> {
+    let report = finished.report;
+    featured_seed(finished).or_else(|| report.inconclusive_seeds.first.first()?.parse().ok())
 }

@@ -2,7 +2,7 @@
 
 use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepReport};
+use rebound_sim::results::{MODEL, OwnerTally, RunReport, ScenarioTestReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
 use super::CheckReport;
@@ -13,7 +13,7 @@ pub enum ReportDocument {
     Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
-    Sweep(Box<SweepReport>),
+    Sweep(Box<SweepReport>, OwnerTally),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),
@@ -33,7 +33,7 @@ impl ReportDocument {
         match self {
             ReportDocument::Run(run) => &run.report.model,
             ReportDocument::SideBySide(_) => MODEL,
-            ReportDocument::Sweep(report) => &report.model,
+            ReportDocument::Sweep(report, _) => &report.model,
             ReportDocument::Compare(report) => &report.model,
             ReportDocument::Check(report) => &report.model,
             ReportDocument::Audit(report) => &report.model,
@@ -43,7 +43,7 @@ impl ReportDocument {
     pub fn kind(&self) -> ReportPageKind {
         match self {
             ReportDocument::Run(_) | ReportDocument::SideBySide(_) => ReportPageKind::Run,
-            ReportDocument::Sweep(_) => ReportPageKind::Sweep,
+            ReportDocument::Sweep(..) => ReportPageKind::Sweep,
             ReportDocument::Compare(_) => ReportPageKind::Compare,
             ReportDocument::Check(_) => ReportPageKind::Check,
             ReportDocument::Audit(_) => ReportPageKind::Audit,

@@ -24,6 +24,7 @@ use crate::render::text::format::model_notice;
 pub use check::CheckReport;
 pub use document::{ReportDocument, ReportPageKind};
 use metadata::ReportIndexColumns;
+pub use sweep::PrintedSweepReport;
 
 /// Runs `case` and returns its document, with a diagram of the whole run.
 ///
@@ -43,7 +44,7 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
-        ReportDocument::Sweep(report) => sweep::page(report, followed),
+        ReportDocument::Sweep(report, owners) => sweep::page(report, owners, followed),
         ReportDocument::Compare(report) => compare::page(report),
         ReportDocument::Audit(report) => audit::page(report),
         ReportDocument::Check(report) => check::page(report),

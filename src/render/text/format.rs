@@ -9,9 +9,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BounceCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding, MODEL,
-    RedirectChainHop, RedirectCounts, ResyncCounts, RunReport, ScenarioTestTotals, SweepReport,
-    Verdict, WriteCounts,
+    BounceCounts, CallCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding, MODEL,
+    RedirectChainHop, RedirectCounts, ResyncCounts, RunExtensions, RunReport, ScenarioTestTotals,
+    SweepReport, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
@@ -140,7 +140,7 @@ fn was_judged<T>(check: CheckId, causes: &Causes<T>, real: Option<&RealServersRe
 }
 
 /// Returns `true` if a finding of the check with this name makes a run inconclusive.
-pub(super) fn is_inconclusive(name: &str) -> bool {
+pub fn is_inconclusive(name: &str) -> bool {
     CheckId::named(name).is_some_and(CheckId::is_inconclusive)
 }
 
@@ -167,6 +167,9 @@ pub struct RunOrSweepMetrics<'a> {
     possible_duplicates: Option<u64>,
     /// True if a count of zero redirects may only mean that Rebound missed them.
     has_unjudged_parts: bool,
+    /// True if real clients took part, whose callers can get errors that the wire does not show.
+    has_real_clients: bool,
+    calls: Option<CallCounts>,
 }
 
 impl<'a> RunOrSweepMetrics<'a> {
@@ -178,6 +181,36 @@ impl<'a> RunOrSweepMetrics<'a> {
             self.errors.extend(observed.clone());
         }
         self
+    }
+
+    /// Adds what is known about the callers of real clients.
+    pub fn with_callers(mut self, extensions: &RunExtensions) -> Self {
+        (self.has_real_clients, self.calls) = (!extensions.traffic.is_empty(), extensions.calls);
+        self
+    }
+
+    fn describe_commands(&self) -> String {
+        if !self.has_real_clients {
+            return commands(self.commands);
+        }
+        let CommandCounts {
+            issued,
+            served,
+            failed,
+            unfinished,
+        } = *self.commands;
+        let mut text = format!("{} issued, {} served", grouped(issued), grouped(served));
+        for (number, word) in [(failed, "failed"), (unfinished, "unfinished")] {
+            text.extend((number > 0).then(|| format!(", {} {word}", grouped(number))));
+        }
+        match self.calls {
+            Some(calls) => format!(
+                "{text}; {} of {} failed",
+                grouped(calls.failed),
+                count(calls.started, "call")
+            ),
+            None => format!("{text}; failed calls: unknown"),
+        }
     }
 
     pub fn of_run(report: &'a RunReport) -> RunOrSweepMetrics<'a> {
@@ -197,6 +230,8 @@ impl<'a> RunOrSweepMetrics<'a> {
                     .map_or(0, |count| count.findings)
             }),
             has_unjudged_parts: has_unjudged_parts(&report.findings_total),
+            has_real_clients: false,
+            calls: None,
         }
     }
 
@@ -217,6 +252,8 @@ impl<'a> RunOrSweepMetrics<'a> {
                     .map_or(0, |count| count.findings)
             }),
             has_unjudged_parts: has_unjudged_parts(&report.findings),
+            has_real_clients: super::programs::options(&report.overrides).is_some(),
+            calls: None,
         }
     }
 
@@ -243,7 +280,7 @@ impl<'a> RunOrSweepMetrics<'a> {
         };
         [
             ("clients", self.clients.flagged, clients),
-            ("commands", self.commands.issued, commands(self.commands)),
+            ("commands", self.commands.issued, self.describe_commands()),
             ("writes", wrong_writes, writes(self)),
             ("redirects", self.hops.total, hops),
             ("errors", self.errors.len() as u64, counts(&self.errors)),

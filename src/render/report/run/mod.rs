@@ -14,7 +14,7 @@ pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::FindingWithStatus;
-use rebound_sim::results::{Finding, RedirectChainHop, RunReport};
+use rebound_sim::results::{Finding, RedirectChainHop};
 use rebound_sim::scenario::programs::ProgramReport;
 
 use super::baseline;
@@ -60,7 +60,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         with_details(&|it| it.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
-            html::facts(&labelled_metrics(report))
+            html::facts(&labelled_metrics(run))
         ),
     ];
     let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
@@ -108,11 +108,15 @@ fn render_programs(all: &[ProgramReport]) -> Markup {
 }
 
 /// Returns the labelled metrics of a run. Runs of one scenario have the same labels.
-fn labelled_metrics(report: &RunReport) -> Vec<(&'static str, Markup)> {
+fn labelled_metrics(run: &RunPageData) -> Vec<(&'static str, Markup)> {
+    let report = &run.report;
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
     let mut facts = vec![("events", text(format::events(report)))];
-    let totals = RunOrSweepMetrics::of_run(report).named().into_iter();
+    let totals = RunOrSweepMetrics::of_run(report)
+        .with_callers(&run.extensions)
+        .named()
+        .into_iter();
     facts.extend(totals.map(|(name, value)| (name, text(value))));
     facts.extend([
         (

@@ -154,7 +154,7 @@ fn metrics_section(SideBySideRuns { runs, replays }: &SideBySideRuns) -> Markup 
     let mut table = names.fold(Table::new("Figures").text("Figure"), Table::text);
     let mut columns: Vec<_> = runs
         .iter()
-        .map(|run| labelled_metrics(&run.report).into_iter())
+        .map(|run| labelled_metrics(run).into_iter())
         .collect();
     while let Some(cells) = columns
         .iter_mut()

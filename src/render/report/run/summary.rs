@@ -13,7 +13,7 @@ use super::finding_fragment;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, finding_background, short_span};
 use crate::render::text::summary::outages::{self, SharedOutage};
-use crate::render::text::summary::{SummaryOpening, findings};
+use crate::render::text::summary::{SummaryOpening, findings, owners, traffic};
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
@@ -81,8 +81,14 @@ pub fn section(run: &RunPageData) -> Markup {
 
 /// Renders the list of causes, most important first.
 pub fn causes(run: &RunPageData) -> Markup {
-    let causes = run.report.by_cause();
-    match (causes.is_empty(), run.report.verdict) {
+    let (causes, folded) = owners::split_causes(&run.report);
+    let notes = owners::folded_sentence(folded).into_iter().chain(
+        run.extensions
+            .traffic
+            .iter()
+            .filter_map(traffic::repeated_message),
+    );
+    let mut html = match (run.report.findings.is_empty(), run.report.verdict) {
         (false, _) => {
             let causes = causes.iter().map(|alike| render_cause(alike, run));
             markup!(
@@ -94,7 +100,9 @@ pub fn causes(run: &RunPageData) -> Markup {
             markup!("<p>No check found anything, but the scenario did not run as written.</p>\n")
         }
         (true, Verdict::Clean | Verdict::Flagged) => markup!("<p>No check found anything.</p>\n"),
-    }
+    };
+    html.push(notes.map(|note| markup!("<p>{}</p>\n", note)).collect());
+    html
 }
 
 /// Renders a cause by its worst finding, with the replay command.
@@ -107,10 +115,11 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
         .chain(background)
         .join(" ");
     let mut html = markup!(
-        "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">",
+        "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">Owner: {}. ",
         worst.check.name(),
         affected_suffix(worst),
-        why
+        why,
+        worst.owner().name()
     );
     if let Some(all) = alike.count.filter(|all| all.findings > 1) {
         let findings = count(all.findings, "finding");

@@ -2,16 +2,18 @@
 
 mod charts;
 mod flagged_vs_clean;
+mod json;
 mod summary;
 
 use rebound_batch::baseline::FindingWithStatus;
-use rebound_sim::results::SweepReport;
+use rebound_sim::results::{OwnerTally, SweepReport};
 
 use super::{assets, baseline};
+pub use json::PrintedSweepReport;
 pub use summary::verdict;
 
 /// Renders the page.
-pub fn page(report: &SweepReport, since: &[FindingWithStatus]) -> String {
+pub fn page(report: &SweepReport, owners: &OwnerTally, since: &[FindingWithStatus]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(report, detail),
@@ -25,7 +27,7 @@ pub fn page(report: &SweepReport, since: &[FindingWithStatus]) -> String {
         summary::heading(report),
         baseline::section(since),
         charts::verdicts(report),
-        summary::findings(report),
+        summary::findings(report, owners),
         summary::facts(report),
         summary::worst(report),
         flagged_vs_clean::section(report),

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_engine::CompactSort;
-use rebound_sim::results::{SweepReport, TruncatedSeedList, Verdict};
+use rebound_sim::results::{OwnerTally, SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -10,6 +10,7 @@ use crate::render::text::format::{
     RunOrSweepMetrics, abridged, grouped, has_unjudged_parts, not_judged, share, unvalidated,
 };
 use crate::render::text::programs;
+use crate::render::text::summary::owners::owner_names;
 use crate::render::text::summary::{SummaryOpening, step_count};
 
 /// Returns the page title.
@@ -90,13 +91,18 @@ pub fn facts(report: &SweepReport) -> Markup {
     html::facts(&facts)
 }
 
-/// Renders the findings by check, ordered by the number of runs affected.
-pub fn findings(report: &SweepReport) -> Markup {
+/// Renders the findings by check, ordered by their owners and by the number of runs affected.
+pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
     const TITLE: &str = "Findings by check";
     let seeds = |check| report.finding_seeds.get(check).copied().unwrap_or(0);
     let mut checks: Vec<_> = report.findings.iter().filter(|it| *it.1 > 0).collect();
     // The sort is stable, so ties stay in alphabetical order.
-    checks.compact_sort_by_key(|(check, _)| std::cmp::Reverse(seeds(*check)));
+    checks.compact_sort_by_key(|(check, _)| {
+        (
+            owners.of(check, None).first().copied(),
+            std::cmp::Reverse(seeds(*check)),
+        )
+    });
     if checks.is_empty() {
         return html::section(TITLE, &markup!("<p>No check found anything.</p>\n"));
     }
@@ -106,6 +112,7 @@ pub fn findings(report: &SweepReport) -> Markup {
         .number("Share")
         .number("Findings")
         .text("Causes")
+        .text("Owners")
         .number("First seed")
         .text("Replay")
         .sortable();
@@ -126,6 +133,7 @@ pub fn findings(report: &SweepReport) -> Markup {
             Cell::number(&share(seeds, runs), seeds as f64).bar(seeds as f64 / runs.max(1) as f64),
             Cell::count(found),
             Cell::text(&causes.join(", ")),
+            Cell::text(&owner_names(&owners.of(check, None))),
             seed_cell(first),
             Cell::html(story),
         ]);

@@ -6,7 +6,8 @@ mod layout;
 pub mod model_limits;
 mod opening;
 pub mod outages;
-mod traffic;
+pub mod owners;
+pub mod traffic;
 pub mod warnings;
 
 pub use abbreviations::{Abbreviations, short_time};

@@ -2,9 +2,11 @@
 
 use std::cmp::Reverse;
 
+use super::owners::client_part;
 use itertools::Itertools;
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause, RunExplanation};
 use rebound_engine::CompactSort;
+use rebound_sim::results::Owner;
 use rebound_view::join_names;
 
 use crate::render::text::format::{count, short_span};
@@ -163,13 +165,23 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
         );
     }
     if !outage.ended {
-        return format!("{subject} never recovered from an outage that began at {since}.");
+        let part =
+            client_part(outage).filter(|_| outage.owned_ns(Owner::Client) >= MIN_EXPLAINED_NS);
+        let part = part.map_or(String::new(), |part| {
+            format!(" It lasted {length}, of which {part} after the servers had recovered.")
+        });
+        return format!("{subject} never recovered from an outage that began at {since}.{part}");
     }
     let is_exact = outages
         .iter()
         .all(|other| short_span(other.length_ns()) == length);
     let bound = if is_exact { "" } else { "up to " };
-    format!("{subject} were unavailable for {bound}{length}{scope}, from {since}.")
+    let part = client_part(outage)
+        .filter(|_| scope.is_empty())
+        .map_or(String::new(), |part| {
+            format!(", of which {part} after the servers had recovered")
+        });
+    format!("{subject} were unavailable for {bound}{length}{scope}, from {since}{part}.")
 }
 
 /// Returns one sentence about an outage that one explanation dominates, if that is long or a loop.

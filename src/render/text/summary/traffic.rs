@@ -23,8 +23,21 @@ pub(super) fn describe(traffic: &ClientTraffic) -> impl Iterator<Item = String> 
         .map(|(number, noun)| count(number, noun))
         .join(", ");
     let sentences = [
-        (!failures.is_empty())
-            .then(|| format!("{group} had {failures}; its callers may have seen errors.")),
+        traffic
+            .calls
+            .filter(|calls| calls.failed + calls.unfinished > 0)
+            .map(|calls| {
+                let unfinished = Some(calls.unfinished).filter(|unfinished| *unfinished > 0);
+                let unfinished = unfinished.map_or(String::new(), |number| {
+                    format!(", and {} never returned", grouped(number))
+                });
+                format!(
+                    "{} of {} of {group} failed{unfinished}.",
+                    grouped(calls.failed),
+                    count(calls.started, "call")
+                )
+            }),
+        (!failures.is_empty()).then(|| format!("{group} had {failures}.")),
         (traffic.uncertain_resends > 0).then(|| {
             let resends = grouped(traffic.uncertain_resends);
             format!(
@@ -43,4 +56,15 @@ pub(super) fn describe(traffic: &ClientTraffic) -> impl Iterator<Item = String> 
         }),
     ];
     sentences.into_iter().flatten()
+}
+
+/// Quotes the message that a program has printed most often since the first fault.
+pub fn repeated_message(traffic: &ClientTraffic) -> Option<String> {
+    let message = traffic.repeated_message.as_ref()?;
+    Some(format!(
+        "Since the first fault, {} printed this {} times: {}",
+        traffic.group,
+        grouped(message.count),
+        message.text
+    ))
 }

@@ -1,22 +1,25 @@
-//! The fields of a sweep's JSON report that describe one process, such as those of `--timing`.
+//! A sweep's JSON report, with the fields that the released `SweepReport` cannot gain.
 
 use std::collections::BTreeSet;
 
 use rebound_batch::SweepProgress;
-use rebound_sim::results::SweepReport;
+use rebound_sim::results::{OwnerTally, SweepReport};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The report of a sweep: `rebound sweep --format json`.
 ///
 /// Without `--timing` it is the same, byte for byte, however many threads or machines shared the
 /// work.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "SweepReport")]
-pub struct TimedSweepReport<'a> {
+pub struct PrintedSweepReport {
     #[serde(flatten)]
-    report: &'a SweepReport,
+    report: SweepReport,
+    /// The owners of the findings. Missing if no run was flagged.
+    #[serde(default, skip_serializing_if = "OwnerTally::is_empty")]
+    pub owners: OwnerTally,
     /// Wall time of this process's share of the sweep, in nanoseconds; only with `--timing`.
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_ns: Option<u64>,
@@ -29,18 +32,23 @@ pub struct TimedSweepReport<'a> {
     /// The system calls of programs that failed in this process's share of the sweep, because
     /// Rebound does not simulate them. Missing if there are none.
     #[serde(skip_serializing_if = "BTreeSet::is_empty", default)]
-    pub(super) unsupported_calls: BTreeSet<String>,
+    pub unsupported_calls: BTreeSet<String>,
 }
 
-impl<'a> TimedSweepReport<'a> {
+impl PrintedSweepReport {
     /// Adds the figures of `timing`, if given, to `report`.
-    pub fn new(report: &'a SweepReport, timing: Option<&SweepProgress>) -> TimedSweepReport<'a> {
+    pub fn new(
+        report: &SweepReport,
+        owners: &OwnerTally,
+        timing: Option<&SweepProgress>,
+    ) -> PrintedSweepReport {
         let rate = |count: u64, timing: &SweepProgress| {
             let per_second = count as f64 / timing.elapsed.as_secs_f64().max(1e-9);
             (per_second * 10.0).round() / 10.0
         };
-        TimedSweepReport {
-            report,
+        PrintedSweepReport {
+            report: report.clone(),
+            owners: owners.clone(),
             unsupported_calls: BTreeSet::new(),
             wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
             events_per_s: timing.map(|timing| rate(timing.events, timing)),
