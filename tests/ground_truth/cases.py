@@ -82,6 +82,12 @@ def build_timeline(
             return [step(start, "sentinel", {"failover": "coordinated"})], promoted
         case "failover", "cluster":
             return [command(start, new, "CLUSTER FAILOVER")], healed
+        case "forced-failover", _:
+            return [step(start, "sentinel", {"failover": "classic"})], promoted + 12
+        case "open-migration", _:
+            slot, target = (3300, 7365, 15495)[shard], primary_name((shard + 1) % 3)
+            importing = command(start, target, f"CLUSTER SETSLOT {slot} IMPORTING {old}")
+            return [importing, command(end, old, f"CLUSTER SETSLOT {slot} MIGRATING {target}")], healed
         case "slow-hand-over", _:
             clog = {
                 "when": {"node": old, "failover_state": "failover-in-progress"},
