@@ -282,7 +282,7 @@ fn bad_input_is_named() {
         ),
         (
             &["wrong.json"],
-            "is not a valid \"rebound.sweep/1\" document: unknown field \"event\"",
+            "is not a valid \"rebound.sweep/1\" document: missing field \"events\"",
         ),
         (&["regressions.json"], "is a file of regression seeds"),
         (&["replay.jsonl"], "is the output of replay"),

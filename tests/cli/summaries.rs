@@ -7,10 +7,10 @@ use crate::program::Lab;
 #[test]
 fn a_finding_that_lasted_is_dated_by_its_start() {
     let text = Lab::empty()
-        .run(&["run", "target-crash-in-progress"])
+        .run(&["run", "target-crash-in-progress", "--fail-on", "scenario"])
         .stdout;
     assert!(
-        text.contains("\nno-primary from 1.32s for 13.7s\n"),
+        text.contains("\nno-primary from 1.32s for 13.7s (owner: scenario)\n"),
         "{text}"
     );
     assert_eq!(text.matches("stuck-client").count(), 1, "{text}");
@@ -69,7 +69,12 @@ fn a_stored_run_is_drawn_after_its_built_in_scenario_was_reworded() {
 #[test]
 fn the_steps_of_a_finding_are_those_of_its_own_shard() {
     let text = Lab::empty()
-        .run(&["run", "cluster-refused-after-restart"])
+        .run(&[
+            "run",
+            "cluster-refused-after-restart",
+            "--fail-on",
+            "scenario",
+        ])
         .stdout;
     assert!(text.contains("The shard of c had no primary"), "{text}");
     let steps = text.lines().find(|line| line.contains("It depends on"));

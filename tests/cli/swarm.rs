@@ -24,7 +24,7 @@ fn lab() -> Lab {
 #[test]
 fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
     let lab = lab();
-    let ended = lab.run(&[&SEARCH[..], &["--keep", "new/finds"]].concat());
+    let ended = lab.run(&[&SEARCH[..], &["--keep", "new/finds", "--verbose"]].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
     for part in [
         "searched with seeds 0..20: flagged",

@@ -503,3 +503,34 @@ fn a_page_opens_with_the_answer_and_its_diagram_has_the_main_finding() {
     let start: f64 = start.expect("a time").parse().expect("seconds");
     assert!((60.0..130.5).contains(&start), "{start}");
 }
+
+#[test]
+fn a_sentinel_that_names_a_replica_to_the_end_is_flagged() {
+    let lab = Lab::empty();
+    for (node, expected) in [("b", serde_json::json!(1)), ("a", serde_json::json!(null))] {
+        let scenario = format!(
+            "{{name: s, nodes: [{{name: a}}, {{name: b, replica_of: a}}], sentinel: {{down_after: 5s}}, phases: {{load_until: 90s}}, \
+            timeline: [{{at: 2s, do: {{command: {{node: sentinel/2, run: [SENTINEL REMOVE mymaster, SENTINEL MONITOR mymaster {node} 6379 2]}}}}}}]}}"
+        );
+        lab.write("s.yaml", &scenario);
+        let (_, run) = lab.json(&["run", "s.yaml"]);
+        assert_eq!(
+            run["findings_total"]["sentinel-disagreement"], expected,
+            "{run}"
+        );
+    }
+}
+
+#[test]
+fn a_downgraded_node_does_not_start_from_a_newer_rdb_file() {
+    let lab = Lab::empty();
+    for (version, starts) in [("8.1", false), ("9.0", true)] {
+        let scenario = format!(
+            "{{name: s, behaviour: '9.1', nodes: [{{name: a}}], \
+            timeline: [{{at: 1s, do: {{terminate: {{node: a}}}}}}, {{at: 1100ms, do: {{restart: {{node: a, behaviour: '{version}'}}}}}}]}}"
+        );
+        lab.write("s.yaml", &scenario);
+        let (code, run) = lab.json(&["run", "s.yaml"]);
+        assert_eq!(code == 0, starts, "{run}");
+    }
+}

@@ -7,6 +7,7 @@ mod files;
 mod judging;
 pub mod network;
 pub mod observing;
+mod owners;
 pub mod secrets;
 mod test_suites;
 

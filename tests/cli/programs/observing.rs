@@ -10,23 +10,38 @@ use super::{ONE_READ, assert_in_order, lab_with, output, report};
 /// A Bash function that sends a request on a new connection, and waits for the reply's first line.
 const SAY: &str = r#"say() ( exec 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT" && echo "$1" >&3 && read -r -t 0.2 <&3 )"#;
 
-/// Runs the cases of `tests/ground_truth` that together have every kind of finding.
-pub fn assert_reports_match_logs(server: Option<&Path>) {
-    let driver = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ground_truth/compare.py");
+/// Runs a script of `tests/ground_truth`, which must succeed, and returns its output.
+fn ground_truth(script: &str, cases: &str, server: Option<&Path>) -> String {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ground_truth");
     let mut command = Command::new("python3");
-    command
-        .arg("-B")
-        .arg(driver)
-        .arg(env!("CARGO_BIN_EXE_rebound"));
-    command.args(["--cases", "0,2,6,9,10,11,14,15,18,71,221"]);
+    command.arg("-B").arg(folder.join(script));
+    command.args([env!("CARGO_BIN_EXE_rebound"), "--cases", cases]);
     if let Some(server) = server {
         command.arg("--server").arg(server);
     }
     let ended = command.output().unwrap();
     let text = String::from_utf8_lossy(&ended.stdout) + String::from_utf8_lossy(&ended.stderr);
-    assert!(
-        ended.status.success() && text.contains("11 of 11"),
-        "{text}"
+    assert!(ended.status.success(), "{text}");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Runs the cases that together have every kind of finding.
+pub fn assert_reports_match_logs(server: Option<&Path>) {
+    let text = ground_truth("compare.py", "0,2,6,9,10,11,14,15,18,71,221", server);
+    assert_in_order(&text, &["11 of 11"]);
+}
+
+#[test]
+fn a_client_is_blamed_for_its_bugs_and_for_nothing_else() {
+    let text = ground_truth("owners.py", "0..14", None);
+    assert_in_order(
+        &text,
+        &[
+            "runs triggered blamed",
+            "correct 7 0 0",
+            "no-asking 1 1 1",
+            "no-timeout 1 1 1",
+        ],
     );
 }
 

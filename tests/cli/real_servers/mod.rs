@@ -23,6 +23,7 @@ mod logs;
 mod manual;
 mod misbehaving;
 mod programs;
+mod protocol;
 mod runs;
 mod safety;
 mod scripts;
