@@ -450,7 +450,7 @@ impl ServiceHistory {
         );
         let bounds = interruptions.flat_map(|((_, since), until)| [*since, *until]);
         let mut times = InlineList::from_iter(bounds.filter(|time| period.contains(time)));
-        times.extend(self.changes.range(period.clone()));
+        times.extend(self.changes.range(period.clone()).copied());
         times.sort_unstable();
         let (mut spans, mut since, mut servers) = (
             InlineList::new(),
