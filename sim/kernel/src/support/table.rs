@@ -145,6 +145,8 @@ pub static TABLE: &[SupportSection] = &[
             getcpu sched_getaffinity;
         Approximate("A mapping of one of your files that is open only for reading does not see \
             later changes.") => mmap;
+        Approximate("Segments have no permissions or times, and take at most 1 GiB together. \
+            `shmctl` has only `IPC_STAT` and `IPC_RMID`.") => shmget shmat shmdt shmctl;
         Approximate("Nothing is locked.") => mlock munlock mlockall munlockall;
         Approximate("The machine always has 16 GiB of free memory.") => sysinfo;
         Absent(Errno::NOSYS) => pkey_alloc get_mempolicy mbind;

@@ -6,7 +6,8 @@ use rebound_preload::layout::{ALLOCATION_AREA, LIBRARY_AREA};
 use syscalls::Sysno;
 
 use super::{
-    TracedKernel, credentials, descriptors, filesystem, processes, signals, timers, waiting,
+    TracedKernel, credentials, descriptors, filesystem, processes, shared_segments, signals,
+    timers, waiting,
 };
 use crate::calls::{
     CallHandler, CallResult, Caller, HandlerTable, PASS_TO_LINUX, SUCCESS, returning, system_calls,
@@ -19,6 +20,7 @@ static HANDLERS: LazyLock<HandlerTable<TracedKernel>> = LazyLock::new(|| {
         descriptors::handlers(),
         filesystem::handlers(),
         processes::handlers(),
+        shared_segments::handlers(),
         signals::handlers(),
         timers::handlers(),
         waiting::handlers(),

@@ -21,7 +21,9 @@ impl TracedKernel {
             thread.registers.with_call(number.id() as u64, arguments),
         );
         if std::mem::replace(&mut thread.has_left_call, true) {
-            self.tracer.enter_call_again(tracee, call)?;
+            // The filter need not trap `call`, so the thread enters one that it does trap.
+            self.tracer
+                .enter_call_again(tracee, call.with_call(Sysno::getpid.id() as u64, []))?;
         }
         self.tracer.start_call(tracee, &call)
     }
@@ -37,7 +39,7 @@ impl TracedKernel {
         }
     }
 
-    /// Makes Linux execute this call instead of the current one. The filter must trap it.
+    /// Makes Linux execute this call instead of the current one.
     pub(super) fn execute_on_linux<const N: usize>(
         &mut self,
         number: Sysno,

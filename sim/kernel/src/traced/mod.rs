@@ -16,6 +16,7 @@ mod passing;
 mod processes;
 mod routing;
 mod scheduler;
+mod shared_segments;
 mod signals;
 mod standard_output;
 mod threads;
@@ -43,6 +44,7 @@ pub use self::filesystem::{
 use self::passing::PassedFiles;
 use self::processes::{ExitedChild, TracedProcess};
 use self::scheduler::CallCostMeter;
+use self::shared_segments::SharedSegments;
 use self::standard_output::StandardOutputReader;
 use self::threads::TracedThread;
 use self::timers::{KernelTimer, KernelTimerId};
@@ -154,6 +156,7 @@ pub struct TracedKernel {
     is_isolated: bool,
     standard_output: StandardOutputReader,
     followed: FollowedFile,
+    segments: SharedSegments,
     entropy: SeededEntropy,
     schedule: ScheduleVariation,
     costs: CallCostMeter,
@@ -220,6 +223,7 @@ impl TracedKernel {
             deferred_connects: Vec::new(),
             is_isolated: options.is_isolated,
             followed: FollowedFile::default(),
+            segments: SharedSegments::default(),
             standard_output,
             schedule,
             entropy,
