@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 
 use rebound_engine::Time;
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::Addr;
+use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::{Addr, NodeId};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -118,7 +119,14 @@ impl ServerAddresses {
             ("REBOUND_SERVICE", plan.sentinel_service().to_owned()),
             ("REBOUND_SECONDS", format!("{:.3}", self.seconds)),
         ];
-        let password = plan.password.clone().map(|it| ("REBOUND_PASSWORD", it));
+        let password = plan
+            .password
+            .clone()
+            .or_else(|| {
+                plan.access_of(InstanceId::Node(NodeId(0)))
+                    .required_password
+            })
+            .map(|password| ("REBOUND_PASSWORD", password));
         let all = always.into_iter().chain(password);
         all.map(|(name, value)| (name.to_owned(), value)).collect()
     }

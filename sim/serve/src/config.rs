@@ -71,6 +71,12 @@ impl SessionConfig {
                 plan.name
             ));
         }
+        if !plan.extensions().request_names.is_empty() {
+            return Err(format!(
+                "{} acts on the node or slot of a request, which serve cannot do: use `rebound run`",
+                plan.name
+            ));
+        }
         if let Some(group) = plan.group_without_program() {
             return Err(format!(
                 "{} stops or starts the program {group}, which serve cannot do: use `rebound run`",

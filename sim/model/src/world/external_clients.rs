@@ -6,6 +6,7 @@ use rebound_client::{ClientId, ConnSlot, Effect, Input};
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, ConnectionSide, TcpEvent};
 use rebound_scenario::scenario::external_clients::{Effects, ExternalClients};
+use rebound_scenario::scenario::programs::requests::RequestStage;
 use rebound_scenario::scenario::programs::sockets::{
     DeliveryProgress, PeerArrival, ProgramEndpoint,
 };
@@ -81,6 +82,12 @@ impl ActiveRun<'_> {
     /// Then applies their effects.
     #[cold]
     pub(super) fn run_external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
+        let answered = if let Some(Input::Reply(slot, tag, reply)) = input {
+            self.external_connection(slot)
+                .and_then(|conn| self.request_in(conn, &Message::Reply { tag, reply }))
+        } else {
+            None
+        };
         let Some(mut clients) = self.external.take() else {
             return;
         };
@@ -120,16 +127,30 @@ impl ActiveRun<'_> {
                 Effect::WakeAt(_) => unreachable!("external clients have a clock of their own"),
             }
         }
-        while let Some((slot, message)) = clients.external.take_message() {
-            if let Some(conn) = clients.slots[slot.0 as usize] {
+        let event = clients.external.take_program_event();
+        self.external = Some(clients);
+        while let Some((slot, message)) = self
+            .external
+            .as_mut()
+            .and_then(|clients| clients.external.take_message())
+        {
+            if let Some(conn) = self.external_connection(slot) {
+                self.fire_request_triggers(
+                    self.request_in(conn, &message),
+                    RequestStage::BeforeExecution,
+                    sched,
+                );
                 self.transmit(now, (conn, ConnectionSide::Initiator), message, sched);
             }
         }
-        let event = clients.external.take_program_event();
-        self.external = Some(clients);
         if let Some((program, event)) = event {
             self.apply_program_event(program, event, sched);
         }
+        self.fire_request_triggers(answered, RequestStage::AfterReply, sched);
+    }
+
+    fn external_connection(&self, slot: ConnSlot) -> Option<ConnId> {
+        self.external.as_ref()?.slots[slot.0 as usize]
     }
 
     /// Delivers a segment that completes no reply: a part of one, or the bytes of another program.

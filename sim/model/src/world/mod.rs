@@ -38,6 +38,7 @@ mod programs;
 mod progress;
 mod real;
 mod recorder;
+mod request_triggers;
 mod runner;
 mod sentinel;
 mod sentinel_hosts;

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rebound_engine::{Duration, RandomChooser, StopReason, Time};
 use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
+use rebound_scenario::scenario::programs::requests::RequestStage;
 
 use super::dispatch::ReceivingEndpoint;
 use super::process::{HostOwner, Process, SocketOwner};
@@ -444,6 +445,28 @@ impl ActiveRun<'_> {
         }
     }
 
+    fn send_from_real(
+        &mut self,
+        socket: SocketId,
+        message: Message,
+        at: Time,
+        sched: &mut Scheduler,
+    ) {
+        if self.external.is_some()
+            && let Some(&(_, conn, _)) = self.real_driver().connections.get(&socket)
+        {
+            self.fire_request_triggers(
+                self.request_in(conn, &message),
+                RequestStage::BeforeReply,
+                sched,
+            );
+        }
+        // The trigger may have killed the process, so the connection is looked up again.
+        if let Some(&(_, conn, side)) = self.real_driver().connections.get(&socket) {
+            self.transmit(at, (conn, side), message, sched);
+        }
+    }
+
     fn apply_real_effect(
         &mut self,
         process: InstanceId,
@@ -483,9 +506,7 @@ impl ActiveRun<'_> {
                 self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
             }
             Effect::Send(socket, message, after) => {
-                if let Some(&(_, conn, side)) = self.real_driver().connections.get(&socket) {
-                    self.transmit(at + after, (conn, side), message, sched);
-                }
+                self.send_from_real(socket, message, at + after, sched)
             }
             Effect::Close(socket) => {
                 if let Some((_, conn, side)) = self.real_driver().connections.remove(&socket) {

@@ -9,6 +9,7 @@ use rebound_server::valkey::{Addr, NodeId};
 use super::check_settings::ExtendedChecksConfig;
 use super::identity::SentinelInstancePlan;
 use super::programs::ProgramPlan;
+use super::programs::requests::RequestNames;
 use super::unknowns::ScenarioUnknown;
 use super::{DnsPlan, Plan};
 
@@ -24,6 +25,10 @@ pub struct PlanExtensions {
     pub announces_cluster_ip: bool,
     /// The time until which real servers record when each changed line of a patch runs.
     pub times_lines_until: Option<Time>,
+    /// The values that the timeline has for names such as `request/node`.
+    pub request_names: RequestNames,
+    /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.
+    pub(super) removed_steps: Vec<usize>,
     pub(super) dns: DnsPlan,
     /// The programs that the command line has added.
     pub(super) programs: Option<ProgramPlan>,

@@ -9,6 +9,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
+use super::programs::requests::{ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
 use super::programs::{ProgramEvent, ProgramInput};
 use super::wire_evidence::{ClientStall, CommandCatalog, PossibleWrite};
@@ -65,6 +66,18 @@ pub trait ExternalClients: ExternalCommandHandler {
     #[doc(hidden)]
     fn take_message(&mut self) -> Option<(ConnSlot, Message)> {
         None
+    }
+
+    /// Describes an unanswered request, unless it is housekeeping or leaves a transaction open.
+    #[doc(hidden)]
+    fn open_request(&self, _call: ExternalRequestId) -> Option<ProgramRequest> {
+        None
+    }
+
+    /// Asks for the run to be discarded and repeated with these names. Returns whether it will be.
+    #[doc(hidden)]
+    fn start_over(&mut self, _names: RequestNames) -> bool {
+        false
     }
 
     /// Receives the command table of the real servers, before the first step.
@@ -193,6 +206,18 @@ pub trait RecordedClients: Debug + Send + Sync {
 
     /// Returns the name of a client's command, if its kind stands for many commands.
     fn command_name(&self, _client: ClientId, _command: u32) -> Option<&str> {
+        None
+    }
+
+    /// Returns the requests in the order in which they were sent.
+    #[doc(hidden)]
+    fn program_requests(&self) -> Vec<ProgramRequest> {
+        Vec::new()
+    }
+
+    /// Returns the last request of a client's command.
+    #[doc(hidden)]
+    fn command_request(&self, _client: ClientId, _command: u32) -> Option<ProgramRequest> {
         None
     }
 

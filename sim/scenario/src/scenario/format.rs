@@ -14,6 +14,7 @@ use super::dns_format::DnsSection;
 use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
 use super::plan::{ExpectedVerdict, TriggerMessage};
+use super::programs::requests::RequestStage;
 use super::string_or_object::{
     BehaviourName, ClientPolicySpec, ClientStartWindow, ConfigOverrides, LatencySpec, NameList,
     PathEndHosts,
@@ -440,8 +441,13 @@ pub struct WaitSpec {
 #[serde(deny_unknown_fields, expecting = "a trigger, which is an object")]
 #[serde(rename = "When")]
 pub struct TriggerSpec {
-    /// The node. With `says` a Sentinel, or `sentinel` for any of them.
+    /// The node. With `says` a Sentinel, or `sentinel` for any of them. Only `request` can do without.
+    #[serde(default)]
     pub node: String,
+    /// A program sends this command, such as `RPUSH orders` or `SET user:*`.
+    pub request: Option<String>,
+    /// The stage of that request. Default: `before-execution`.
+    pub stage: Option<RequestStage>,
     /// Its `master_failover_state` becomes this.
     pub failover_state: Option<FailoverStateName>,
     /// It takes on this role.

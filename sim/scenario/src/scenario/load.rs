@@ -1,10 +1,12 @@
 //! Loading of scenario files.
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
 use rebound_engine::CompactSort;
+use rebound_server::valkey::NodeId;
 use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
@@ -13,6 +15,7 @@ use super::error::{FieldError, ScenarioError};
 use super::format::ScenarioFile;
 use super::normalize::normalize;
 use super::plan::Plan;
+use super::programs::requests::RequestNames;
 use super::recovery::{ValidationError, independent_errors};
 use super::syntax::{self, FORMATS, decode_text, line_and_column};
 use super::{json_path, resolve};
@@ -159,12 +162,42 @@ fn parse_text(
 
 /// Validates a normalized document.
 pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
-    let scenario = read(document).map_err(ValidationError::Structure)?;
+    let mut steps = document["timeline"].as_array().into_iter().flatten();
+    let mut names = RequestNames::default();
+    if steps.any(|step| step["when"]["request"].is_string()) {
+        // Until a run shows the request, it is taken to go to a shard that has a replica.
+        let mut deployment = document.clone();
+        deployment["timeline"] = Value::Array(Vec::new());
+        let plan = Plan {
+            written: document.clone().into(),
+            ..validate(&deployment, file, hash)?
+        };
+        let primary = plan.nodes.iter().find_map(|node| node.replica_of);
+        names = RequestNames::of(&plan, primary.unwrap_or(NodeId(0)), None);
+    }
+    validate_for(document, file, hash, &names)
+}
+
+/// Validates a normalized document whose timeline has these values for the names of a request.
+pub(super) fn validate_for(
+    document: &Value,
+    file: &str,
+    hash: u128,
+    names: &RequestNames,
+) -> Result<Plan, ValidationError> {
+    let mut substituted = Cow::Borrowed(document);
+    if !names.is_empty() {
+        names.substitute(&mut substituted.to_mut()["timeline"]);
+    }
+    let scenario = read(&substituted).map_err(ValidationError::Structure)?;
     if let Some(path) = misplaced_list(document, "", "") {
         let error = FieldError::new(path, "found a list, expected an object");
         return Err(ValidationError::Structure(error));
     }
-    resolve::plan(&scenario, file, (hash, document.clone())).map_err(ValidationError::Meaning)
+    let mut plan = resolve::plan(&scenario, file, (hash, document.clone()))
+        .map_err(ValidationError::Meaning)?;
+    plan.extensions_mut().request_names = names.clone();
+    Ok(plan)
 }
 
 fn check_size(bytes: usize) -> Result<(), String> {

@@ -388,6 +388,7 @@ impl Plan {
                 plan.timeline[index].action = TimelineAction::Wait;
             } else {
                 plan.timeline.remove(index);
+                plan.extensions_mut().removed_steps.push(index);
             }
         }
         plan

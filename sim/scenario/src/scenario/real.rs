@@ -1,5 +1,6 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
+use super::programs::requests::RequestTrigger;
 use super::{
     ExercisePlan, Plan, PlanExtensions, ServerExpectation, StepTiming, TimelineAction,
     TimelineStep, Trigger,
@@ -175,12 +176,19 @@ pub enum RealServerTrigger {
     Writes(String),
     /// It has written such a file.
     Wrote(String),
+    /// A program has sent a request. This works on the model too, and its process means nothing.
+    // It is here only because [`Trigger`] cannot gain a variant.
+    #[doc(hidden)]
+    Request(RequestTrigger),
 }
 
 /// Formats the condition in the past tense, such as `logged "Ready"`.
 impl std::fmt::Display for RealServerTrigger {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
+            RealServerTrigger::Request(request) => {
+                write!(f, "served {}", super::quoted(&request.pattern))
+            }
             RealServerTrigger::Logs(text) => write!(f, "logged {}", super::quoted(text)),
             RealServerTrigger::Writes(file) | RealServerTrigger::Wrote(file) => {
                 write!(f, "wrote {}", super::quoted(file))
@@ -206,15 +214,18 @@ impl Plan {
         self.unsimulated_step().map(|(place, _)| place)
     }
 
+    fn waits_for_request(&self, step: &TimelineStep) -> bool {
+        self.request_triggers().any(|(request, _)| matches!(step.occasion, StepTiming::When { trigger, .. } if trigger == request))
+    }
+
     /// Returns the path of [`needs_real_servers`](Self::needs_real_servers), and the reason.
     pub fn unsimulated_step(&self) -> Option<(String, String)> {
         self.placed_actions()
             .enumerate()
             .find_map(|(index, (place, action))| {
-                let waits = self
-                    .timeline
-                    .get(index)
-                    .is_some_and(TimelineStep::waits_for_real_server);
+                let waits = self.timeline.get(index).is_some_and(|step| {
+                    step.waits_for_real_server() && !self.waits_for_request(step)
+                });
                 let why = if waits || action.description().needs_real_servers {
                     "the model has no logs, files, wall clock, DNS or raw commands".to_owned()
                 } else {

@@ -27,6 +27,7 @@ use rebound_sim::real::{ServerError, program_ip};
 use rebound_sim::scenario::external_clients::{
     Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
+use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestNames};
 use rebound_sim::scenario::programs::sockets::{DeliveryQuery, PeerArrival, SynResponse};
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput, RunChoices};
 use rebound_sim::scenario::wire_evidence::{CommandCatalog, PossibleWrite};
@@ -140,6 +141,10 @@ struct BridgedConnection {
 pub(crate) struct RealClientBridge<'a, O> {
     config: &'a SessionConfig,
     pub frontend: O,
+    /// True if the run may be discarded, once it shows where a trigger's request goes.
+    pub may_start_over: bool,
+    /// The names with which the run has to start over.
+    pub request_names: Option<RequestNames>,
     pub observer: TrafficObserver,
     pub model: ModelledRequestState,
     connections: Vec<BridgedConnection>,
@@ -177,6 +182,8 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             awaited_requests: 0,
             digest: Xxh3::new(),
             program_event: None,
+            may_start_over: false,
+            request_names: None,
         }
     }
 
@@ -423,6 +430,17 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
 
     fn take_message(&mut self) -> Option<(ConnSlot, Message)> {
         self.outbox.pop_front()
+    }
+
+    fn open_request(&self, call: ExternalRequestId) -> Option<ProgramRequest> {
+        let kind = self.requests.get(&call)?.kind;
+        let attempt = self.observer.attempt(self.observer.texts.attempt_of(call)?);
+        (kind == attempt.kind).then(|| self.observer.describe(attempt))
+    }
+
+    fn start_over(&mut self, names: RequestNames) -> bool {
+        self.request_names = self.may_start_over.then_some(names);
+        self.may_start_over
     }
 
     fn set_command_catalog(&mut self, catalog: Arc<dyn CommandCatalog>) {

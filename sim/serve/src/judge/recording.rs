@@ -9,6 +9,7 @@ use rebound_sim::client::ClientId;
 use rebound_sim::observed::{Attribution, ObservedRun, UnjudgedRun};
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
+use rebound_sim::scenario::programs::requests::ProgramRequest;
 use rebound_sim::scenario::wire_evidence::ClientStall;
 use rebound_sim::trace::ClientOutage;
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, NodeId, WriteId};
@@ -191,6 +192,24 @@ impl RecordedClients for JudgedRecording {
                 CommandKind::OtherRead | CommandKind::OtherWrite
             )
         })
+    }
+
+    fn program_requests(&self) -> Vec<ProgramRequest> {
+        let facts = &self.commands.facts;
+        facts
+            .attempts
+            .iter()
+            .filter(|attempt| attempt.is_complete)
+            .map(|attempt| facts.describe(attempt))
+            .collect()
+    }
+
+    fn command_request(&self, client: ClientId, command: u32) -> Option<ProgramRequest> {
+        Some(
+            self.commands
+                .facts
+                .describe(self.last_attempt(client, command)?),
+        )
     }
 
     fn command_key(&self, client: ClientId, command: u32) -> Option<&str> {

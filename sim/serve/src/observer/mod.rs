@@ -123,6 +123,18 @@ impl TrafficObserver {
             .map_or(&[], Vec::as_slice)
     }
 
+    /// Returns the program of each request that a server has answered with `WRONGPASS`.
+    pub(crate) fn programs_with_wrong_password(&self) -> impl Iterator<Item = usize> {
+        let requests = (0..self.texts.next_id().0).map(ExternalRequestId);
+        requests
+            .filter(|request| {
+                self.texts
+                    .reply(*request)
+                    .is_some_and(|reply| reply.starts_with("-WRONGPASS"))
+            })
+            .filter_map(|request| self.connection(self.texts.connection_of(request)).program)
+    }
+
     /// Returns the way in which an attempt has failed, if it has.
     pub(crate) fn failure_of(&self, attempt: &RequestAttempt) -> Option<FailureKind> {
         FailureKind::of(attempt.outcome.for_command()?, self.error_of(attempt))

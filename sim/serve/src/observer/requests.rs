@@ -1,6 +1,7 @@
 //! Records requests as clients send them, and joins those of a transaction into one attempt.
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -102,6 +103,48 @@ impl TrafficObserver {
             });
         }
         id
+    }
+
+    /// Describes an attempt as triggers and `rebound test` see it.
+    pub(crate) fn describe(&self, attempt: &RequestAttempt) -> ProgramRequest {
+        let mut words = self
+            .texts
+            .request(attempt.request)
+            .unwrap_or_default()
+            .split(' ');
+        let command = words.next().unwrap_or_default().to_ascii_uppercase();
+        let script = words
+            .next()
+            .filter(|_| command.starts_with("EVALSHA") || command.starts_with("FCALL"));
+        let risk = match attempt.repeat_effect {
+            RepeatEffect::Claims | RepeatEffect::Removes => RequestRisk::Consumes,
+            RepeatEffect::Accumulates => RequestRisk::Accumulates,
+            RepeatEffect::Overwrites if is_subscription(attempt.kind) => RequestRisk::Subscribes,
+            RepeatEffect::Overwrites if attempt.writes.is_empty() => RequestRisk::Reads,
+            RepeatEffect::Overwrites => RequestRisk::Overwrites,
+        };
+        ProgramRequest {
+            qualifier: match script {
+                _ if attempt.kind == CommandKind::Exec => "in MULTI".to_owned(),
+                Some(hash) if command.starts_with("EVALSHA") => format!("with {hash:.8}"),
+                Some(function) => format!("with {function}"),
+                None => String::new(),
+            },
+            command,
+            key: self
+                .texts
+                .key(attempt.request)
+                .unwrap_or_default()
+                .to_owned(),
+            sent_at: attempt.begun,
+            node: self.connection(attempt.connection).node,
+            slot: attempt.slot,
+            risk,
+            is_fruitless: !matches!(
+                attempt.outcome,
+                AttemptOutcome::Served | AttemptOutcome::Unanswered
+            ) || (risk == RequestRisk::Consumes && attempt.writes.is_empty()),
+        }
     }
 
     fn begin_attempt(&mut self, request: &SentRequest<'_>) -> AttemptId {

@@ -10,6 +10,9 @@ use crate::config::SessionConfig;
 pub(super) const NO_TLS: &str = "it began a TLS handshake, but the simulated servers have no TLS; \
     turn TLS off for this test, for example with redis:// in place of rediss://";
 
+pub(super) const WRONG_PASSWORD: &str = "a server rejected its password; Rebound replaces those in \
+    server_config with password-1, password-2 and so on, so log in with REBOUND_PASSWORD";
+
 pub(super) const BUFFERED_CALLS: &str = "its calls in REBOUND_CALLS take no time, so they were only \
     counted; write each line at once, without a buffer";
 
@@ -36,6 +39,18 @@ pub(super) fn unknown_address(config: &SessionConfig, to: SocketAddrV4) -> Strin
         .listeners()
         .find(|(address, _)| simulated_ip(*address) == *to.ip());
     let target = server.map_or(config.start(), |(address, _)| address);
+    // Deployments number their ports from 6379, 7000 and 26379, or end them with 379.
+    let may_be_valkey = server.is_some()
+        || mapped.is_some()
+        || matches!(to.port(), 6379..6400 | 7000..7100 | 26379..26400)
+        || to.port() % 1000 == 379;
+    if !may_be_valkey {
+        return format!(
+            "connections to {to} were refused, because a program reaches nothing outside the simulation; \
+    start another service that it needs in the same command, as in -- sh -c 'SERVICE & PROGRAM'; \
+    if that address is Valkey's, forward it with --map"
+        );
+    }
     let to = mapped.map_or(to.to_string(), |host| format!("{host}:{}", to.port()));
     format!(
         "connections to {to} were refused, because the scenario has no server there; if one \

@@ -52,6 +52,19 @@ impl ProgramSet {
         self.kept_files = Mutex::new(Some(directory));
     }
 
+    /// Lets the next run keep its files in place of this one.
+    pub(super) fn discard_run(&self, programs: &[ListedProgram]) {
+        if let Some(directory) = programs
+            .first()
+            .and_then(|first| first.ended.kept_files.clone())
+        {
+            *self
+                .kept_files
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner) = Some(directory);
+        }
+    }
+
     /// Returns the programs for a new run, in which no execution has ended yet.
     pub(super) fn begin_run(&self) -> Vec<ListedProgram> {
         let kept_files = self

@@ -92,13 +92,40 @@ impl ProgramLauncher for ProgramSet {
         behaviour: &'static Behaviour,
         choices: RunChoices<'_>,
     ) -> Result<Plan, String> {
+        self.execute(plan, behaviour, choices, true)
+    }
+}
+
+impl ProgramSet {
+    fn execute(
+        &self,
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        choices: RunChoices<'_>,
+        may_start_over: bool,
+    ) -> Result<Plan, String> {
         let config = SessionConfig::for_programs(plan, behaviour, choices.seed)?;
         let programs = self.begin_run();
         let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, frontend);
+        bridge.may_start_over = may_start_over;
         let mut run = bridge
             .execute_run(choices)
             .map_err(|error| error.to_string())?;
+        if let Some(names) = bridge.request_names.take() {
+            drop(bridge);
+            self.discard_run(&programs);
+            let aimed = plan
+                .with_request_names(names)
+                .map_err(|error| error.to_string())?;
+            return self.execute(&Arc::new(aimed), behaviour, choices, false);
+        }
+        for program in bridge.observer.programs_with_wrong_password() {
+            programs[program]
+                .report()
+                .warnings
+                .insert(advice::WRONG_PASSWORD.to_owned());
+        }
         let digest = run.extend_hash(bridge.traffic_hash());
         let overdue = bridge.frontend.describe_overdue();
         bridge.frontend.finish()?;

@@ -19,6 +19,7 @@ use crate::world::prefetch::EFFECTS_AHEAD;
 use crate::world::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
 use rebound_engine::Time;
 use rebound_net::{ConnectFailure, ConnectionSide, HostId, TcpEvent};
+use rebound_scenario::scenario::programs::requests::RequestStage;
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::valkey::{
     Addr, Command, ConnSlot, Effect, EventLoopTurn, FailoverState, Input, Message, NodeId,
@@ -191,11 +192,42 @@ impl ActiveRun<'_> {
         // Iterate by index: `apply_effect` may re-enter `run_turn`, which pushes onto the same
         // vector and can reallocate it. The nested turn pops its effects before it returns.
         let mut next = before;
+        if self.external.is_some() {
+            next = self.apply_awaited_effects(id, next, at, sched);
+        }
         while let Some(other) = self.apply_fast_effects(id, next, at, sched) {
             self.apply_effect(id, other, at, sched);
             next = other + 1;
         }
         self.state.node_effects.truncate(before);
+    }
+
+    /// Applies effects while a step may be waiting for one of the replies. Returns the next index.
+    #[cold]
+    fn apply_awaited_effects(
+        &mut self,
+        id: NodeId,
+        mut next: usize,
+        at: Time,
+        sched: &mut Scheduler,
+    ) -> usize {
+        while next < self.state.node_effects.len()
+            && self.awaits_request()
+            && self.node_mut(id).life.alive
+        {
+            if let Effect::Send(slot, message) = self.state.node_effects[next]
+                && let Some(&Some(conn)) = self.modelled_server(id).slots.get(slot.0 as usize)
+            {
+                self.fire_request_triggers(
+                    self.request_in(conn, &message),
+                    RequestStage::BeforeReply,
+                    sched,
+                );
+            }
+            self.apply_effect(id, next, at, sched);
+            next += 1;
+        }
+        next
     }
 
     /// The fast path for sends and gate events, which cannot fire a trigger.

@@ -2,8 +2,8 @@
 
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::{
-    ActionTarget, AwaitedState, Plan, StepTiming, StepWait, TimelineAction, Trigger,
-    TriggerMessage, escape, nearest,
+    ActionTarget, AwaitedState, Plan, RealServerTrigger, StepTiming, StepWait, TimelineAction,
+    Trigger, TriggerMessage, escape, nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
@@ -174,7 +174,11 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
         Trigger::Receives(node, sent) => format!("{} never received {}", name(node), message(sent)),
         Trigger::Real(index) => {
             let (process, condition) = &plan.real.conditions[usize::from(index)];
-            format!("{} never {condition}", plan.names().party(*process))
+            if let RealServerTrigger::Request(_) = condition {
+                format!("no node {condition} for a program")
+            } else {
+                format!("{} never {condition}", plan.names().party(*process))
+            }
         }
         Trigger::Says(None, event) => format!("no Sentinel logged {}", event.name()),
         Trigger::Says(Some(sentinel), event) => {

@@ -10,6 +10,8 @@ mod execution;
 mod interface;
 mod report;
 #[doc(hidden)]
+pub mod requests;
+#[doc(hidden)]
 pub mod sockets;
 
 #[doc(hidden)]

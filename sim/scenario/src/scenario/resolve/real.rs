@@ -8,10 +8,12 @@ use crate::scenario::action::TimelineAction;
 use crate::scenario::exercise::{CommandFamily, ExercisePlan};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::Trigger;
+use crate::scenario::programs::requests::RequestTrigger;
 use crate::scenario::real::{DiskFault, RealServerPlan, RealServerTrigger, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
 use rebound_server::text::quoted;
+use rebound_server::valkey::NodeId;
 
 /// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
 /// a name stands for any text.
@@ -258,21 +260,39 @@ pub(super) fn resolve_process(
     }
 }
 
-/// Resolves a trigger that only real servers fire. Returns `None` for any other trigger.
+/// Resolves a trigger that only real servers or programs fire. Returns `None` for any other trigger.
 pub(super) fn resolve_trigger(
     path: &str,
     when: &TriggerSpec,
     names: &ScenarioNameTable<'_>,
     plan: &mut RealServerPlan,
 ) -> Result<Option<Trigger>> {
+    if when.request.is_none() && when.stage.is_some() {
+        bail!(format!("{path}.stage"), "\"stage\" goes with \"request\"");
+    }
+    if when.request.is_none() && when.node.is_empty() {
+        bail!(path, "missing field \"node\"");
+    }
+    let node = (when.request.is_some() && !when.node.is_empty())
+        .then(|| names.node(format!("{path}.node"), &when.node))
+        .transpose()?;
+    let request = |text: String| {
+        let (command, rest) = text.split_at(text.find(' ').unwrap_or(text.len()));
+        RealServerTrigger::Request(RequestTrigger {
+            pattern: command.to_ascii_uppercase() + rest,
+            stage: when.stage.unwrap_or_default(),
+            node,
+        })
+    };
     let kinds = [
         (
-            "logs",
-            &when.logs,
-            RealServerTrigger::Logs as fn(String) -> RealServerTrigger,
+            "request",
+            &when.request,
+            &request as &dyn Fn(String) -> RealServerTrigger,
         ),
-        ("writes", &when.writes, RealServerTrigger::Writes),
-        ("wrote", &when.wrote, RealServerTrigger::Wrote),
+        ("logs", &when.logs, &RealServerTrigger::Logs),
+        ("writes", &when.writes, &RealServerTrigger::Writes),
+        ("wrote", &when.wrote, &RealServerTrigger::Wrote),
     ];
     let mut given =
         (kinds.into_iter()).filter_map(|(field, text, kind)| Some((field, text.clone()?, kind)));
@@ -292,7 +312,10 @@ pub(super) fn resolve_trigger(
     if text.is_empty() {
         bail!(format!("{path}.{field}"), "expected some text to look for");
     }
-    let process = resolve_process(format!("{path}.node"), &when.node, names)?;
+    let process = match when.request {
+        Some(_) => InstanceId::Node(NodeId(0)),
+        None => resolve_process(format!("{path}.node"), &when.node, names)?,
+    };
     plan.conditions.push((process, kind(text)));
     Ok(Some(Trigger::Real(plan.conditions.len() as u16 - 1)))
 }

@@ -576,7 +576,7 @@ fn resolve_trigger(
         (Some(trigger), None) => Ok(trigger),
         (None, _) | (Some(_), Some(_)) => Err(FieldError::new(
             path,
-            "expected \"node\" and exactly one of \"failover_state\", \"becomes\", \"sends\", \"receives\", \"says\", \"logs\", \"writes\", \"wrote\"",
+            "expected \"node\" and exactly one of \"failover_state\", \"becomes\", \"sends\", \"receives\", \"says\", \"logs\", \"writes\", \"wrote\", \"request\"",
         )),
     }
 }

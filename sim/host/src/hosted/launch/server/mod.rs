@@ -449,7 +449,8 @@ impl RealServerInstance {
             directory: &directory,
             seed,
             files: OpenFileTable::new(*self.address.ip(), self.next_file),
-            watch_files: padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
+            watch_files: padding_bytes(plan).is_some()
+                || plan.real.conditions.len() > plan.request_triggers().count(),
         })
         .map_err(|error| self.kernel_failure(&error))?;
         kernel.call_log = crate::call_logs::create(&self.file_name())

@@ -1,0 +1,85 @@
+//! Fires the steps that wait for a request of a program.
+
+use rebound_engine::StopReason;
+use rebound_net::{ConnId, ConnectionSide};
+use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestNames, RequestStage};
+use rebound_server::valkey::{ExternalRequestId, Message, NodeId, Reply};
+
+use super::{ActiveRun, Scheduler};
+
+impl ActiveRun<'_> {
+    #[cold]
+    pub(super) fn awaits_request(&self) -> bool {
+        let mut triggers = self.state.plan.request_triggers();
+        triggers.any(|(trigger, _)| {
+            self.state
+                .pending_steps
+                .iter()
+                .any(|step| step.trigger == trigger)
+        })
+    }
+
+    /// Describes the request that a message completes or serves, if a step may be waiting for it.
+    pub(super) fn request_in(
+        &self,
+        conn: ConnId,
+        message: &Message,
+    ) -> Option<(ProgramRequest, NodeId)> {
+        let clients = self.external.as_ref().filter(|_| self.awaits_request())?;
+        let (plan, net) = (&self.state.plan, &self.state.net);
+        plan.client_at(net.host(conn, ConnectionSide::Initiator))
+            .filter(|client| plan.is_external(*client))?;
+        let tag = if let Message::Request(request) = message {
+            request.tag
+        } else if let Message::Reply { tag, reply } = message
+            && !matches!(reply, Reply::Error(_) | Reply::Redirect(_))
+        {
+            *tag
+        } else {
+            return None;
+        };
+        let request = clients
+            .external
+            .open_request(ExternalRequestId(tag.part_of()?))?;
+        Some((
+            request,
+            plan.node_at(net.host(conn, ConnectionSide::Acceptor))?,
+        ))
+    }
+
+    /// Runs the steps that wait for this stage of the result of [`request_in`](Self::request_in).
+    pub(super) fn fire_request_triggers(
+        &mut self,
+        request: Option<(ProgramRequest, NodeId)>,
+        stage: RequestStage,
+        sched: &mut Scheduler,
+    ) {
+        let Some((request, node)) = request else {
+            return;
+        };
+        let plan = self.state.plan.clone();
+        for (index, (trigger, wanted)) in plan.request_triggers().enumerate() {
+            let is_due = self
+                .state
+                .pending_steps
+                .iter()
+                .any(|step| step.trigger == trigger && step.not_before <= sched.now());
+            if !is_due || wanted.stage != stage || !wanted.matches(&request, node) {
+                continue;
+            }
+            let names = RequestNames::of(&plan, node, request.slot);
+            if index == 0
+                && names != plan.extensions().request_names
+                && self
+                    .external
+                    .as_mut()
+                    .is_some_and(|clients| clients.external.start_over(names))
+            {
+                self.state.pending_steps.clear();
+                // This run is discarded, so the reason is never reported.
+                return sched.stop(StopReason::Deadline);
+            }
+            self.fire_trigger(trigger, sched);
+        }
+    }
+}

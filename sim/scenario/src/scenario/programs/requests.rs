@@ -1,0 +1,208 @@
+//! Steps that wait for a program's request, and that act on its node or slot.
+//!
+//! A plan has no variables, so names such as `request/node` are replaced before it is validated. A
+//! run whose request goes elsewhere starts over with the right values. It is deterministic, so it
+//! meets the same request again.
+
+use rebound_engine::Time;
+use rebound_server::valkey::{HashSlot, NodeId};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use strum::IntoStaticStr;
+
+use crate::scenario::load::validate_for;
+use crate::scenario::{Plan, RealServerTrigger, ScenarioError, TimelineAction, Trigger};
+
+/// A point in the life of a request.
+#[derive(
+    Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr,
+)]
+#[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
+pub enum RequestStage {
+    /// The program is sending it.
+    #[default]
+    BeforeExecution,
+    /// The node has executed it, and is about to reply.
+    BeforeReply,
+    /// The reply has reached the program.
+    AfterReply,
+}
+
+/// The condition of a step that waits for a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RequestTrigger {
+    /// The first words of the request's [label](ProgramRequest::label). `*` matches any text.
+    pub pattern: String,
+    pub stage: RequestStage,
+    /// The node to which the request must go.
+    pub node: Option<NodeId>,
+}
+
+/// The harm that a client can do if it loses a request's reply, the greatest first.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RequestRisk {
+    /// It takes an element from a queue.
+    Consumes,
+    /// A second execution may change the data again.
+    Accumulates,
+    Overwrites,
+    Reads,
+    Subscribes,
+}
+
+/// A data request, a subscription or a whole transaction of a program.
+#[derive(Clone, Debug)]
+pub struct ProgramRequest {
+    /// In upper case. For a transaction, the first command that has a key.
+    pub command: String,
+    /// The first key or channel. It may be empty.
+    pub key: String,
+    /// The words that tell transactions and scripts from each other. They may be empty.
+    pub qualifier: String,
+    pub sent_at: Time,
+    /// Known only after the run.
+    pub node: Option<NodeId>,
+    pub slot: Option<HashSlot>,
+    pub risk: RequestRisk,
+    /// True if it failed, or found a queue empty. Nothing then depends on its reply.
+    pub is_fruitless: bool,
+}
+
+impl ProgramRequest {
+    /// Returns a text such as `RPUSH orders in MULTI`, with `key` in place of its own.
+    pub fn label(&self, key: &str) -> String {
+        let words = [&*self.command, key, &self.qualifier].into_iter();
+        Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
+    }
+}
+
+impl RequestTrigger {
+    pub fn matches(&self, request: &ProgramRequest, node: NodeId) -> bool {
+        // The spaces make the pattern end at the end of a word.
+        let (label, pattern) = (
+            request.label(&request.key) + " ",
+            format!("{} ", self.pattern),
+        );
+        let mut literals = pattern.split('*');
+        let rest = literals.next().and_then(|first| label.strip_prefix(first));
+        rest.and_then(|rest| {
+            literals.try_fold(rest, |rest, literal| Some(rest.split_once(literal)?.1))
+        })
+        .is_some()
+            && self.node.is_none_or(|wanted| wanted == node)
+            && (self.stage == RequestStage::BeforeExecution || !request.is_fruitless)
+    }
+}
+
+/// The value of each name of a request that a timeline uses.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RequestNames(Vec<(&'static str, String)>);
+
+impl RequestNames {
+    /// Returns the values for a request to `node`. The roles are those at the start of the run.
+    pub fn of(plan: &Plan, node: NodeId, slot: Option<HashSlot>) -> RequestNames {
+        let cluster = plan.cluster.as_ref();
+        let first_slot = |node: NodeId| Some(cluster?.slots[usize::from(node.0)].first()?.0);
+        let primary = slot
+            .and_then(|slot| cluster?.initial_owner(slot))
+            .unwrap_or(plan.root_of(node));
+        let replica = plan
+            .nodes
+            .iter()
+            .find(|other| other.replica_of == Some(primary));
+        let other = plan
+            .buses()
+            .find(|other| *other != primary && first_slot(*other).is_some());
+        let name = |node| plan.node_name(node).to_owned();
+        let values = [
+            ("request/node", Some(name(node))),
+            ("request/primary", Some(name(primary))),
+            (
+                "request/replica",
+                replica.map(|replica| replica.name.clone()),
+            ),
+            ("request/other-primary", other.map(name)),
+            (
+                "request/slot",
+                slot.or(first_slot(primary)).map(|slot| slot.0.to_string()),
+            ),
+        ];
+        let timeline = plan.written["timeline"].to_string();
+        let used = values
+            .into_iter()
+            .filter(|(name, _)| timeline.contains(name));
+        RequestNames(
+            used.filter_map(|(name, value)| Some((name, value?)))
+                .collect(),
+        )
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(in crate::scenario) fn substitute(&self, part: &mut Value) {
+        match part {
+            Value::String(text) => self
+                .0
+                .iter()
+                .for_each(|(name, value)| *text = text.replace(name, value)),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.substitute(item)),
+            // A request's pattern holds the user's keys.
+            Value::Object(fields) => fields
+                .iter_mut()
+                .filter(|(field, _)| *field != "request")
+                .for_each(|(_, value)| self.substitute(value)),
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Plan {
+    /// Returns the triggers that wait for a request. The first gives the [`RequestNames`].
+    pub fn request_triggers(&self) -> impl Iterator<Item = (Trigger, &RequestTrigger)> {
+        (0..)
+            .zip(&self.real.conditions)
+            .filter_map(|(index, (_, condition))| {
+                let RealServerTrigger::Request(request) = condition else {
+                    return None;
+                };
+                Some((Trigger::Real(index), request))
+            })
+    }
+
+    /// Returns the plan whose steps use these values.
+    ///
+    /// # Errors
+    /// If a step is then invalid, as when it names the replica of a shard without one.
+    pub fn with_request_names(&self, names: RequestNames) -> Result<Plan, ScenarioError> {
+        let mut aimed = validate_for(&self.written, &self.path, self.hash, &names)
+            .map_err(|error| {
+                let error = error.into_inner();
+                ScenarioError {
+                    file: self.path.clone(),
+                    position: None,
+                    path: error.path,
+                    message: error.message,
+                }
+            })?
+            .with_programs_of(self)?;
+        for index in &self.extensions().removed_steps {
+            aimed.timeline.remove(*index);
+        }
+        let mut plan = self.clone();
+        for (step, aimed) in plan.timeline.iter_mut().zip(aimed.timeline) {
+            step.occasion = aimed.occasion;
+            if !matches!(step.action, TimelineAction::Wait) {
+                step.action = aimed.action;
+            }
+        }
+        (plan.real.commands, plan.real.conditions) = (aimed.real.commands, aimed.real.conditions);
+        plan.addresses = aimed.addresses;
+        plan.extensions_mut().request_names = names;
+        Ok(plan)
+    }
+}
