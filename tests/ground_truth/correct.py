@@ -93,8 +93,11 @@ class Client:
             try:
                 return connection.read()
             except TimeoutError:
-                if time.monotonic() > LOAD_ENDS or not commits("no-timeout"):
+                if not commits("no-timeout"):
                     raise
+                if time.monotonic() > LOAD_ENDS:
+                    print("TRIGGERED")
+                    sys.exit()
 
     def execute(self, shard: int, command: tuple) -> object:
         """Resends a command only if a reply shows that it has not been executed."""

@@ -124,13 +124,21 @@ impl ServiceHistory {
                 Owner::Scenario
             }
             FailureKind::Unrecognized => Owner::Unknown,
-            FailureKind::Redirected => Owner::Client,
+            // Just after a change, a client may have used up its attempts.
+            FailureKind::Redirected
+                if self
+                    .steady_servers(demand, Time(start.0.saturating_sub(REACTION_TIME.0))..end)
+                    .is_some() =>
+            {
+                Owner::Client
+            }
             _ if self.is_calm(demand.client) => Owner::Client,
             FailureKind::Unanswered if self.is_at_right_node(request) => Owner::Scenario,
             _ if start > noticed + REACTION_TIME => Owner::Client,
-            FailureKind::Refused | FailureKind::Rejected | FailureKind::Unanswered => {
-                Owner::Scenario
-            }
+            FailureKind::Refused
+            | FailureKind::Rejected
+            | FailureKind::Redirected
+            | FailureKind::Unanswered => Owner::Scenario,
         }
     }
 
