@@ -15,7 +15,7 @@ use rebound_batch::{Error, RegressionCheckOptions};
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
     FailOnArgument, JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments,
-    report_all,
+    ScenarioSource, report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
@@ -28,6 +28,9 @@ use crate::render::text::programs;
 /// Arguments of `rebound check`.
 #[derive(Args)]
 pub struct Arguments {
+    /// A folder, or scenario files of one folder. Their seeds are in that folder's regressions.json
+    #[arg(value_name = "SCENARIO", conflicts_with = "scenarios")]
+    paths: Vec<PathBuf>,
     /// Number of seeds to test each expectation with
     #[arg(long, value_name = "N", default_value_t = RegressionCheckOptions::SEEDS_PER_SCENARIO, value_parser = clap::value_parser!(u64).range(1..))]
     seeds_per_scenario: u64,
@@ -61,25 +64,46 @@ pub struct Arguments {
 /// Runs the checks. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.probe()?;
-    let file = regression_file(&arguments.scenarios);
-    let subject = if file.exists() {
-        &file
-    } else {
-        &arguments.scenarios
-    };
-    let mut ci_report = CiReport::new("rebound check", subject);
-    ci_report.series = format!("rebound check {}", arguments.scenarios.display());
-    let outcome = check_and_print(arguments, &mut ci_report, out);
+    let (folder, scenarios) = selection(arguments)?;
+    let file = regression_file(&folder);
+    let mut ci_report = CiReport::new("rebound check", if file.exists() { &file } else { &folder });
+    ci_report.series = format!("rebound check {}", folder.display());
+    let outcome = check_and_print(arguments, (folder, &scenarios), &mut ci_report, out);
     arguments.formats.finish(ci_report, outcome, out)
+}
+
+/// Returns the folder, and the scenarios in it that the command line has named.
+fn selection(arguments: &Arguments) -> Result<(PathBuf, Vec<PathBuf>), Failure> {
+    match &arguments.paths[..] {
+        [] => return Ok((arguments.scenarios.clone(), Vec::new())),
+        [folder] if folder.is_dir() => return Ok((folder.clone(), Vec::new())),
+        _ => {}
+    }
+    let resolve = |path: &PathBuf| match ScenarioSource::resolve_scenario(path)? {
+        ScenarioSource::File(file) => Ok(file),
+        ScenarioSource::BuiltIn(_) | ScenarioSource::StandardInput => Err(Failure::usage(format!(
+            "check needs a file: save {0} first, as with `rebound scenarios {0} > {0}.json`",
+            path.display()
+        ))),
+    };
+    let files: Vec<PathBuf> = arguments.paths.iter().map(resolve).try_collect()?;
+    let mut folders = files.iter().map(|file| {
+        file.parent()
+            .filter(|folder| !folder.as_os_str().is_empty())
+            .map_or(".".into(), PathBuf::from)
+    });
+    let folder = folders.all_equal_value().map_err(|_| Failure::usage("the scenarios are in several folders, and each has its own regressions.json: check one folder at a time"))?;
+    Ok((folder, files))
 }
 
 fn check_and_print(
     arguments: &Arguments,
+    (folder, scenarios): (PathBuf, &[PathBuf]),
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let options = RegressionCheckOptions {
-        folder: arguments.scenarios.clone(),
+        folder,
         seeds_per_scenario: arguments.seeds_per_scenario,
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
@@ -96,6 +120,7 @@ fn check_and_print(
         overrides: &overrides,
         program_groups: arguments.programs.groups()?.collect(),
         attach_programs: Some(&attach_programs),
+        scenarios,
         seeds_to_keep: &arguments.seeds_to_keep,
         fail_on: arguments.fail_on.owners(),
     };
@@ -124,7 +149,7 @@ fn check_and_print(
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(&report, |out| text::text(out, &report, arguments.passed))?;
     if report.items.is_empty() {
-        let folder = arguments.scenarios.display();
+        let folder = options.folder.display();
         let which = if report.skipped.is_empty() {
             ""
         } else {

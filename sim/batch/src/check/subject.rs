@@ -1,6 +1,7 @@
 //! The software that `rebound check` tests: the model, real servers and programs.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use rebound_sim::results::Owner;
@@ -27,6 +28,8 @@ pub struct CheckSubject<'a> {
     pub attach_programs: Option<&'a AttachPrograms<'a>>,
     /// The seeds that blessing keeps where they are flagged. With none, it searches for some.
     pub seeds_to_keep: &'a [u64],
+    /// The only scenarios of the folder to check. If empty, all are checked.
+    pub scenarios: &'a [PathBuf],
     /// If given, an item fails only if one of its runs is not clean for these owners.
     pub fail_on: Option<&'a [Owner]>,
 }

@@ -146,7 +146,12 @@ pub(super) fn discover(
     subject: &CheckSubject<'_>,
 ) -> Result<(Vec<PinnedTask>, Vec<ScenarioTasks>), RegressionCheckError> {
     let mut problems = InputFileErrors::default();
-    let files = scenario_files(folder).unwrap_or_else(|failure| {
+    let files = if subject.scenarios.is_empty() {
+        scenario_files(folder)
+    } else {
+        Ok(subject.scenarios.to_vec())
+    };
+    let files = files.unwrap_or_else(|failure| {
         problems.add(FileLocation::of(folder), failure);
         Vec::new()
     });
@@ -178,7 +183,10 @@ fn regression_tasks(
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
     for (number, regression) in regressions.iter().enumerate() {
-        if !regression.applies_to(subject) {
+        let path = folder.join(&regression.scenario);
+        let is_selected =
+            subject.scenarios.is_empty() || files.iter().any(|file| files::are_same(file, &path));
+        if !is_selected || !regression.applies_to(subject) {
             continue;
         }
         let entry = format!("regressions[{number}]");
@@ -190,7 +198,6 @@ fn regression_tasks(
             let error = Error::Input(format!("{location}: {path}: {why}"));
             (location, error)
         };
-        let path = folder.join(&regression.scenario);
         let plan = load_scenario(&path).map_err(|(location, error)| {
             if files.contains(&path) {
                 (location, error)
