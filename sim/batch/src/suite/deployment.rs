@@ -1,0 +1,168 @@
+//! The servers on which a program is tested, and the scenario of each of its runs.
+
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::valkey::Behaviour;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use strum::IntoStaticStr;
+
+/// The start of the program. The Sentinels know the replicas by then.
+pub(super) const PROGRAM_START: Duration = Duration::secs(1);
+
+/// The time in which the built-in deployments, or an operator, notice a failure.
+const DETECTION_TIME: Duration = Duration::secs(2);
+
+/// The way in which a client finds the primary.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
+pub enum DeploymentMode {
+    /// The client knows one node, which redirects it.
+    Standalone,
+    /// A name leads to the primary.
+    Dns,
+    /// The client asks Sentinel.
+    Sentinel,
+    /// The client has a slot map.
+    Cluster,
+}
+
+impl DeploymentMode {
+    pub const ALL: [DeploymentMode; 4] =
+        [Self::Standalone, Self::Dns, Self::Sentinel, Self::Cluster];
+
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    pub(super) fn of(plan: &Plan) -> DeploymentMode {
+        if plan.cluster.is_some() {
+            Self::Cluster
+        } else if plan.sentinel.is_some() {
+            Self::Sentinel
+        } else if plan
+            .groups
+            .first()
+            .is_some_and(|group| plan.dns_name_at(group.start[0]).is_some())
+        {
+            Self::Dns
+        } else {
+            Self::Standalone
+        }
+    }
+
+    /// Returns the built-in deployment.
+    pub fn plan(self) -> Plan {
+        let mut scenario = json!({
+            "name": self.name(),
+            "behaviour": "9.1",
+            "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+            // A write reaches the replica before its reply reaches the program. Few faults then lose
+            // an acknowledged write, which would excuse a failure of the program's own assertions.
+            "network": {"latency": {"uniform": {"low": "200us", "high": "300us"}}, "paths": [{"from": "nodes", "to": "nodes", "latency": "50us"}]},
+            "clients": [{"name": "app"}],
+        });
+        match self {
+            Self::Standalone => scenario["config"] = json!({"persistence": "everything"}),
+            Self::Dns => {
+                scenario["names"] = json!([{"name": "db", "leads_to": "old"}]);
+                scenario["dns"] = json!({"records": [{"name": "db"}]});
+                scenario["clients"][0]["start"] = json!("db");
+            }
+            Self::Sentinel => {
+                scenario["sentinel"] =
+                    json!({"down_after": DETECTION_TIME, "failover_timeout": "4s"})
+            }
+            Self::Cluster => {
+                let primaries = ["a", "b", "c"].map(|name| json!({"name": name}));
+                let replicas = ["a", "b", "c"]
+                    .map(|name| json!({"name": format!("{name}2"), "replica_of": name}));
+                scenario["nodes"] = json!([primaries, replicas].concat());
+                scenario["cluster"] = json!({});
+                scenario["config"] = json!({"cluster-node-timeout": DETECTION_TIME});
+            }
+        }
+        parse(&scenario.to_string(), self.name()).expect("a built-in deployment is valid")
+    }
+
+    /// Returns the sentence that tells a user how a program connects.
+    pub fn instructions(self) -> &'static str {
+        match self {
+            Self::Standalone | Self::Dns => {
+                "The program must connect to REBOUND_HOST and REBOUND_PORT, or to an address that --map forwards. For a Sentinel or cluster client, pass --mode."
+            }
+            Self::Sentinel => {
+                "The program must ask REBOUND_SENTINELS, or addresses that --map forwards, for the primary of REBOUND_SERVICE."
+            }
+            Self::Cluster => {
+                "The program needs a cluster client that starts at REBOUND_NODES, or at an address that --map forwards."
+            }
+        }
+    }
+}
+
+/// A deployment with its server version.
+pub struct TestDeployment {
+    /// The scenario whose servers and network are used. Its timeline and faults are not.
+    pub plan: Arc<Plan>,
+    pub behaviour: &'static Behaviour,
+    /// The time for which the program runs in the control.
+    pub duration: Duration,
+}
+
+impl TestDeployment {
+    pub fn mode(&self) -> DeploymentMode {
+        DeploymentMode::of(&self.plan)
+    }
+
+    pub(super) fn detection_time(&self) -> Duration {
+        match (&self.plan.sentinel, &self.plan.cluster) {
+            (Some(sentinel), _) => sentinel.config.down_after,
+            (None, Some(_)) => self.plan.nodes[0].config.cluster_node_timeout,
+            (None, None) => DETECTION_TIME,
+        }
+    }
+
+    /// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
+    pub(super) fn fault_length(&self) -> Duration {
+        self.detection_time() + self.detection_time() + Duration::secs(8)
+    }
+
+    /// Returns the scenario without faults.
+    pub(super) fn control(&self) -> Value {
+        let mut fields = self.plan.runnable_fields();
+        fields.retain(|field, _| !["timeline", "faults", "choices"].contains(&field.as_str()));
+        let mut scenario = Value::Object(fields);
+        scenario["behaviour"] = json!(self.behaviour.name_in_scenarios());
+        if self.plan.groups.is_empty() {
+            scenario["clients"] = json!([{"name": "app"}]);
+        }
+        scenario["clients"][0]["arrive"] = json!(PROGRAM_START);
+        // One dial for each failed call is ordinary, so only a loop without a pause counts.
+        let storm = &mut scenario["checks"]["connection-storm"]["max_opened"];
+        *storm = json!(storm.as_u64().unwrap_or(1000));
+        scenario["phases"] =
+            json!({"load_until": PROGRAM_START + self.duration, "settle_within": self.duration});
+        scenario
+    }
+
+    /// Returns the scenario with a timeline that is expected to begin at `start`. The load
+    /// continues for `observation` after the faults have healed.
+    pub(super) fn scenario(
+        &self,
+        timeline: Vec<Value>,
+        start: Time,
+        observation: Duration,
+    ) -> Value {
+        let faults_until = Duration::secs(start.nanos() / 1_000_000_000 + 2) + self.fault_length();
+        let mut scenario = self.control();
+        scenario["timeline"] = Value::Array(timeline);
+        scenario["phases"]["faults_until"] = json!(faults_until);
+        scenario["phases"]["load_until"] = json!(faults_until + observation);
+        scenario
+    }
+}

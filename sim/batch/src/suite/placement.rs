@@ -1,0 +1,216 @@
+//! The kinds of request in a control run, and the order in which failovers are placed at them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::{CompactSort, Duration, Time};
+use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk, RequestStage};
+use serde_json::{Value, json};
+
+use super::deployment::TestDeployment;
+use super::failover::SuiteFailover;
+
+/// The time after its first request in which a program is taken to be starting.
+const WARM_UP: Duration = Duration::secs(1);
+
+/// A request that first appears this close to the end of the load belongs to the program's shutdown.
+const WIND_DOWN: Duration = Duration::secs(3);
+
+/// The most patterns of keys for one command. More are merged by their prefixes.
+const MAX_PATTERNS: usize = 8;
+
+/// The requests with one command and one pattern of keys.
+pub(super) struct RequestKind {
+    pub pattern: String,
+    /// The request at which a failover is expected to begin.
+    pub example: ProgramRequest,
+    not_before: Option<Duration>,
+    /// True if a long-running program sends it only while it starts.
+    is_setup: bool,
+    /// A time until which the program worked in the control, unless it is a short job or a test suite.
+    pub works_until: Option<Time>,
+}
+
+/// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
+fn key_pattern(key: &str, depth: usize) -> String {
+    let mut segments = Vec::from_iter(key.splitn(depth + 1, ':'));
+    if let Some(rest) = segments.get_mut(depth).filter(|_| !key.is_empty()) {
+        *rest = "*";
+    }
+    let mut pattern = String::new();
+    for piece in segments
+        .join(":")
+        .split_inclusive(|letter: char| !letter.is_alphanumeric())
+    {
+        let separator = piece.trim_start_matches(char::is_alphanumeric);
+        let word = &piece[..piece.len() - separator.len()];
+        pattern.extend([
+            if word.contains(char::is_numeric) {
+                "*"
+            } else {
+                word
+            },
+            separator,
+        ]);
+    }
+    // The parts of a UUID or of a date are one value.
+    while let Some(parts) = ["*-*", "*.*", "**", "*…"]
+        .into_iter()
+        .find(|parts| pattern.contains(parts))
+    {
+        pattern = pattern.replace(parts, "*");
+    }
+    pattern
+}
+
+fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> {
+    let (mut by_command, mut by_pattern) =
+        (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+    for request in requests {
+        by_command
+            .entry(request.label(""))
+            .or_default()
+            .push(request);
+    }
+    for alike in by_command.into_values() {
+        let is_coarse = |depth: &usize| {
+            BTreeSet::from_iter(
+                alike
+                    .iter()
+                    .map(|request| key_pattern(&request.key, *depth)),
+            )
+            .len()
+                <= MAX_PATTERNS
+        };
+        let depth = (1..8).rev().find(is_coarse).unwrap_or(0);
+        for request in alike {
+            by_pattern
+                .entry(request.label(&key_pattern(&request.key, depth)))
+                .or_default()
+                .push(request);
+        }
+    }
+    by_pattern
+}
+
+/// Returns the kinds of a control that ended at `end`, the riskiest first. Also returns the patterns
+/// of the shutdown, which would follow any failover that is placed at them.
+pub(super) fn kinds(
+    requests: &[ProgramRequest],
+    load_until: Time,
+    end: Time,
+) -> (Vec<RequestKind>, Vec<String>) {
+    let started = requests.first().map_or(Time::ZERO, |first| first.sent_at) + WARM_UP;
+    let is_late = |time: Time| time >= started && time + WIND_DOWN > load_until;
+    let (mut kinds, mut late) = (Vec::new(), Vec::new());
+    for (pattern, alike) in group(requests) {
+        let timely = alike
+            .into_iter()
+            .filter(|request| !is_late(request.sent_at));
+        match timely.min_by_key(|request| (request.sent_at < started, request.is_fruitless)) {
+            None => late.push(pattern),
+            Some(example) => kinds.push(RequestKind {
+                pattern,
+                example: example.clone(),
+                not_before: (example.sent_at >= started)
+                    .then_some(Duration::millis(started.nanos() / 1_000_000)),
+                works_until: is_late(end).then_some(Time(load_until.0 - WIND_DOWN.0)),
+                is_setup: example.sent_at < started && is_late(end),
+            }),
+        }
+    }
+    kinds.compact_sort_by_key(|kind| (kind.is_setup, kind.example.is_fruitless, kind.example.risk));
+    (kinds, late)
+}
+
+/// One failover at one stage of one kind of request.
+pub(super) struct Placement<'a> {
+    pub program: usize,
+    pub failover: SuiteFailover,
+    pub kind: &'a RequestKind,
+    pub stage: RequestStage,
+    /// Its index among the placements of its program and failover.
+    pub round: usize,
+}
+
+impl<'a> Placement<'a> {
+    /// Returns the placements of a failover, the most revealing first.
+    pub(super) fn all(
+        program: usize,
+        failover: SuiteFailover,
+        kinds: &'a [RequestKind],
+    ) -> Vec<Self> {
+        let pairs = failover
+            .stages()
+            .iter()
+            .flat_map(|stage| kinds.iter().map(move |kind| (kind, *stage)));
+        let possible = pairs.filter(|(kind, stage)| {
+            *stage == RequestStage::BeforeExecution || !kind.example.is_fruitless
+        });
+        let mut all = Vec::from_iter(possible.map(|(kind, stage)| Placement {
+            program,
+            failover,
+            kind,
+            stage,
+            round: 0,
+        }));
+        all.compact_sort_by_key(Placement::is_at_start);
+        all.iter_mut()
+            .enumerate()
+            .for_each(|(round, placement)| placement.round = round);
+        all
+    }
+
+    /// Returns whether the failover is meant for an established subscription.
+    fn follows_subscription(&self) -> bool {
+        self.kind.is_setup
+            && self.kind.example.risk == RequestRisk::Subscribes
+            && self.stage == RequestStage::AfterReply
+    }
+
+    /// Returns whether the failover meets the program while it starts.
+    pub(super) fn is_at_start(&self) -> bool {
+        self.kind.is_setup && !self.follows_subscription()
+    }
+
+    pub(super) fn scenario(&self, deployment: &TestDeployment) -> Value {
+        let mut steps = deployment
+            .steps(self.failover)
+            .expect("the suite has only supported failovers");
+        steps[0] = json!({"when": {"request": self.kind.pattern, "stage": self.stage}, "do": steps[0]["do"]});
+        if let Some(time) = self.kind.not_before {
+            steps[0]["not_before"] = json!(time);
+        } else if self.follows_subscription() {
+            steps[0]["after"] = json!(WARM_UP);
+        }
+        let mut scenario = deployment.scenario(
+            steps,
+            self.kind.example.sent_at,
+            deployment.observation_time(self.failover),
+        );
+        scenario["name"] = json!(format!(
+            "{}-{}",
+            deployment.mode().name(),
+            self.failover.name()
+        ));
+        scenario
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::key_pattern;
+
+    #[test]
+    fn a_pattern_keeps_the_fixed_parts_of_a_key() {
+        for (key, depth, pattern) in [
+            ("orders", 7, "orders"),
+            ("{user:17}:cart", 7, "{user:*}:cart"),
+            ("job:3f2a-11ee-8c90", 7, "job:*"),
+            ("user:alice:cart", 1, "user:*"),
+            ("alice", 0, "*"),
+            ("", 0, ""),
+        ] {
+            assert_eq!(key_pattern(key, depth), pattern);
+        }
+    }
+}
