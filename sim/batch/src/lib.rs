@@ -47,6 +47,8 @@ mod seeds;
 mod shard;
 pub mod shrink;
 pub mod stored;
+#[doc(hidden)]
+pub mod suite;
 mod summary;
 pub mod swarm;
 mod sweep;

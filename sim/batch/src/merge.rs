@@ -27,8 +27,8 @@ pub enum MergedCheckpoints {
 pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<MergedCheckpoints, Error> {
     match combine(files, out, &|scenario| scenario.load().map(Some))? {
         ReportFromCheckpoints::Comparison(report) => Ok(MergedCheckpoints::Comparison(report)),
-        ReportFromCheckpoints::Audit(_) => Err(Error::Input(
-            "the shards are of an audit, which `stored::combine` merges".to_owned(),
+        ReportFromCheckpoints::Audit(_) | ReportFromCheckpoints::Test(_) => Err(Error::Input(
+            "the shards are of an audit or a test, which `stored::combine` merges".to_owned(),
         )),
         ReportFromCheckpoints::Sweep(sweep) => {
             let plan = sweep.plan.expect("the lookup gives a plan or fails");

@@ -16,6 +16,7 @@ use crate::compare::{CompareCheckpointState, CompareReport};
 use crate::error::Error;
 use crate::files;
 use crate::seeds::Seeds;
+use crate::suite::{TestCheckpointState, TestReport};
 use crate::sweep::SweepCheckpointState;
 
 const EXPECTED: &str = "the result of a sweep, a comparison or an audit (--resume)";
@@ -30,6 +31,9 @@ pub enum ReportFromCheckpoints {
     Comparison(Box<CompareReport>),
     /// An audit.
     Audit(Box<AuditReport>),
+    /// A test of programs.
+    #[doc(hidden)]
+    Test(Box<TestReport>),
 }
 
 /// The kind of job that a checkpoint belongs to.
@@ -38,6 +42,7 @@ enum CheckpointedJob {
     Sweep,
     Comparison,
     Audit,
+    Test,
 }
 
 /// A sweep that was read from checkpoints.
@@ -78,6 +83,7 @@ pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckp
     match job_of(path)? {
         CheckpointedJob::Sweep => return report_sweep(&file.load()?, find),
         CheckpointedJob::Audit => return Ok(report_audit(&file.load()?)),
+        CheckpointedJob::Test => return Ok(report_test(&file.load()?)),
         CheckpointedJob::Comparison => {}
     }
     let mut checkpoint = file.load::<CompareCheckpointState>()?;
@@ -109,6 +115,7 @@ pub fn combine(
         CheckpointedJob::Comparison => {
             merge_and_report(files, out, |sum| report_comparison(sum, find))
         }
+        CheckpointedJob::Test => merge_and_report(files, out, |sum| Ok(report_test(sum))),
         CheckpointedJob::Audit => merge_and_report(files, out, |sum| Ok(report_audit(sum))),
     }
 }
@@ -164,6 +171,10 @@ fn report_comparison(
     Ok(ReportFromCheckpoints::Comparison(Box::new(report)))
 }
 
+fn report_test(saved: &Checkpoint<TestCheckpointState>) -> ReportFromCheckpoints {
+    ReportFromCheckpoints::Test(Box::new(saved.state.report()))
+}
+
 fn report_audit(saved: &Checkpoint<AuditCheckpointState>) -> ReportFromCheckpoints {
     let complete = saved.state.remaining_seeds().is_empty();
     ReportFromCheckpoints::Audit(Box::new(saved.state.report(&saved.origin.model, complete)))
@@ -176,6 +187,7 @@ fn job_of(path: &Path) -> Result<CheckpointedJob, Error> {
     match header.kind() {
         SweepCheckpointState::KIND => Ok(CheckpointedJob::Sweep),
         CompareCheckpointState::KIND => Ok(CheckpointedJob::Comparison),
+        TestCheckpointState::KIND => Ok(CheckpointedJob::Test),
         AuditCheckpointState::KIND => Ok(CheckpointedJob::Audit),
         other => Err(Error::Input(format!(
             "{} is not {EXPECTED}: its schema is {}",

@@ -1,0 +1,293 @@
+//! `rebound test`: takes programs through a fixed suite of failovers, placed at their own requests.
+//!
+//! A control run without faults shows a program's kinds of request. Each placement is then an
+//! ordinary scenario, so every other command can replay, shrink or keep it.
+
+mod deployment;
+mod failover;
+mod placement;
+mod report;
+mod state;
+mod trial;
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rebound_engine::CompactSort;
+use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, Verdict};
+use rebound_sim::scenario::programs::ProgramReport;
+use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::trace::NoTrace;
+use serde_json::{Value, json};
+
+use crate::checkpoint::Checkpointer;
+use crate::pool::{JobResultCollector, Pool, ResultOrder};
+use crate::verify::RunSpec;
+use crate::{Error, ProgressListener, Seeds, Shard};
+pub use deployment::{DeploymentMode, TestDeployment};
+pub use failover::SuiteFailover;
+use placement::{Placement, RequestKind};
+pub use report::{FailoverFigures, FailoverResult, TestFinding, TestReport, TestedProgram};
+pub(crate) use state::TestCheckpointState;
+pub use trial::HarmLimits;
+use trial::{Trial, has_cause};
+
+/// The options of [`test`].
+pub struct TestOptions {
+    pub deployment: TestDeployment,
+    /// Each program's name, and a plan that has the program.
+    pub programs: Vec<(String, Arc<Plan>)>,
+    /// The deployment must [support](TestDeployment::supports) each.
+    pub failovers: Vec<SuiteFailover>,
+    pub limits: HarmLimits,
+    pub seed: u64,
+    /// The folder in which printed commands expect the scenarios of findings.
+    pub folder: PathBuf,
+    pub threads: usize,
+    /// The time after which only the first placement of each failover is started.
+    pub max_time: Option<Duration>,
+    pub shard: Option<Shard>,
+    pub resume: Option<PathBuf>,
+}
+
+/// The reason why a test has no result.
+#[derive(Debug, thiserror::Error)]
+pub enum TestError {
+    #[error("{name} cannot be tested, because its control run without faults had this result: {}", finding.why)]
+    Control {
+        name: String,
+        finding: Box<Finding>,
+        program: Box<ProgramReport>,
+    },
+    #[error(
+        "--max-failed-calls needs a program that reports its calls, but {0} wrote nothing to REBOUND_CALLS"
+    )]
+    NoCalls(String),
+    #[error(transparent)]
+    Job(#[from] Error),
+}
+
+/// The progress of [`test`], in placements.
+pub struct TestProgress {
+    pub done: u64,
+    pub failed: u64,
+    pub total: u64,
+}
+
+impl TestOptions {
+    fn case(&self, program: usize, scenario: &Value, path: &str) -> Result<RunSpec, Error> {
+        let plan =
+            parse(&scenario.to_string(), path)?.with_programs_of(&self.programs[program].1)?;
+        Ok(RunSpec::new(
+            Arc::new(plan),
+            self.deployment.behaviour,
+            self.seed,
+        ))
+    }
+
+    /// Runs a program without faults, and returns its empty results and its kinds of request.
+    fn control(&self, index: usize) -> Result<(TestedProgram, Vec<RequestKind>), TestError> {
+        let name = self.programs[index].0.clone();
+        let case = self
+            .case(index, &self.deployment.control(), "the control")?
+            .recorded()?;
+        let (report, mut extensions) = case.run_extended(&mut NoTrace)?;
+        let mut program = extensions.programs.swap_remove(0);
+        let prevents_test = |finding: &&Finding| {
+            finding.owner() == Owner::Client
+                || has_cause(finding, Cause::NoCommands)
+                || [CheckId::NotSimulated, CheckId::BudgetExceeded].contains(&finding.check)
+                || report.commands.served == 0
+        };
+        if let Some(finding) = report.findings.iter().find(prevents_test) {
+            return Err(TestError::Control {
+                name,
+                finding: Box::new(finding.clone()),
+                program: Box::new(program),
+            });
+        }
+        if self.limits.failed_calls.is_some() && extensions.calls.is_none() {
+            return Err(TestError::NoCalls(name));
+        }
+        let clients = case.plan.visit.as_ref().expect("the run has been recorded");
+        let end = trial::last_contact(&case.plan);
+        let (kinds, final_requests) = placement::kinds(
+            &clients.program_requests(),
+            case.plan.limits.load_until,
+            end,
+        );
+        let results = self.failovers.iter().map(|&failover| FailoverResult {
+            failover,
+            verdict: Verdict::Inconclusive,
+            placements: Placement::all(index, failover, &kinds).len() as u64,
+            runs: 0,
+            worst: None,
+            failures: Vec::new(),
+            doubts: Vec::new(),
+            not_judged: BTreeMap::new(),
+        });
+        program.executions.clear();
+        let requests = kinds.iter().map(|kind| kind.pattern.clone()).collect();
+        Ok((
+            TestedProgram {
+                name,
+                program,
+                requests,
+                final_requests,
+                failovers: results.collect(),
+            },
+            kinds,
+        ))
+    }
+
+    fn empty_state(
+        &self,
+        programs: Vec<TestedProgram>,
+        all: Seeds,
+    ) -> Result<TestCheckpointState, Error> {
+        let behaviour = self.deployment.behaviour;
+        let inputs = [
+            (
+                "deployment",
+                json!(format!(
+                    "{}@{:032x}",
+                    self.deployment.plan.name, self.deployment.plan.hash
+                )),
+            ),
+            ("servers", json!(behaviour.name)),
+            (
+                "programs",
+                Value::from_iter(
+                    self.programs
+                        .iter()
+                        .map(|(name, plan)| json!([name, plan.program_options()])),
+                ),
+            ),
+            (
+                "requests",
+                Value::from_iter(programs.iter().map(|program| program.requests.clone())),
+            ),
+            ("failovers", json!(self.failovers)),
+            ("limits", json!(self.limits)),
+            ("--duration", json!(self.deployment.duration)),
+            ("--keep", json!(self.folder.to_string_lossy())),
+            ("--seed", json!(self.seed)),
+        ];
+        let too_many = |_| {
+            Error::Input(format!(
+                "--shard: the test has {} placements: expected at most as many shards",
+                all.count()
+            ))
+        };
+        Ok(TestCheckpointState {
+            inputs: inputs
+                .map(|(name, value)| (name.to_owned(), value.to_string()))
+                .into(),
+            own: self
+                .shard
+                .map_or(Ok(all.clone()), |shard| shard.seeds(&all))
+                .map_err(too_many)?,
+            all,
+            trials: Vec::new(),
+            outline: TestReport {
+                schema: TestReport::SCHEMA.to_owned(),
+                model: MODEL.to_owned(),
+                verdict: Verdict::Inconclusive,
+                mode: self.deployment.mode(),
+                behaviour: behaviour.name.to_owned(),
+                real_servers: behaviour.binaries().is_some(),
+                seed: self.seed.to_string(),
+                programs,
+            },
+        })
+    }
+}
+
+struct TrialCollector<'a, L> {
+    checkpoint: Checkpointer<TestCheckpointState>,
+    listener: &'a mut L,
+}
+
+impl<L: ProgressListener<TestProgress>> JobResultCollector<Trial> for TrialCollector<'_, L> {
+    fn done(&mut self, _job: usize, trial: Trial) {
+        self.checkpoint.state.trials.push(trial);
+    }
+
+    fn tick(&mut self) -> ControlFlow<()> {
+        self.checkpoint.save_if_due(self.listener);
+        let state = &self.checkpoint.state;
+        let failed = state
+            .trials
+            .iter()
+            .filter(|trial| !trial.failures.is_empty());
+        self.listener.progress(&TestProgress {
+            done: state.trials.len() as u64,
+            failed: failed.count() as u64,
+            total: state.own.count(),
+        })
+    }
+}
+
+/// The results so far, and any error that has ended the test or kept its checkpoint from being saved.
+pub type TestResult = (TestReport, Result<(), Error>);
+
+/// Tests the programs.
+///
+/// # Errors
+/// If a control run fails, or the checkpoint is for another test.
+pub fn test(
+    options: &TestOptions,
+    listener: &mut impl ProgressListener<TestProgress>,
+) -> Result<TestResult, TestError> {
+    let (began, pool) = (
+        Instant::now(),
+        Pool::new(options.threads, ResultOrder::OfJobs),
+    );
+    let controls = pool.map(
+        0..options.programs.len(),
+        |index| Ok(options.control(index)),
+    )?;
+    let (programs, kinds): (Vec<_>, Vec<_>) = controls.into_iter().collect::<Result<_, _>>()?;
+    let mut placements = Vec::new();
+    for (program, kinds) in kinds.iter().enumerate() {
+        placements.extend(
+            options
+                .failovers
+                .iter()
+                .flat_map(|failover| Placement::all(program, *failover, kinds)),
+        );
+    }
+    placements.compact_sort_by_key(|placement| placement.round);
+
+    let state = options.empty_state(programs, Seeds(0..placements.len() as u64))?;
+    let checkpoint = Checkpointer::open(options.resume.as_deref(), state)?;
+    let remaining = checkpoint
+        .state
+        .own
+        .0
+        .clone()
+        .skip(checkpoint.state.trials.len());
+    let jobs = remaining
+        .map(|index| &placements[index as usize])
+        .take_while(|placement| {
+            placement.round == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
+        });
+    let mut collector = TrialCollector {
+        checkpoint,
+        listener,
+    };
+    let ran = pool.run(
+        jobs,
+        || (),
+        |(), placement, _| trial::run(options, placement).into(),
+        &mut collector,
+    );
+    collector.checkpoint.save(collector.listener);
+    Ok((
+        collector.checkpoint.state.report(),
+        ran.and(collector.checkpoint.finish()),
+    ))
+}
