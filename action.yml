@@ -12,7 +12,7 @@ branding:
 
 inputs:
   command:
-    description: "check (regression seeds and expectations), sweep (one scenario over many seeds) or audit (a build of the server)"
+    description: "test (a program in many failovers), check (regression seeds and expectations), sweep (one scenario over many seeds) or audit (a build of the server)"
     default: check
   scenarios:
     description: "check: the folder with the scenarios and regressions.json"
@@ -21,7 +21,7 @@ inputs:
     description: "check: seeds that each expectation is tried with; empty for Rebound's own choice"
     default: ""
   scenario:
-    description: "sweep: the scenario's file; audit: a scenario to search instead of all setups"
+    description: "sweep: the scenario's file; audit: a scenario to search instead of all setups; test: a drill"
     default: ""
   seeds:
     description: "sweep, audit: the seeds A..B, from A up to but not including B"
@@ -33,10 +33,13 @@ inputs:
     description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
     default: ""
   program:
-    description: "check, sweep: a command to run in virtual time in place of the scenario's clients"
+    description: "test, check, sweep: a command to run in virtual time in place of the scenario's clients"
     default: ""
   programs:
-    description: "check, sweep: GROUP=COMMAND for each client group that a program replaces, one per line"
+    description: "check, sweep: GROUP=COMMAND for each client group that a program replaces, one per line; test: NAME=COMMAND"
+    default: ""
+  mode:
+    description: "test: standalone, dns, sentinel or cluster"
     default: ""
   fail-on:
     description: "check, sweep: the owners whose findings fail the step, such as client or client,servers; empty for all"
@@ -51,7 +54,7 @@ inputs:
     description: "audit: the patch as a unified diff, to report which of its lines were reached"
     default: ""
   max-time:
-    description: "sweep, audit: stop after so much time, such as 10m; empty for no limit, or 10m in an audit without seeds"
+    description: "test, sweep, audit: stop after so much time, such as 10m; empty for no limit, or 1m in a test and 10m in an audit without seeds"
     default: ""
   jobs:
     description: "Threads; empty for as many as the machine has"
@@ -104,6 +107,7 @@ runs:
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
+        MODE: ${{ inputs.mode }}
         FAIL_ON: ${{ inputs.fail-on }}
         SCENARIOS: ${{ inputs.scenarios }}
         SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
@@ -138,6 +142,9 @@ runs:
         if [ "$COMMAND" != check ] && [ "$COMMAND" != sweep ] && [ -n "$FAIL_ON" ]; then
             refuse "The input fail-on is for check and sweep: remove it."
         fi
+        if [ "$COMMAND" != test ] && [ -n "$MODE" ]; then
+            refuse "The input mode is for a test: expected command: test."
+        fi
         if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF" ]; then
             refuse "The inputs baseline and diff are for an audit: expected command: audit."
         fi
@@ -160,13 +167,21 @@ runs:
                 refuse "The input server is missing: an audit is of a build, such as src/valkey-server."
             fi
             if [ -n "$PROGRAM$PROGRAMS" ]; then
-                refuse "The inputs program and programs are for check and sweep: an audit has its own clients."
+                refuse "The inputs program and programs are for test, check and sweep: an audit has its own clients."
             fi
             if [ -n "$BEHAVIOUR" ]; then
                 refuse "The input behaviour is for a sweep: an audit runs the build in server."
             fi
             ;;
-        *) refuse "The input command is not check, sweep or audit." ;;
+        test)
+            if [ -z "$PROGRAM$PROGRAMS" ]; then
+                refuse "The input program is missing: a test is of a command, such as python3 worker.py."
+            fi
+            if [ -n "$SEEDS" ]; then
+                refuse "The input seeds is for a sweep or an audit: a test takes max-time."
+            fi
+            ;;
+        *) refuse "The input command is not test, check, sweep or audit." ;;
         esac
         if [ "$COMMAND" = check ]; then
             unused behaviour "$BEHAVIOUR" ""
@@ -233,6 +248,7 @@ runs:
         DIFF: ${{ inputs.diff }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
+        MODE: ${{ inputs.mode }}
         FAIL_ON: ${{ inputs.fail-on }}
         OPTIONS: ${{ inputs.options }}
         JOBS: ${{ inputs.jobs }}
@@ -275,6 +291,15 @@ runs:
         switch "$SUMMARY" "--summary=$GITHUB_STEP_SUMMARY"
         switch "$ANNOTATIONS" --annotations
         case $COMMAND in
+        test)
+            option --mode "$MODE"
+            option --server "$SERVER"
+            option --behaviour "$BEHAVIOUR"
+            option --max-time "$MAX_TIME"
+            option --program "${PROGRAM:+app=$PROGRAM}"
+            each_line --program= "$PROGRAMS"
+            if [ -n "$SCENARIO" ]; then arguments+=(-- "$SCENARIO"); fi
+            ;;
         check)
             option --scenarios "$SCENARIOS"
             option --fail-on "$FAIL_ON"

@@ -13,7 +13,7 @@ use crate::arguments::{ProgramArguments, is_input_file};
 use crate::commands::{
     audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, explore,
     init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink,
-    sweep, tui,
+    sweep, test, tui,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
@@ -49,6 +49,8 @@ pub struct Cli {
 /// A subcommand with its arguments.
 #[derive(Subcommand)]
 pub enum CliCommand {
+    /// Find out which failovers your application or client library survives
+    Test(test::Arguments),
     /// Find out whether a build of the server breaks failover
     Audit(audit::Arguments),
     /// Write a scenario from your configuration files and a drill
@@ -59,7 +61,7 @@ pub enum CliCommand {
     Sweep(sweep::Arguments),
     /// Compare versions, settings or scenarios, or suggest changes
     Compare(compare::Arguments),
-    /// Combine the shards of a sweep, comparison or audit
+    /// Combine the shards of a sweep, test, comparison or audit
     Merge(merge::Arguments),
     /// Print a run event by event
     Replay(replay::Arguments),

@@ -15,7 +15,7 @@ const TASKS: [(&str, &str); 4] = [
     ),
     (
         "Test your application in many failovers",
-        "sweep sentinel-classic-crash --seeds 0..100 --server valkey-server -- ./my-app",
+        "test --mode sentinel -- ./my-app",
     ),
     (
         "Rehearse a failover of your deployment",
@@ -26,7 +26,15 @@ const TASKS: [(&str, &str); 4] = [
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Main commands",
-        &["run", "sweep", "audit", "init", "compare", "scenarios"],
+        &[
+            "run",
+            "sweep",
+            "test",
+            "audit",
+            "init",
+            "compare",
+            "scenarios",
+        ],
     ),
     (
         "Investigate a finding",
@@ -48,6 +56,9 @@ const EXAMPLES: &[&str] = &[
     "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
     "init compose.yml --drill all",
     "init --mode cluster > starter.json",
+    "test --mode sentinel -- python3 worker.py",
+    "test drill.json --max-outage 10s --junit rebound.xml -- pytest",
+    "test --mode cluster --program old=./client-1.0 --program new=./client-1.1",
     "run handover-slow",
     "run my-scenario.json --behaviour 9.1 --seed 7",
     "run clean-failover --set repl-timeout=10 --set command_timeout=500ms",
@@ -93,11 +104,19 @@ fn option_applies_to(option: &str, command: &str) -> bool {
         "quiet" => !is_a_listing && command != "tui",
         "verbose" => matches!(
             command,
-            "init" | "run" | "sweep" | "compare" | "merge" | "serve" | "audit"
+            "init" | "run" | "sweep" | "compare" | "merge" | "serve" | "audit" | "test"
         ),
         "git_bisect" => matches!(
             command,
-            "run" | "sweep" | "check" | "explore" | "conform" | "serve" | "check-history" | "audit"
+            "run"
+                | "sweep"
+                | "check"
+                | "explore"
+                | "conform"
+                | "serve"
+                | "check-history"
+                | "audit"
+                | "test"
         ),
         "color" => !prints_a_file && !matches!(command, "init" | "report" | "shrink" | "cause"),
         _ => true,

@@ -55,6 +55,7 @@ fn main() -> ExitCode {
 
 fn dispatch(command: CliCommand, out: &mut Output) -> Result<Exit, Failure> {
     match command {
+        CliCommand::Test(arguments) => commands::test::run(&arguments, out),
         CliCommand::Audit(arguments) => commands::audit::run(&arguments, out),
         CliCommand::Init(arguments) => commands::init::run(&arguments, out),
         CliCommand::Run(arguments) => commands::run::run(&arguments, out),

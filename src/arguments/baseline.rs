@@ -113,7 +113,8 @@ pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfR
         ReportDocument::SideBySide(_)
         | ReportDocument::Compare(_)
         | ReportDocument::Check(_)
-        | ReportDocument::Audit(_) => Err(Failure::usage(format!(
+        | ReportDocument::Audit(_)
+        | ReportDocument::Test(_) => Err(Failure::usage(format!(
             "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",
             path.display(),
             document.kind().name()

@@ -85,6 +85,7 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
                 ReportDocument::Sweep(Box::new(sweep.report), sweep.owners)
             }
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
+            ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
             ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
             _ => return Err(unsupported()),
         })
@@ -243,6 +244,7 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
             ReportDocument::Sweep(Box::new(report), whole.owners)
         }
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
+        ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
     })

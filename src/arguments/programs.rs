@@ -110,6 +110,35 @@ impl ProgramArguments {
         }
     }
 
+    /// Returns each program's name, and `plan` with that program in place of all clients.
+    ///
+    /// # Errors
+    /// If a program does not exist, or two have one name.
+    pub fn each_alone(&self, plan: &Arc<Plan>) -> Result<Vec<(String, Arc<Plan>)>, Failure> {
+        let trailing = shell_words::join(&self.trailing);
+        let mut all: Vec<_> = self
+            .programs
+            .iter()
+            .map(|text| split_target(text))
+            .try_collect()?;
+        all.extend((!trailing.is_empty()).then_some(("app", &*trailing)));
+        if let Some(name) = all.iter().map(|(name, _)| name).duplicates().next() {
+            return Err(Failure::usage(format!(
+                "two programs are called {}: expected a name for each",
+                quoted(name)
+            )));
+        }
+        let attach = |(name, command): (&str, &str)| {
+            let alone = ProgramArguments {
+                programs: vec![format!("{ALL_CLIENTS}={command}")],
+                trailing: Vec::new(),
+                ..self.clone()
+            };
+            Ok((name.to_owned(), alone.apply(Arc::clone(plan))?))
+        };
+        all.into_iter().map(attach).collect()
+    }
+
     fn resolve(&self) -> Result<ProgramSet, Failure> {
         let variables = ProgramVariables::parse(&self.variables, &self.plain_variables)?;
         let trailing = shell_words::join(&self.trailing);

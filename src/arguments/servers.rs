@@ -235,6 +235,22 @@ impl ModelOrServerArguments {
         }
     }
 
+    /// Like [`find`](Self::find), but defaults to the `valkey-server` in `PATH`, if there is one.
+    pub fn find_or_installed(&self) -> Result<Option<&'static Behaviour>, Failure> {
+        const SERVER: &str = "valkey-server";
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        match self.find()? {
+            None if std::env::split_paths(&path).any(|folder| folder.join(SERVER).is_file()) => {
+                RealServerArguments {
+                    servers: vec![SERVER.into()],
+                    ..RealServerArguments::default()
+                }
+                .together()
+            }
+            selected => Ok(selected),
+        }
+    }
+
     /// Loads `scenario` with the overrides, and the behaviour to run it under.
     ///
     /// # Errors

@@ -23,4 +23,5 @@ pub mod schema;
 pub mod serve;
 pub mod shrink;
 pub mod sweep;
+pub mod test;
 pub mod tui;

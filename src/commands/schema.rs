@@ -4,6 +4,7 @@ use clap::{Args, ValueEnum};
 use rebound_batch::audit::AuditReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
+use rebound_batch::suite::TestReport;
 use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
@@ -85,6 +86,8 @@ enum SchemaName {
     Init,
     /// The output of `audit --format json`
     Audit,
+    /// The output of `test --format json`
+    Test,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -113,6 +116,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),
         SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
         SchemaName::Session => out.json(&schema_for!(ClientRecordingFile)),
+        SchemaName::Test => out.json(&schema_for!(TestReport)),
         SchemaName::Audit => out.json(&schema_for!(AuditReport)),
         SchemaName::Init => out.json(&schema_for!(InitReport)),
     }?;

@@ -9,6 +9,7 @@ use rebound_batch::check::{
     CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
 };
 use rebound_batch::compare::{CompareProgress, CompareResult};
+use rebound_batch::suite::{self, TestError, TestOptions, TestProgress, TestResult};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
@@ -78,6 +79,32 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
     let bar = out.progress(length, "{bar:24} {percent}%  {wide_msg}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
     Ok(rebound_batch::audit::audit(options, &mut observer)?)
+}
+
+/// Tests programs. The first Ctrl-C returns the results so far.
+pub fn test(options: &TestOptions, out: &Output) -> Result<Result<TestResult, TestError>, Failure> {
+    interrupts::enable_graceful_stop()?;
+    let lines = MinutelyLines::new(out);
+    let show = |bar: &ProgressBar, progress: &TestProgress| {
+        bar.set_length(progress.total);
+        bar.set_message(format!("{} failed", progress.failed));
+        lines.update(
+            bar.elapsed(),
+            &format!(
+                "{} of {} placements, {} failed",
+                progress.done, progress.total, progress.failed
+            ),
+        );
+        (0, progress.done)
+    };
+    let bar = out.progress(
+        0,
+        "{bar:24} {human_pos}/{human_len} placements  {msg}  {elapsed}",
+    );
+    Ok(suite::test(
+        options,
+        &mut ProgressBarUpdater::new(bar, &show),
+    ))
 }
 
 /// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.

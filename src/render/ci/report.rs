@@ -4,6 +4,7 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rebound_batch::baseline::FindingBaselineStatus;
+use rebound_batch::suite::SuiteFailover;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
 use strum::{IntoStaticStr, VariantArray};
@@ -24,6 +25,8 @@ pub struct CiReport {
     pub series: String,
     /// The overall result, on one line.
     pub heading: String,
+    /// A header and rows of plain text, with which the summary begins. It may be empty.
+    pub table: Vec<Vec<String>>,
     /// Labelled overall figures.
     pub figures: Vec<(&'static str, String)>,
     /// The cases, in the command's order.
@@ -49,6 +52,7 @@ impl CiReport {
             command,
             series: command.to_owned(),
             heading: "stopped".to_owned(),
+            table: Vec::new(),
             figures: Vec::new(),
             cases: Vec::new(),
             page: None,
@@ -147,6 +151,8 @@ pub enum CiAssertionKind {
     Check(CheckId),
     /// A figure of an audited build is no worse than that of its baseline.
     Baseline,
+    /// A program survives a failover.
+    Survives(SuiteFailover),
     /// The overall verdict of a sweep, session or audit is clean.
     Verdict,
     /// A scenario file or a regression entry is valid.
@@ -254,6 +260,7 @@ impl CiCase {
                 CiCaseStatus::Drifted,
                 CiAssertionKind::Regression(_) | CiAssertionKind::Expectation,
             ) => Some(CiRule::Drift),
+            (_, CiAssertionKind::Survives(_)) => Some(CiRule::Expectation),
             (CiCaseStatus::Failed, CiAssertionKind::Regression(_)) => Some(CiRule::Regression),
             (CiCaseStatus::Failed, CiAssertionKind::Expectation) => Some(CiRule::Expectation),
         }
@@ -267,6 +274,7 @@ impl CiCase {
             CiAssertionKind::Expectation => "expectation".to_owned(),
             CiAssertionKind::Check(check) => check.name().to_owned(),
             CiAssertionKind::Baseline => "no worse than the baseline".to_owned(),
+            CiAssertionKind::Survives(failover) => format!("survives {}", failover.name()),
             CiAssertionKind::Verdict => "verdict".to_owned(),
             CiAssertionKind::File => "can be read".to_owned(),
             CiAssertionKind::Command => "runs to its end".to_owned(),

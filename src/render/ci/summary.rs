@@ -11,6 +11,13 @@ const MAX_BYTES: usize = 1_000_000;
 
 pub fn render(ci_report: &CiReport) -> String {
     let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
+    let escaped = |row: &Vec<String>| Vec::from_iter(row.iter().map(|cell| escape(cell)));
+    if let [head, rows @ ..] = &Vec::from_iter(ci_report.table.iter().map(escaped))[..] {
+        text += &format!(
+            "\n{}",
+            table(&Vec::from_iter(head.iter().map(String::as_str)), rows)
+        );
+    }
     text.push_str(&render_problems(ci_report));
     if !ci_report.figures.is_empty() {
         let rows: Vec<_> = (ci_report.figures.iter())

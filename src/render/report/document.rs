@@ -2,6 +2,7 @@
 
 use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::CompareReport;
+use rebound_batch::suite::TestReport;
 use rebound_sim::results::{MODEL, OwnerTally, RunReport, ScenarioTestReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
@@ -17,6 +18,7 @@ pub enum ReportDocument {
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),
+    Test(Box<TestReport>),
 }
 
 impl ReportDocument {
@@ -36,6 +38,7 @@ impl ReportDocument {
             ReportDocument::Sweep(report, _) => &report.model,
             ReportDocument::Compare(report) => &report.model,
             ReportDocument::Check(report) => &report.model,
+            ReportDocument::Test(report) => &report.model,
             ReportDocument::Audit(report) => &report.model,
         }
     }
@@ -46,6 +49,7 @@ impl ReportDocument {
             ReportDocument::Sweep(..) => ReportPageKind::Sweep,
             ReportDocument::Compare(_) => ReportPageKind::Compare,
             ReportDocument::Check(_) => ReportPageKind::Check,
+            ReportDocument::Test(_) => ReportPageKind::Test,
             ReportDocument::Audit(_) => ReportPageKind::Audit,
         }
     }
@@ -60,6 +64,7 @@ pub enum ReportPageKind {
     Compare,
     Check,
     Audit,
+    Test,
 }
 
 impl ReportPageKind {
@@ -75,6 +80,7 @@ impl ReportPageKind {
             ReportPageKind::Sweep => SweepReport::SCHEMA,
             ReportPageKind::Compare => CompareReport::SCHEMA,
             ReportPageKind::Check => ScenarioTestReport::SCHEMA,
+            ReportPageKind::Test => TestReport::SCHEMA,
             ReportPageKind::Audit => AuditReport::SCHEMA,
         }
     }

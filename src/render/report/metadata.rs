@@ -70,6 +70,13 @@ impl ReportIndexColumns {
             },
             ReportDocument::Compare(report) => of_comparison(kind, report),
             ReportDocument::Check(report) => of_check(kind, report),
+            ReportDocument::Test(report) => ReportIndexColumns {
+                kind,
+                verdict: Some(report.verdict),
+                result: report.verdict.name().to_owned(),
+                seeds: report.seed.clone(),
+                behaviours: vec![report.behaviour.clone()],
+            },
             ReportDocument::Audit(report) => {
                 let (verdict, result) = audit::verdict(report);
                 let builds = [&report.server].into_iter().chain(&report.baseline);

@@ -12,6 +12,7 @@ mod document;
 pub mod index;
 pub mod metadata;
 pub mod run;
+mod suite;
 mod sweep;
 
 use rebound_batch::baseline::FindingWithStatus;
@@ -46,6 +47,7 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
         ReportDocument::Sweep(report, owners) => sweep::page(report, owners, followed),
         ReportDocument::Compare(report) => compare::page(report),
+        ReportDocument::Test(report) => suite::page(report),
         ReportDocument::Audit(report) => audit::page(report),
         ReportDocument::Check(report) => check::page(report),
     };

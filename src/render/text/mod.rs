@@ -7,6 +7,7 @@ pub mod executions;
 pub mod format;
 pub mod latency;
 pub mod programs;
+pub mod suite;
 pub mod summary;
 pub mod table;
 pub mod width;

@@ -1,0 +1,219 @@
+//! `rebound test`: finds out which failovers a program survives.
+
+mod output;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::Args;
+use itertools::Itertools;
+use rebound_batch::suite::{
+    DeploymentMode, HarmLimits, SuiteFailover, TestDeployment, TestError, TestOptions,
+};
+use rebound_batch::{Shard, files};
+use rebound_engine::Duration;
+use rebound_sim::results::{Cause, CheckId};
+use rebound_sim::scenario::escape;
+
+use crate::arguments::ci::CiArguments;
+use crate::arguments::{
+    JobsArgument, ModelOrServerArguments, ProgramArguments, check_runnable, load_plan, one_of,
+    parse_shard, parse_wall_time,
+};
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, print_multiline};
+use crate::progress;
+use crate::render::ci::CiReport;
+use crate::render::text::{executions, programs};
+pub use output::print;
+
+/// The wall time after which no further placement starts, unless the test is a shard.
+const DEFAULT_TIME: std::time::Duration = std::time::Duration::from_secs(60);
+
+const LIMITS: &str = "Limits that fail the test, whoever caused the harm";
+
+/// Arguments of `rebound test`.
+#[derive(Args)]
+#[command(
+    mut_arg("programs", |option| option.value_name("NAME=COMMAND").help("Test this command too, and show the results side by side")),
+    mut_arg(ProgramArguments::TRAILING, |option| option.help("The program to test, which runs in virtual time")),
+    mut_arg("servers", |option| option.help("The server binary [default: valkey-server from PATH, or else the model]"))
+)]
+pub struct Arguments {
+    /// A drill from `rebound init`, or another scenario, whose deployment replaces the built-in one
+    #[arg(conflicts_with = "mode")]
+    drill: Option<PathBuf>,
+    /// The way in which the program finds the primary; standalone is a pair that sends REDIRECT
+    #[arg(long, default_value = "dns", value_parser = one_of(DeploymentMode::ALL, |mode| mode.name().into()))]
+    mode: DeploymentMode,
+    /// Run only these failovers [default: all that the deployment can have, except split-brain]
+    #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(SuiteFailover::ALL, |failover| failover.name().into()))]
+    failover: Vec<SuiteFailover>,
+    /// Start no further placement after this much wall time; each failover runs at least once
+    /// [default: 1m, or no limit with --shard]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
+    max_time: Option<std::time::Duration>,
+    /// The virtual time in which the program sends each kind of request, or completes its tests
+    #[arg(long, default_value = "10s", value_parser = Duration::parse)]
+    duration: Duration,
+    /// The seed of every run
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    seed: u64,
+    /// Save the scenarios of failures in this folder [default: rebound-test]
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
+    /// Keep a checkpoint in this file, and continue from it if it exists
+    #[arg(long, value_name = "FILE")]
+    resume: Option<PathBuf>,
+    /// Run only the Kth of N parts of the placements; auto/N takes K from a job array
+    #[arg(long, value_name = "K/N", value_parser = parse_shard)]
+    shard: Option<Shard>,
+    /// The longest acceptable outage
+    #[arg(long, value_name = "DURATION", value_parser = Duration::parse, help_heading = LIMITS)]
+    max_outage: Option<Duration>,
+    /// The most failed calls in one run, as the program reports them in REBOUND_CALLS
+    #[arg(long, value_name = "N", help_heading = LIMITS)]
+    max_failed_calls: Option<u64>,
+    /// The most lost writes in one run
+    #[arg(long, value_name = "N", help_heading = LIMITS)]
+    max_lost_writes: Option<u64>,
+    #[command(flatten)]
+    jobs: JobsArgument,
+    #[command(flatten)]
+    behaviour: ModelOrServerArguments,
+    #[command(flatten)]
+    formats: CiArguments,
+    #[command(flatten)]
+    programs: ProgramArguments,
+}
+
+/// Runs the test. The CI formats are written even if that fails.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    arguments
+        .formats
+        .probe_with(arguments.resume.as_deref().map(|path| ("--resume", path)))?;
+    let mut ci_report = CiReport::new(
+        "rebound test",
+        arguments.drill.clone().unwrap_or(".".into()),
+    );
+    let outcome = test_options(arguments).and_then(|options| {
+        let (report, ended) =
+            progress::test(&options, out)?.map_err(|error| advise(error, &options))?;
+        let exit = print(report, &mut ci_report, out)?;
+        Ok(ended.map(|()| exit)?)
+    });
+    arguments.formats.finish(ci_report, outcome, out)
+}
+
+fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
+    if !arguments.programs.is_given() {
+        return Err(Failure::usage(
+            "there is no program to test: put its command after --, as in `rebound test --mode sentinel -- python3 worker.py`",
+        ));
+    }
+    if !(Duration::secs(5)..=Duration::secs(1200)).contains(&arguments.duration) {
+        return Err(Failure::usage("--duration: expected 5s to 20m"));
+    }
+    let overrides = &arguments.behaviour.overrides;
+    let plan = match &arguments.drill {
+        Some(path) => load_plan(path, overrides)?,
+        None => Arc::new(overrides.apply(&arguments.mode.plan())?),
+    };
+    let plan = Arc::new(plan.with_steps(|_| false));
+    let behaviour = arguments
+        .behaviour
+        .find_or_installed()?
+        .unwrap_or(plan.behaviour);
+    check_runnable(&plan, behaviour)?;
+    let programs = arguments.programs.each_alone(&plan)?;
+    let deployment = TestDeployment {
+        plan,
+        behaviour,
+        duration: arguments.duration,
+    };
+    let mut failovers = Vec::from_iter(
+        SuiteFailover::ALL
+            .into_iter()
+            .filter(|failover| deployment.supports(*failover)),
+    );
+    if let Some(missing) = arguments
+        .failover
+        .iter()
+        .find(|wanted| !failovers.contains(wanted))
+    {
+        return Err(Failure::usage(format!(
+            "--failover: this {} deployment cannot have {}: expected {}",
+            deployment.mode().name(),
+            missing.name(),
+            failovers.iter().map(|failover| failover.name()).join(", ")
+        )));
+    }
+    failovers.retain(|failover| match &arguments.failover[..] {
+        // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
+        [] => *failover != SuiteFailover::SplitBrain,
+        wanted => wanted.contains(failover),
+    });
+    arguments
+        .keep
+        .as_deref()
+        .map(files::prepare_folder)
+        .transpose()?;
+    Ok(TestOptions {
+        deployment,
+        programs,
+        failovers,
+        limits: HarmLimits {
+            outage: arguments.max_outage,
+            failed_calls: arguments.max_failed_calls,
+            lost_writes: arguments.max_lost_writes,
+        },
+        seed: arguments.seed,
+        folder: arguments.keep.clone().unwrap_or("rebound-test".into()),
+        threads: arguments.jobs.threads(),
+        max_time: arguments
+            .max_time
+            .or(arguments.shard.is_none().then_some(DEFAULT_TIME)),
+        shard: arguments.shard,
+        resume: arguments.resume.clone(),
+    })
+}
+
+/// Prints what a failed control run shows, and returns the failure with its remedy.
+fn advise(error: TestError, options: &TestOptions) -> Failure {
+    let message = error.to_string();
+    let (name, finding, program) = match error {
+        TestError::Job(error) => return error.into(),
+        TestError::NoCalls(_) => return Failure::usage(message),
+        TestError::Control {
+            name,
+            finding,
+            program,
+        } => (escape(&name), finding, [*program]),
+    };
+    let endings = program[0].executions.iter().flat_map(|execution| {
+        [
+            executions::output_tail(&name, execution, false),
+            executions::failed_children(&name, execution, false),
+        ]
+    });
+    for text in endings
+        .chain(programs::warnings(&program))
+        .filter(|text| !text.is_empty())
+    {
+        print_multiline(text.trim());
+    }
+    let instructions = options.deployment.mode().instructions();
+    if finding.cause == Cause::NoCommands.name() {
+        Failure::new(
+            Exit::NothingRan,
+            format!("{name} sent no request in its control run without faults. {instructions}"),
+        )
+    } else if finding.check == CheckId::NotSimulated {
+        Failure::new(Exit::Inconclusive, message)
+    } else {
+        Failure::usage(format!(
+            "{message} {instructions} If it needs more than {}, raise --duration.",
+            options.deployment.duration
+        ))
+    }
+}

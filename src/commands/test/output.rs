@@ -1,0 +1,75 @@
+//! The output of a finished test, shared by `test` and `merge`.
+
+use std::path::Path;
+
+use rebound_batch::files;
+use rebound_batch::suite::TestReport;
+use rebound_sim::results::Verdict;
+
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
+use crate::render::report::{ReportDocument, page};
+use crate::render::text::suite;
+
+/// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
+pub fn print(
+    report: TestReport,
+    ci_report: &mut CiReport,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    add_cases(ci_report, &report);
+    out.report(&report, |out| suite::text(out, &report))?;
+    for finding in report
+        .results()
+        .flat_map(|(_, result)| result.failures.iter().chain(&result.doubts))
+    {
+        let file = Path::new(&finding.file);
+        // The name has a hash of the contents, and a checkpoint must not replace any file.
+        if !file.exists() {
+            file.parent().map(files::prepare_folder).transpose()?;
+            files::write_json(file, &finding.scenario)?;
+        }
+    }
+    let exit = report.verdict.into();
+    let document = ReportDocument::Test(Box::new(report));
+    ci_report.page = Some(Box::new(move || page(&document, &[])));
+    Ok(exit)
+}
+
+fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
+    ci_report.series = format!("rebound test {}", report.mode.name());
+    ci_report.heading = format!(
+        "{}: {}",
+        suite::title(report),
+        suite::verdict_word(report.verdict)
+    );
+    ci_report.table = suite::table(report);
+    ci_report.figures = vec![("coverage", suite::notes(report).join(" "))];
+    for (program, result) in report.results() {
+        let finding = suite::findings(result).first();
+        let place = finding.map_or(ci_report.default_location.clone(), |finding| {
+            SourceLocation::of(&finding.file)
+        });
+        let mut case = CiCase::pending(
+            CiAssertionKind::Survives(result.failover),
+            place,
+            &report.behaviour,
+            format!("seed {}", report.seed),
+        );
+        case.scenario = format!("{} ({})", program.name, report.mode.name());
+        case.status = match (result.verdict, report.verdict) {
+            (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
+            (verdict, _) => verdict.into(),
+        };
+        case.found = suite::outcome(result);
+        for finding in suite::findings(result) {
+            case.details.extend([
+                ("why", suite::explanation(finding)),
+                ("replay", finding.replay.clone()),
+                ("keep", finding.keep.clone()),
+            ]);
+        }
+        ci_report.cases.push(case);
+    }
+}

@@ -1,0 +1,54 @@
+//! The HTML page of `rebound test`.
+
+use rebound_batch::suite::TestReport;
+
+use super::assets;
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
+use crate::render::text::suite;
+
+pub fn page(report: &TestReport) -> String {
+    let subtitle = markup!(
+        "{}: <span class=\"verdict {}\">{}</span>",
+        suite::title(report),
+        report.verdict.name(),
+        suite::verdict_word(report.verdict)
+    );
+    let rows = suite::table(report);
+    let mut table = rows[0]
+        .iter()
+        .map(String::as_str)
+        .fold(
+            Table::new("The worst figures of each failover"),
+            Table::text,
+        )
+        .wide();
+    for row in &rows[1..] {
+        table.row(row.iter().map(|cell| Cell::text(cell)).collect());
+    }
+    let failures = suite::failed_runs(report, usize::MAX)
+        .into_iter()
+        .map(|(heading, findings)| {
+            let mut facts = vec![("why", markup!("{}", suite::explanation(&findings[0])))];
+            facts.extend(
+                findings[1..]
+                    .iter()
+                    .map(|other| ("also", markup!("{}", other.why))),
+            );
+            facts.extend([
+                ("replay", command(&findings[0].replay)),
+                ("keep", command(&findings[0].keep)),
+            ]);
+            html::section(&heading, &html::facts(&facts))
+        });
+    let notes = markup!("<p>{}</p>\n", suite::notes(report).join(" "));
+    assets::page(
+        "Failover test",
+        [
+            html::heading("Failover test", &subtitle),
+            table.render(),
+            notes,
+            failures.collect::<Markup>(),
+        ],
+        None,
+    )
+}
