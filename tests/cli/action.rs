@@ -95,10 +95,16 @@ fn every_option_of_the_action_exists() {
     let action = yaml("action.yml");
     let script = text(step(&action, "run"), "run");
     let (_, after) = script.split_once("case $COMMAND in").expect("the commands");
+    let (test, after) = after.split_once("check)").expect("a check");
     let (check, others) = after.split_once("sweep)").expect("a sweep");
     let (sweep, audit) = others.split_once("audit)").expect("an audit");
     let (common, _) = script.split_once("case $COMMAND in").expect("the commands");
-    for (command, own) in [("check", check), ("sweep", sweep), ("audit", audit)] {
+    for (command, own) in [
+        ("test", test),
+        ("check", check),
+        ("sweep", sweep),
+        ("audit", audit),
+    ] {
         let help = lab.run(&[command, "--help"]).stdout;
         let known = names(&help, "--");
         let used: BTreeSet<_> = names(&format!("{common}{own}"), " --")
@@ -283,7 +289,7 @@ fn the_action_names_what_is_missing() {
             "The input seeds is missing",
         ),
         (&[("scenario", CLEAN)], "expected command: sweep"),
-        (&[("command", "run")], "not check, sweep or audit"),
+        (&[("command", "run")], "not test, check, sweep or audit"),
         (&[("command", "audit")], "The input server is missing"),
         (&[("baseline", "old")], "are for an audit"),
         (
@@ -395,7 +401,46 @@ fn the_action_runs_programs_with_their_options() {
         &[("command", "audit"), ("server", "x"), ("program", "true")],
     );
     assert!(
-        code == 2 && printed.contains("for check and sweep"),
+        code == 2 && printed.contains("for test, check and sweep"),
         "{printed}"
+    );
+}
+
+#[test]
+fn the_action_fails_only_for_the_given_owners() {
+    let lab = Lab::new();
+    for (owner, expected) in [("servers", 0), ("scenario", 1)] {
+        let (code, printed) = act(
+            &lab,
+            &[
+                ("command", "sweep"),
+                ("scenario", CANARY),
+                ("seeds", "0..1"),
+                ("fail-on", owner),
+            ],
+        );
+        assert_eq!(code, expected, "{printed}");
+    }
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn the_action_tests_a_program() {
+    let lab = Lab::empty();
+    let program =
+        "bash -c 'exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo GET k >&3; read <&3'";
+    let (code, printed) = act(
+        &lab,
+        &[
+            ("command", "test"),
+            ("mode", "standalone"),
+            ("program", program),
+            ("options", "--failover=lost-reply"),
+        ],
+    );
+    assert_eq!(code, 1, "{printed}");
+    assert!(
+        lab.read("step.md")
+            .contains("FAILED: program-failed, GET k")
     );
 }

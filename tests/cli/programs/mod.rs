@@ -9,6 +9,7 @@ pub mod network;
 pub mod observing;
 mod owners;
 pub mod secrets;
+mod suite;
 mod test_suites;
 
 use serde_json::{Value, json};

@@ -103,9 +103,27 @@ fn each_write_of_a_pipeline_is_lost_once_and_a_local_sync_confirms_none() {
 fn an_unread_entry_is_lost_only_without_a_pending_list() {
     for (option, is_lost) in [("NOACK", true), ("", false)] {
         let statements = format!(
-            "ask('XADD|s|*|f|v', 'XGROUP|CREATE|s|g|0'); db.send(['XREADGROUP GROUP g me {option} STREAMS s >'.split()]); db.socket.close(); time.sleep(3)"
+            "ask('XADD|s|*|f|v', 'XGROUP|CREATE|s|g|0'); time.sleep(1); db.send(['XREADGROUP GROUP g me {option} STREAMS s >'.split()]); time.sleep(0.5); db.socket.close(); time.sleep(2)"
         );
-        let (causes, _) = judge(json!({}), &statements);
+        let frozen =
+            json!({"timeline": [{"at": "1s", "do": {"pause": {"node": "a", "lasts": "1s"}}}]});
+        let (causes, _) = judge(frozen, &statements);
         assert_eq!(causes.contains("lost-pop"), is_lost, "{causes}");
     }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_replaced_password_is_explained_and_its_replacement_works() {
+    let statements = "ask('AUTH|s3cret-pass'); db.call('AUTH', os.environ['REBOUND_PASSWORD']); db.call('GET', 'k')";
+    let (causes, report) = judge(
+        json!({"nodes": [{"name": "a"}], "server_config": {"requirepass": "s3cret-pass"}}),
+        statements,
+    );
+    assert_eq!(causes, "");
+    assert!(
+        report["programs"][0]["warnings"]
+            .to_string()
+            .contains("REBOUND_PASSWORD")
+    );
 }
