@@ -12,6 +12,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -184,17 +185,17 @@ class Case:
         outage = longest_outage(events)
         return figures(run["hops"]["total"], run["errors"], connections, round(outage / 1e6))
 
+    def command(self) -> list[str]:
+        """The example's command, with its calls among its output."""
+        return ["env", "REBOUND_CALLS=/dev/stdout", *self.library.command.split()]
+
     def simulate_library(self, seed: int) -> dict:
         """The figures of one run of the library in virtual time."""
         kinds = "--kind=connection,message,log"
-        trace = self.rebound("replay", seed, "--all", kinds, "--", *self.library.command.split())
+        trace = self.rebound("replay", seed, "--all", kinds, "--", *self.command())
         events = [json.loads(line) for line in trace.stdout.splitlines()]
         events = [event for event in events if event["who"].split("/")[0] == "app"]
-        output = [event["words"] for event in events if event["kind"] == "log"]
-        results = [line for line in output if '"outage_ms"' in line]
-        if not results:
-            raise Failed(f"seed {seed} printed no result: {output[-3:]}")
-        seen = json.loads(results[0].removeprefix("prints: "))
+        seen = tally((event["at_ns"], event["words"].removeprefix("prints: ")) for event in events)
         redirects = count_matches("receives -(REDIRECT|MOVED|ASK) ", events)
         hops = redirects - seen["errors"].get("REDIRECT", 0)
         connections = count_matches(CONNECTS_TO_NODE, events)
@@ -214,11 +215,12 @@ class Case:
 
     def serve(self, seed: int, *options: str) -> dict:
         """The reports of the application and of `serve` on one run of the library."""
-        ended = self.rebound("serve", seed, *options, "--", *self.library.command.split())
-        line = re.search(r'^\{.*"outage_ms".*\}$', ended.stderr, re.MULTILINE)
-        if not line:
-            raise Failed(f"the example printed no result: {ended.stderr!r}")
-        return {"application": json.loads(line[0]), "serve": json.loads(ended.stdout)}
+        # The pipeline dates each line as it arrives.
+        dated = '"$@" | while read -r line; do echo "${EPOCHREALTIME/[.,]/}000 $line"; done'
+        ended = self.rebound("serve", seed, *options, "--", "bash", "-c", dated, "bash", *self.command())
+        lines = re.findall(r"^(\d+) (.*)", ended.stderr, re.MULTILINE)
+        seen = tally((int(at), text) for at, text in lines)
+        return {"application": seen, "serve": json.loads(ended.stdout)}
 
     def run_library(self, seed):
         """The figures, and what `serve` got wrong."""
@@ -229,6 +231,27 @@ class Case:
         hops = followed(seen, wire) if self.failover in CRASHES else wire["run"]["hops"]["total"]
         found = figures(hops, seen["errors"], connections, seen["outage_ms"])
         return found, list(mistakes_of_serve(seen, wire, self.failover))
+
+
+def tally(lines: Iterable[tuple[int, str]]) -> dict:
+    """Sums up the calls among an example's output, whose lines are dated in nanoseconds.
+
+    An outage lasts from the start of a call until one of the same kind is served.
+    """
+    served, errors, outage, waiting_since = 0, collections.Counter(), 0, {}
+    for at, call in ((at, json.loads(text)) for at, text in lines if re.match(r'\{.*"call"', text)):
+        if "kind" in call:
+            waiting_since.setdefault(kind := call["kind"], at)
+            continue
+        outage = max(outage, at - waiting_since[kind])
+        if "error" in call:
+            errors[call["error"]] += 1
+        else:
+            served += 1
+            del waiting_since[kind]
+    if not served:
+        raise Failed(f"the example reported no served call, and the errors {dict(errors)}")
+    return {"served": served, "errors": dict(errors), "outage_ms": round(outage / 1e6)}
 
 
 def figures(hops, errors, connections, outage):

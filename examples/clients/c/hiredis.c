@@ -1,5 +1,6 @@
 /* hiredis in a failover of `rebound serve`. It supports neither clusters nor Sentinel, and the
  * application must connect again by itself. */
+#include <err.h>
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,50 +33,40 @@ static double wait_after(double due) {
     return due;
 }
 
-static enum outcome issue(redisContext **connection, const char *command, int key) {
+static enum outcome issue(redisContext **connection, int writes, const char *key) {
     if (!*connection || (*connection)->err) {
         redisFree(*connection);
         *connection = redisConnect(setting("REBOUND_HOST"), atoi(setting("REBOUND_PORT")));
         if (!*connection || (*connection)->err) return UNREACHABLE;
         freeReplyObject(redisCommand(*connection, "CLIENT SETNAME hiredis"));
     }
-    redisReply *reply = redisCommand(*connection, command, key);
+    redisReply *reply = redisCommand(*connection, writes ? "SET %s %s" : "GET %s", key, key);
     if (!reply) return DISCONNECTED;
     enum outcome outcome = SERVED;
     if (reply->type == REDIS_REPLY_ERROR) outcome = strstr(reply->str, "READONLY") ? READONLY : OTHER;
+    else if (reply->type != REDIS_REPLY_NIL && (!reply->str || strcmp(reply->str, writes ? "OK" : key)))
+        errx(EXIT_FAILURE, "%s got the reply to another command", key);
     freeReplyObject(reply);
     return outcome;
 }
 
-static void print(const int counts[OUTCOMES], double outage) {
-    const char *separator = "";
-    printf("{\"served\": %d, \"errors\": {", counts[SERVED]);
-    for (int error = SERVED + 1; error < OUTCOMES; error++) {
-        if (!counts[error]) continue;
-        printf("%s\"%s\": %d", separator, CODES[error], counts[error]);
-        separator = ", ";
-    }
-    printf("}, \"outage_ms\": %.0f}\n", outage * 1000);
-}
-
 int main(void) {
-    const char *const commands[] = {"SET key:%d value", "GET key:%d"};
     const double end = now() + atof(setting("REBOUND_SECONDS"));
     double due = now();
     redisContext *connection = NULL;
-    int counts[OUTCOMES] = {0};
-    /* An outage lasts from the issue of a command until one of the same kind is served. */
-    double waiting_since[2] = {0}, outage = 0;
+    FILE *calls = fopen(getenv("REBOUND_CALLS") ? getenv("REBOUND_CALLS") : "/dev/null", "a");
+    if (!calls) err(EXIT_FAILURE, "REBOUND_CALLS");
+    setlinebuf(calls);
 
     for (int number = 0; now() < end; number++) {
-        double *since = &waiting_since[number % 2];
-        if (!*since) *since = now();
-        enum outcome outcome = issue(&connection, commands[number % 2], number / 2);
-        counts[outcome]++;
-        if (now() - *since > outage) outage = now() - *since;
-        if (outcome == SERVED) *since = 0;
+        const int writes = number % 2 == 0;
+        char key[32];
+        snprintf(key, sizeof key, "key:%d", number / 2);
+        fprintf(calls, "{\"call\": %d, \"kind\": \"%s\", \"key\": \"%s\"}\n", number, writes ? "write" : "read", key);
+        enum outcome outcome = issue(&connection, writes, key);
+        if (outcome == SERVED) fprintf(calls, "{\"call\": %d, \"ok\": true}\n", number);
+        else fprintf(calls, "{\"call\": %d, \"error\": \"%s\"}\n", number, CODES[outcome]);
         due = wait_after(due);
     }
     redisFree(connection);
-    print(counts, outage);
 }

@@ -1,14 +1,15 @@
 import com.google.gson.Gson;
-import java.util.LinkedHashMap;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
-/** The application of all Java examples: it issues commands, and prints what it saw. */
+/** The application of all Java examples: it issues commands, reports them and checks the replies. */
 final class Application {
     private static final long INTERVAL_NS = 10_000_000;
 
@@ -41,37 +42,33 @@ final class Application {
     }
 
     /** Calls set and get in turn until the time is up. No two commands are the same. */
-    static void run(Consumer<String> set, Consumer<String> get) throws InterruptedException {
+    static void run(UnaryOperator<String> set, UnaryOperator<String> get) throws IOException, InterruptedException {
+        String path = Objects.requireNonNullElse(System.getenv("REBOUND_CALLS"), "/dev/null");
+        var calls = new PrintStream(new FileOutputStream(path, true), true);
+        var json = new Gson();
         // The scenario's clock starts with the first connection, which a pool makes lazily.
-        get.accept("first");
-        int served = 1;
-        Map<String, Integer> errors = new TreeMap<>();
-        // An outage lasts from the issue of a command until one of the same kind is served.
-        long outage = 0;
-        Long[] waitingSince = new Long[2];
+        calls.println(json.toJson(Map.of("call", "first", "kind", "read")));
+        get.apply("first");
+        calls.println(json.toJson(Map.of("call", "first", "ok", true)));
         long due = System.nanoTime();
         long end = due + (long) (Double.parseDouble(setting("SECONDS")) * 1e9);
         for (int number = 0; System.nanoTime() < end; number++) {
-            int kind = number % 2;
-            long since = Objects.requireNonNullElse(waitingSince[kind], System.nanoTime());
+            boolean writes = number % 2 == 0;
+            String key = "key:" + number / 2;
+            calls.println(json.toJson(Map.of("call", number, "kind", writes ? "write" : "read", "key", key)));
             try {
-                (kind == 0 ? set : get).accept("key:" + number / 2);
-                served++;
-                waitingSince[kind] = null;
+                String reply = (writes ? set : get).apply(key);
+                if (reply != null && !reply.equals(writes ? "OK" : key)) {
+                    throw new AssertionError(key + " got the reply " + reply);
+                }
+                calls.println(json.toJson(Map.of("call", number, "ok", true)));
             } catch (RuntimeException error) {
-                errors.merge(codeOf(error), 1, Integer::sum);
-                waitingSince[kind] = since;
+                calls.println(json.toJson(Map.of("call", number, "error", codeOf(error))));
             }
             long now = System.nanoTime();
-            outage = Math.max(outage, now - since);
             // Short delays are made up for.
             due = (now - due < 10 * INTERVAL_NS ? due : now) + INTERVAL_NS;
             TimeUnit.NANOSECONDS.sleep(due - now);
         }
-        Map<String, Object> tally = new LinkedHashMap<>();
-        tally.put("served", served);
-        tally.put("errors", errors);
-        tally.put("outage_ms", outage / 1_000_000);
-        System.out.println(new Gson().toJson(tally));
     }
 }

@@ -28,9 +28,9 @@ public final class JedisExample {
         };
     }
 
-    public static void main(String[] arguments) throws InterruptedException {
+    public static void main(String[] arguments) throws Exception {
         try (UnifiedJedis client = connect()) {
-            Application.run(key -> client.set(key, "value"), client::get);
+            Application.run(key -> client.set(key, key), client::get);
         }
     }
 }

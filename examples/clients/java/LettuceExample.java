@@ -24,8 +24,8 @@ public final class LettuceExample {
         };
     }
 
-    public static void main(String[] arguments) throws InterruptedException {
+    public static void main(String[] arguments) throws Exception {
         var client = connect();
-        Application.run(key -> client.set(key, "value"), client::get);
+        Application.run(key -> client.set(key, key), client::get);
     }
 }

@@ -1,11 +1,17 @@
-// The application of all Node.js examples: it issues commands, and prints what it saw.
+// The application of all Node.js examples: it issues commands, reports them and checks the replies.
+import { openSync, writeSync } from "node:fs";
 import { env } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 
 export const mode = env.REBOUND_MODE;
 export const node = { host: env.REBOUND_HOST, port: Number(env.REBOUND_PORT) };
 export const service = env.REBOUND_SERVICE;
+// JSON has no functions, so `reconnectOnError` is given as the code of the error.
+export const settings = JSON.parse(env.SETTINGS ?? "{}", (name, value) =>
+  name === "reconnectOnError" ? (/** @type {Error} */ error) => error.message.includes(value) : value,
+);
 
+const CALLS = openSync(env.REBOUND_CALLS ?? "/dev/null", "a");
 const INTERVAL_MS = 10;
 
 // Rebound's code for an error whose class or message matches. The first match counts.
@@ -37,29 +43,25 @@ export function warn(error) {
 
 /** Issues SET and GET in turn until the time is up. No two commands are the same. */
 export async function run(client, connected) {
-  const tally = { served: 0, errors: {}, outage_ms: 0 };
-  // An outage lasts from the issue of a command until one of the same kind is served.
-  const waitingSince = {};
   const end = performance.now() + 1000 * Number(env.REBOUND_SECONDS);
   await connected;
   let due = performance.now();
   for (let number = 0; performance.now() < end; number++) {
     const key = `key:${Math.floor(number / 2)}`;
-    const [kind, ...words] = number % 2 ? ["get", key] : ["set", key, "value"];
-    const since = (waitingSince[kind] ??= performance.now());
+    const [kind, ...words] = number % 2 ? ["get", key] : ["set", key, key];
+    const note = (/** @type {object} */ line) => writeSync(CALLS, `${JSON.stringify({ call: number, ...line })}\n`);
+    note({ kind: kind === "set" ? "write" : "read", key });
+    let reply = null;
     try {
-      await client[kind](...words);
-      tally.served++;
-      delete waitingSince[kind];
+      reply = await client[kind](...words);
+      note({ ok: true });
     } catch (error) {
-      const code = codeOf(error);
-      tally.errors[code] = (tally.errors[code] ?? 0) + 1;
+      note({ error: codeOf(error) });
     }
+    if (reply !== null && reply !== (kind === "set" ? "OK" : key)) throw new Error(`${kind} ${key} returned ${reply}`);
     const now = performance.now();
-    tally.outage_ms = Math.max(tally.outage_ms, Math.round(now - since));
     // Short delays are made up for.
     due = (now - due < 10 * INTERVAL_MS ? due : now) + INTERVAL_MS;
     if (due > now) await sleep(due - now);
   }
-  console.log(JSON.stringify(tally));
 }

@@ -1,18 +1,21 @@
-"""The application of all Python examples: it issues commands, and prints what it saw."""
+"""The application of all Python examples: it issues commands, reports them and checks the replies."""
 
 import asyncio
-import collections
 import contextlib
 import itertools
 import json
 import os
+import sys
 import time
+from collections.abc import Iterator
 
 MODE = os.environ["REBOUND_MODE"]
 HOST = os.environ["REBOUND_HOST"]
 PORT = int(os.environ["REBOUND_PORT"])
 SERVICE = os.environ.get("REBOUND_SERVICE")
 INTERVAL = 0.01
+SETTINGS = json.loads(os.environ.get("SETTINGS", "{}"))
+CALLS = os.open(os.environ.get("REBOUND_CALLS", os.devnull), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 
 # Rebound's code for an error whose class or message contains these words. The first match counts.
 CODES = {
@@ -47,7 +50,7 @@ def commands(writes=True):
         if time.monotonic() >= end:
             return
         if writes and number % 2 == 0:
-            yield "set", f"key:{number // 2}", "value"
+            yield "set", f"key:{number // 2}", f"key:{number // 2}"
         elif number % 2 == 1:
             yield "get", f"key:{number // 2}"
 
@@ -61,45 +64,39 @@ def pauses():
         yield max(0, due - now)
 
 
-class Tally:
-    """An outage lasts from the issue of a command until one of the same kind is served."""
+def note(**line: object) -> None:
+    # Only one call is open at a time, so all can have the same ID.
+    os.write(CALLS, json.dumps({"call": 1, **line}).encode() + b"\n")
 
-    def __init__(self):
-        self.served = 0
-        self.errors = collections.Counter()
-        self.waiting_since = {}
-        self.outage = 0
 
-    @contextlib.contextmanager
-    def counting(self, kind):
-        since = self.waiting_since.setdefault(kind, time.monotonic())
-        try:
-            yield
-        except Exception as error:
-            self.errors[code_of(error)] += 1
-        else:
-            self.served += 1
-            del self.waiting_since[kind]
-        self.outage = max(self.outage, time.monotonic() - since)
+@contextlib.contextmanager
+def reported(kind: str, key: str) -> Iterator[None]:
+    note(kind="write" if kind == "set" else "read", key=key)
+    try:
+        yield
+    except Exception as error:
+        note(error=code_of(error))
+    else:
+        note(ok=True)
 
-    def __str__(self):
-        outage = round(self.outage * 1000)
-        return json.dumps({"served": self.served, "errors": self.errors, "outage_ms": outage})
+
+def check(kind: str, key: str, reply: object) -> None:
+    """Exits if a reply is another command's. Rebound judges whether a key may be missing."""
+    if reply not in ((True, "OK") if kind == "set" else (key.encode(), None)):
+        sys.exit(f"{kind} {key} returned {reply!r}")
 
 
 def run(client, writes=True):
-    tally, pause = Tally(), pauses()
+    pause = pauses()
     for kind, *arguments in commands(writes):
-        with tally.counting(kind):
-            getattr(client, kind)(*arguments)
+        with reported(kind, arguments[0]):
+            check(kind, arguments[0], getattr(client, kind)(*arguments))
         time.sleep(next(pause))
-    print(tally)
 
 
 async def run_async(client):
-    tally, pause = Tally(), pauses()
+    pause = pauses()
     for kind, *arguments in commands():
-        with tally.counting(kind):
-            await getattr(client, kind)(*arguments)
+        with reported(kind, arguments[0]):
+            check(kind, arguments[0], await getattr(client, kind)(*arguments))
         await asyncio.sleep(next(pause))
-    print(tally)

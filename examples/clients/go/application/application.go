@@ -1,7 +1,8 @@
-// Package application is shared by the Go examples: it issues commands, and prints what it saw.
+// Package application is shared by the Go examples: it issues commands, reports them and checks the replies.
 package application
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"log"
@@ -56,30 +57,37 @@ func Sentinels() []string {
 	return strings.Split(Setting("SENTINELS"), ",")
 }
 
-// Run calls set and get in turn until the time is up. No two commands are the same.
-func Run(set, get func(key string) error) {
+// Run calls set and get in turn until the time is up. No two commands are the same. Each key is
+// its own value, and get returns "" for a missing key.
+func Run(set, get func(key string) (string, error)) {
 	length, err := time.ParseDuration(Setting("SECONDS") + "s")
 	if err != nil {
 		log.Fatal(err)
 	}
-	served, errors := 0, map[string]int{}
-	// An outage lasts from the issue of a command until one of the same kind is served.
-	var outage time.Duration
-	var waitingSince [2]time.Time
-	commands := [2]func(string) error{set, get}
+	path := cmp.Or(os.Getenv("REBOUND_CALLS"), os.DevNull)
+	calls, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		log.Fatal(err)
+	}
+	note := func(line map[string]any) {
+		if err := json.NewEncoder(calls).Encode(line); err != nil {
+			log.Fatal(err)
+		}
+	}
 	due := time.Now()
 	for number, end := 0, due.Add(length); time.Now().Before(end); number++ {
-		since := &waitingSince[number%2]
-		if since.IsZero() {
-			*since = time.Now()
+		key := fmt.Sprintf("key:%d", number/2)
+		kind, command, expected := "write", set, "OK"
+		if number%2 == 1 {
+			kind, command, expected = "read", get, key
 		}
-		err := commands[number%2](fmt.Sprintf("key:%d", number/2))
-		outage = max(outage, time.Since(*since))
-		if err != nil {
-			errors[codeOf(err)]++
+		note(map[string]any{"call": number, "kind": kind, "key": key})
+		if reply, err := command(key); err != nil {
+			note(map[string]any{"call": number, "error": codeOf(err)})
+		} else if reply == expected || reply == "" {
+			note(map[string]any{"call": number, "ok": true})
 		} else {
-			served++
-			*since = time.Time{}
+			log.Fatalf("a %s of %s returned %q", kind, key, reply)
 		}
 		// Short delays are made up for.
 		if time.Since(due) >= 10*interval {
@@ -87,9 +95,5 @@ func Run(set, get func(key string) error) {
 		}
 		due = due.Add(interval)
 		time.Sleep(time.Until(due))
-	}
-	tally := map[string]any{"served": served, "errors": errors, "outage_ms": outage.Milliseconds()}
-	if err := json.NewEncoder(os.Stdout).Encode(tally); err != nil {
-		log.Fatal(err)
 	}
 }

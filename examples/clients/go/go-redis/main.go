@@ -35,12 +35,12 @@ func main() {
 	ctx, client := context.Background(), connect()
 	defer client.Close()
 	application.Run(
-		func(key string) error { return client.Set(ctx, key, "value", 0).Err() },
-		func(key string) error {
-			if err := client.Get(ctx, key).Err(); !errors.Is(err, redis.Nil) {
-				return err
+		func(key string) (string, error) { return client.Set(ctx, key, key, 0).Result() },
+		func(key string) (string, error) {
+			if value, err := client.Get(ctx, key).Result(); !errors.Is(err, redis.Nil) {
+				return value, err
 			}
-			return nil
+			return "", nil
 		},
 	)
 }

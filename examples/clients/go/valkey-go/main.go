@@ -29,14 +29,14 @@ func main() {
 		log.Fatal(err)
 	}
 	defer client.Close()
-	do := func(command valkey.Completed) error {
-		if err := client.Do(context.Background(), command).Error(); !valkey.IsValkeyNil(err) {
-			return err
+	do := func(command valkey.Completed) (string, error) {
+		if reply, err := client.Do(context.Background(), command).ToString(); !valkey.IsValkeyNil(err) {
+			return reply, err
 		}
-		return nil
+		return "", nil
 	}
 	application.Run(
-		func(key string) error { return do(client.B().Set().Key(key).Value("value").Build()) },
-		func(key string) error { return do(client.B().Get().Key(key).Build()) },
+		func(key string) (string, error) { return do(client.B().Set().Key(key).Value(key).Build()) },
+		func(key string) (string, error) { return do(client.B().Get().Key(key).Build()) },
 	)
 }

@@ -1,8 +1,11 @@
-//! The application that both Rust examples share: its commands and its statistics.
+//! The application that both Rust examples share: its commands and the report of its calls.
 
-use std::collections::BTreeMap;
+use std::env;
+use std::fs::File;
+use std::io::Write;
 use std::time::{Duration, Instant};
-use std::{env, fmt};
+
+use serde_json::{Value, json};
 
 const INTERVAL: Duration = Duration::from_millis(10);
 
@@ -41,34 +44,51 @@ pub fn pauses() -> impl FnMut() -> Duration {
     }
 }
 
-/// The application's statistics. An outage lasts from the issue of a command until one of the same
-/// kind is served.
-#[derive(Debug, Default)]
-pub struct Tally {
-    served: u32,
-    errors: BTreeMap<String, u32>,
-    waiting_since: [Option<Instant>; 2],
-    outage: Duration,
+/// Returns the seconds that the JSON object in `SETTINGS` has for a setting of the library.
+pub fn timeout(name: &str) -> Option<Duration> {
+    let settings: Value = env::var("SETTINGS")
+        .ok()?
+        .parse()
+        .expect("SETTINGS is JSON");
+    settings[name].as_f64().map(Duration::from_secs_f64)
 }
 
-impl Tally {
-    /// Counts a command that has just ended, with Rebound's code for its error if it failed.
-    pub fn count(&mut self, kind: Kind, issued: Instant, error: Option<&str>) {
-        let since = &mut self.waiting_since[kind as usize];
-        self.outage = self.outage.max(since.get_or_insert(issued).elapsed());
-        if let Some(code) = error {
-            *self.errors.entry(code.to_owned()).or_default() += 1;
-        } else {
-            self.served += 1;
-            *since = None;
-        }
+/// The file that `REBOUND_CALLS` names. Only one call is open at a time, so all have the same ID.
+pub struct Calls(File);
+
+impl Calls {
+    /// Opens the file. Without the variable, the lines are discarded.
+    pub fn open() -> Calls {
+        let path = env::var("REBOUND_CALLS").unwrap_or("/dev/null".to_owned());
+        Calls(
+            File::options()
+                .append(true)
+                .create(true)
+                .open(path)
+                .expect("REBOUND_CALLS can be opened"),
+        )
     }
-}
 
-impl fmt::Display for Tally {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let outage = self.outage.as_millis();
-        serde_json::json!({"served": self.served, "errors": self.errors, "outage_ms": outage})
-            .fmt(out)
+    fn write(&mut self, line: &Value) {
+        self.0
+            .write_all(format!("{line}\n").as_bytes())
+            .expect("REBOUND_CALLS is writable");
+    }
+
+    /// Reports the start of a call.
+    pub fn start(&mut self, kind: Kind, key: &str) {
+        let kind = ["write", "read"][kind as usize];
+        self.write(&json!({"call": 1, "kind": kind, "key": key}));
+    }
+
+    /// Reports its reply, or Rebound's code for its error. Panics if the reply is another command's.
+    pub fn end(&mut self, kind: Kind, key: &str, result: Result<&Option<String>, &str>) {
+        self.write(&result.map_or_else(
+            |code| json!({"call": 1, "error": code}),
+            |_| json!({"call": 1, "ok": true}),
+        ));
+        if let Ok(Some(reply)) = result {
+            assert_eq!(reply, ["OK", key][kind as usize], "{kind:?} {key}");
+        }
     }
 }

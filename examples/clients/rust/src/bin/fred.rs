@@ -1,8 +1,6 @@
 //! fred in a failover of `rebound serve`.
 
-use std::time::Instant;
-
-use client_examples::{Kind, Tally, commands, pauses, setting};
+use client_examples::{Calls, Kind, commands, pauses, setting, timeout};
 use fred::prelude::*;
 
 #[tokio::main(flavor = "current_thread")]
@@ -12,24 +10,32 @@ async fn main() -> Result<(), Error> {
         ..Config::default()
     };
     let client = Builder::from_config(config)
-        .with_connection_config(|connection| connection.auto_client_setname = true)
+        .with_connection_config(|connection| {
+            connection.auto_client_setname = true;
+            connection.unresponsive.max_timeout = timeout("unresponsive.max_timeout");
+            if let Some(limit) = timeout("connection_timeout") {
+                connection.connection_timeout = limit;
+            }
+            if let Some(limit) = timeout("internal_command_timeout") {
+                connection.internal_command_timeout = limit;
+            }
+        })
         // Without a policy, fred never reconnects.
         .set_policy(ReconnectPolicy::default())
         .build()?;
     client.init().await?;
 
-    let mut tally = Tally::default();
+    let mut calls = Calls::open();
     let mut pause = pauses();
     for (kind, key) in commands() {
-        let issued = Instant::now();
-        let result: Result<(), Error> = match kind {
-            Kind::Set => client.set(key, "value", None, None, false).await,
-            Kind::Get => client.get(key).await,
+        calls.start(kind, &key);
+        let result: Result<Option<String>, Error> = match kind {
+            Kind::Set => client.set(&key, &key, None, None, false).await,
+            Kind::Get => client.get(&key).await,
         };
-        tally.count(kind, issued, result.as_ref().err().map(code_of));
+        calls.end(kind, &key, result.as_ref().map_err(code_of));
         tokio::time::sleep(pause()).await;
     }
-    println!("{tally}");
     Ok(())
 }
 

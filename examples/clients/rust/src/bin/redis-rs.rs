@@ -2,18 +2,21 @@
 //! name. Outside a cluster, the application must connect again by itself.
 
 use std::thread::sleep;
-use std::time::Instant;
 
-use client_examples::{Kind, Tally, commands, pauses, setting};
+use client_examples::{Calls, Kind, commands, pauses, setting, timeout};
 use redis::cluster::ClusterClient;
 use redis::sentinel::{SentinelClient, SentinelServerType};
-use redis::{Client, Commands, RedisError, RedisResult};
+use redis::{Client, Commands, Connection, RedisError, RedisResult};
 
 fn main() -> RedisResult<()> {
     let node = format!("redis://{}:{}", setting("HOST"), setting("PORT"));
     match setting("MODE").as_str() {
         "cluster" => {
-            let client = ClusterClient::new([node])?;
+            let mut builder = ClusterClient::builder([node]);
+            if let Some(limit) = timeout("response_timeout") {
+                builder = builder.response_timeout(limit);
+            }
+            let client = builder.build()?;
             run(|| client.get_connection(), |_| false);
         }
         "sentinel" => {
@@ -21,12 +24,12 @@ fn main() -> RedisResult<()> {
             let urls = sentinels.split(',').map(|at| format!("redis://{at}"));
             let role = SentinelServerType::Master;
             let mut client = SentinelClient::build(urls.collect(), setting("SERVICE"), None, role)?;
-            run(|| client.get_connection(), |_| true);
+            run(|| client.get_connection().and_then(configure), |_| true);
         }
         _ => {
             let client = Client::open(node)?;
             run(
-                || client.get_connection(),
+                || client.get_connection().and_then(configure),
                 RedisError::is_unrecoverable_error,
             );
         }
@@ -34,30 +37,34 @@ fn main() -> RedisResult<()> {
     Ok(())
 }
 
+fn configure(connection: Connection) -> RedisResult<Connection> {
+    connection.set_read_timeout(timeout("set_read_timeout"))?;
+    Ok(connection)
+}
+
 fn run<C: Commands>(
     mut connect: impl FnMut() -> RedisResult<C>,
     reconnect_after: fn(&RedisError) -> bool,
 ) {
-    let mut tally = Tally::default();
+    let mut calls = Calls::open();
     let mut pause = pauses();
     let mut kept = None;
     for (kind, key) in commands() {
-        let issued = Instant::now();
+        calls.start(kind, &key);
         if let Ok(mut connection) = kept.take().map_or_else(&mut connect, Ok) {
-            let result: RedisResult<()> = match kind {
-                Kind::Set => connection.set(key, "value"),
-                Kind::Get => connection.get(key),
+            let result: RedisResult<Option<String>> = match kind {
+                Kind::Set => connection.set(&key, &key),
+                Kind::Get => connection.get(&key),
             };
-            tally.count(kind, issued, result.as_ref().err().map(code_of));
+            calls.end(kind, &key, result.as_ref().map_err(code_of));
             if !result.as_ref().is_err_and(reconnect_after) {
                 kept = Some(connection);
             }
         } else {
-            tally.count(kind, issued, Some("UNREACHABLE"));
+            calls.end(kind, &key, Err("UNREACHABLE"));
         }
         sleep(pause());
     }
-    println!("{tally}");
 }
 
 fn code_of(error: &RedisError) -> &str {
