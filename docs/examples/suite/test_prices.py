@@ -1,0 +1,24 @@
+"""A cache in front of PostgreSQL. See docs/how-to/test-your-application.md."""
+
+import contextlib
+import os
+
+import psycopg
+import valkey
+
+cache = valkey.Valkey(os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"]), socket_timeout=1)
+database = psycopg.connect(autocommit=True)
+
+
+def price(item):
+    with contextlib.suppress(valkey.ValkeyError):
+        if cached := cache.get(f"price:{item}"):
+            return int(cached)
+    (cents,) = database.execute("SELECT cents FROM prices WHERE item = %s", [item]).fetchone()
+    cache.set(f"price:{item}", cents)  # The bug: this call can fail too.
+    return cents
+
+
+def test_a_price_is_the_same_when_it_is_cached():
+    database.execute("CREATE TEMP TABLE prices AS SELECT 7 AS item, 250 AS cents")
+    assert [price(7), price(7)] == [250, 250]
