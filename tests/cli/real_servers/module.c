@@ -1,6 +1,7 @@
 /* A module whose command `threaded.answer` blocks its client until another thread has run. */
 #include <pthread.h>
 #include <stddef.h>
+#include <time.h>
 
 typedef int Command(void *context, void **arguments, int count);
 
@@ -26,6 +27,8 @@ static int answer(void *context, void **arguments, int count) {
 }
 
 static int loop(void *context, void **arguments, int count) {
+    /* With an argument, the loop reads the clock, as a loop of commands does. */
+    while (count > 1) clock_gettime(CLOCK_MONOTONIC, &(struct timespec){0});
     for (;;) {}
     return 0;
 }

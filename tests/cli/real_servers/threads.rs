@@ -75,11 +75,15 @@ fn a_threaded_module_is_loaded_again_after_a_rewrite_and_a_restart() {
 #[test]
 #[ignore = "slow: waits until a loop counts as endless"]
 fn an_endless_loop_is_no_wait_for_another_thread() {
-    let workspace = workspace_with(json!([
-        {"at": "100ms", "do": {"send": {"node": "b", "run": ["threaded.loop"]}}},
-    ]));
-    build_module(&workspace);
-    for threads in [2, 1] {
+    for (threads, command) in [
+        (2, "threaded.loop"),
+        (1, "threaded.loop"),
+        (2, "threaded.loop clock"),
+    ] {
+        let workspace = workspace_with(
+            json!([{"at": "100ms", "do": {"send": {"node": "b", "run": [command]}}}]),
+        );
+        build_module(&workspace);
         let run = format!("run s.json --module module.so --set io-threads={threads}");
         let report = workspace.json(&run, &server("9.1.0"));
         assert!(

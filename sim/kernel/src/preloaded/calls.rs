@@ -141,7 +141,7 @@ impl EmulatedKernel {
                 Err(KernelError::Exhausted(io::Error::from_raw_os_error(first as i32)).into())
             }
             request::THREAD_RETURNED => self.end_thread(),
-            request::PREEMPTED => Ok(self.preempt()),
+            request::PREEMPTED => self.preempt(),
             request::SPINNING => self.suspend_spinning_thread(),
             number => (self.file_request(pid, call, delays))
                 .unwrap_or_else(|| unsupported(format!("number {number}"))),

@@ -14,6 +14,7 @@ use crate::calls::time::NEVER;
 use crate::calls::{CallDisposition, CallResult, Caller, futex};
 use crate::entropy::SeededEntropy;
 use crate::error::{KernelError, unsupported};
+use crate::procfs;
 use crate::spin::{self, SpinProbe};
 
 /// The readings of the clock, without any other call, after which a thread is idle.
@@ -29,6 +30,9 @@ const POLLS_WHILE_BUSY: u32 = 8;
 /// of real time for each virtual second.
 const BUSY_TURN: u64 = 10_000_000;
 
+/// The time slices without a system call after which the main thread is timed. Timing is slow.
+const ORDINARY_SLICES: u64 = 40;
+
 /// The seeded schedule of a server's threads.
 pub(super) struct Preemption {
     random: SeededEntropy,
@@ -40,6 +44,10 @@ pub(super) struct Preemption {
     polls_left: u32,
     /// The times that the main thread was found spinning since its last system call.
     main_spins: u64,
+    /// The time slices that it has used up since then.
+    main_slices: u64,
+    /// The process's processor seconds when those exceeded [`ORDINARY_SLICES`].
+    loop_began: Option<u64>,
 }
 
 impl Preemption {
@@ -50,6 +58,8 @@ impl Preemption {
             slice: 0,
             polls_left: POLLS_PER_TURN,
             main_spins: 0,
+            main_slices: 0,
+            loop_began: None,
             random,
         }
     }
@@ -126,7 +136,11 @@ impl EmulatedKernel {
             return;
         };
         if has_made_call && self.current_slot == 0 {
-            preemption.main_spins = 0;
+            (
+                preemption.main_spins,
+                preemption.main_slices,
+                preemption.loop_began,
+            ) = (0, 0, None);
         }
         let has_acted = has_made_call || self.current_slot == 0;
         if has_made_call {
@@ -141,7 +155,21 @@ impl EmulatedKernel {
         }
     }
 
-    pub(super) fn preempt(&mut self) -> CallDisposition {
+    /// Ends a time slice.
+    ///
+    /// # Errors
+    /// If the main thread is in an endless loop that reads the clock.
+    pub(super) fn preempt(&mut self) -> CallResult {
+        if let (0, Some(preemption)) = (self.current_slot, &mut self.preemption) {
+            preemption.main_slices += 1;
+            if preemption.main_slices > ORDINARY_SLICES
+                && let Some(seconds) =
+                    procfs::processor_seconds(self.processes[&self.current_pid].real_pid())
+                && seconds >= *preemption.loop_began.get_or_insert(seconds) + SPIN_SECONDS
+            {
+                return Err(KernelError::Spinning(SPIN_SECONDS).into());
+            }
+        }
         let slice = self
             .preemption
             .as_ref()
@@ -149,7 +177,7 @@ impl EmulatedKernel {
         let thread = self.thread();
         thread.polled_readings = thread.polled_readings.saturating_add(slice);
         let is_idle = thread.polled_readings >= IDLE_READINGS && self.current_slot != 0;
-        self.suspend(ThreadWait::Preempted, if is_idle { NEVER } else { 0 })
+        Ok(self.suspend(ThreadWait::Preempted, if is_idle { NEVER } else { 0 }))
     }
 
     /// Lets the other threads run in place of one that spins.
