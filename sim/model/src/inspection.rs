@@ -23,6 +23,12 @@ pub struct InspectedNodeState {
     pub replies: Vec<RawCommandReply>,
     /// The writes of `exercise` that it has acknowledged.
     pub writes: Vec<OpaqueWrite>,
+    /// The commands that it has answered with an error that blames itself.
+    #[doc(hidden)]
+    pub failed_commands: Vec<String>,
+    /// Its primary, if both ends of their link are open and the two have different replication IDs.
+    #[doc(hidden)]
+    pub primary_with_other_id: Option<NodeId>,
 }
 
 /// Commands that the model does not know, identified by their place in the replication stream.

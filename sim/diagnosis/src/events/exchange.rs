@@ -53,6 +53,8 @@ pub struct RecordedReply {
     pub is_server_error: bool,
     /// A hash of the server's role, its slots and its cluster state.
     pub role_digest: u64,
+    /// The slots that a node of a cluster owns, as inclusive ranges.
+    pub slots: Vec<(u32, u32)>,
     /// A hash of its replication state, its wall clock, and the amount of its other input.
     pub input_digest: u64,
 }

@@ -45,6 +45,14 @@ impl Check for DivergedReplicaCheck {
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for (node, inspection) in state.inspections() {
+            if let Some(primary) = inspection.primary_with_other_id {
+                let [replica, primary] = [node, primary].map(|node| self.plan.node_name(node));
+                let why = format!(
+                    "{replica} has its link to {primary} up, but has another replication ID."
+                );
+                let found = RawFinding::of_nodes(Cause::WrongReplicationId, ending.at, why);
+                findings.add(found.cause, || found.about_node(node));
+            }
             let Some(data) = &inspection.data else {
                 continue;
             };
@@ -104,6 +112,16 @@ mod tests {
         checks.inspected_state_mut(NodeId(3)).data =
             Some(ReplicaDataDiff::new(NodeId(0), 70, differences));
         findings_at(checks, Time(1))
+    }
+
+    #[test]
+    fn a_connected_replica_with_another_replication_id_is_flagged() {
+        let mut checks = Checks::new(&shards("[]"), |check| check == CheckId::DivergedReplica);
+        checks.inspected_state_mut(NodeId(3)).primary_with_other_id = Some(NodeId(0));
+        assert_eq!(
+            findings_at(checks, Time(1)),
+            ["a2 has its link to a up, but has another replication ID."]
+        );
     }
 
     #[test]

@@ -670,6 +670,10 @@ impl Checks {
         &mut self.state.inspections[usize::from(node.0)]
     }
 
+    pub(crate) fn inspected_states(&self) -> &[InspectedNodeState] {
+        &self.state.inspections
+    }
+
     /// Sets the number of findings that are kept in full for each cause, until the next run.
     pub(crate) fn set_kept_findings(&mut self, findings: u64) {
         self.findings.max_kept = findings;

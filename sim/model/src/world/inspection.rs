@@ -88,6 +88,8 @@ impl WorldState {
                 let inspection = checks.inspected_state_mut(id);
                 inspection.data = node.inspection.data.take();
                 inspection.writes = std::mem::take(&mut node.inspection.writes);
+                inspection.primary_with_other_id = node.inspection.primary_with_other_id;
+                inspection.failed_commands = std::mem::take(&mut node.inspection.failed_commands);
                 inspection.slots = node.inspection.slots.take();
                 inspection.waits = std::mem::take(&mut node.inspection.waits);
             }

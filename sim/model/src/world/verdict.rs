@@ -169,6 +169,12 @@ impl TraceRecorder {
             .collect();
         let mut real_servers = RealServersReport::of(behaviour, plan);
         if let Some(servers) = &mut real_servers {
+            servers.failed_commands.extend(
+                self.checks
+                    .inspected_states()
+                    .iter()
+                    .flat_map(|node| node.failed_commands.clone()),
+            );
             for site in FindingIdentity::crash_sites(&findings) {
                 let crash = servers.crashes.entry(site).or_default();
                 (crash.runs, crash.first_seed) = (1, seed.to_string());

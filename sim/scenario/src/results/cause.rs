@@ -345,6 +345,8 @@ pub enum Cause {
     Untouched,
     /// A program reported a write as successful, and no node had executed it.
     NeverExecuted,
+    /// A connected replica lacks its primary's replication ID.
+    WrongReplicationId,
 }
 
 impl From<StallReason> for Cause {
@@ -503,7 +505,7 @@ impl Cause {
                 CheckId::ProgramFailed
             }
             Cause::StaleReports | Cause::NeverAgreed => CheckId::FalseQuorum,
-            Cause::DifferentData => CheckId::DivergedReplica,
+            Cause::DifferentData | Cause::WrongReplicationId => CheckId::DivergedReplica,
             Cause::ReplicaLacksWrite => CheckId::OverstatedWait,
             Cause::DifferentOwners
             | Cause::NoOwner

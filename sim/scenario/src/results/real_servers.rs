@@ -1,6 +1,6 @@
 //! The section of a report that identifies the real server binaries that were run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,10 @@ pub struct RealServersReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub crashes: BTreeMap<String, RedirectPatternSummary>,
+    /// In a single run, the commands of `send` and `exercise` that got an error which blames the server.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub failed_commands: BTreeSet<String>,
 }
 
 impl RealServersReport {
@@ -31,6 +35,7 @@ impl RealServersReport {
         behaviour.binaries().map(|binaries| RealServersReport {
             builds: binaries.builds(),
             crashes: BTreeMap::new(),
+            failed_commands: BTreeSet::new(),
             not_judged: checks.filter(|check| !can_judge(plan, *check)).collect(),
         })
     }

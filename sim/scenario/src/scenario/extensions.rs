@@ -25,6 +25,8 @@ pub struct PlanExtensions {
     pub announces_cluster_ip: bool,
     /// The time until which real servers record when each changed line of a patch runs.
     pub times_lines_until: Option<Time>,
+    /// Changes the random bytes of real servers, and no choice of the scheduler.
+    pub entropy_salt: u64,
     /// The values that the timeline has for names such as `request/node`.
     pub request_names: RequestNames,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_sim::real::{Context, Effect};
+use rebound_sim::real::{Context, Effect, FinalNodeState};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::{Plan, is_unprintable, truncate};
 use rebound_sim::text::mask_secrets;
@@ -125,6 +125,21 @@ impl ExchangeRecorder {
         &self.exchanges
     }
 
+    /// Gives each node the commands for whose failure it has blamed itself.
+    pub(super) fn hand_over_failures(&self, finals: &mut [FinalNodeState]) {
+        for exchange in &self.exchanges {
+            if let (ExchangeOutcome::Answered(reply), Some(node)) =
+                (&exchange.outcome, self.plan.node_at(exchange.host))
+                && reply.is_server_error
+            {
+                finals[usize::from(node.0)]
+                    .inspection
+                    .failed_commands
+                    .push(exchange.name.clone());
+            }
+        }
+    }
+
     pub(super) fn on_bytes_arrived(&mut self, index: usize, bytes: &[u8]) {
         // Gossip goes to random peers, so it differs between almost any two builds.
         if !bytes.starts_with(BUS_SIGNATURE) {
@@ -230,6 +245,11 @@ impl ExchangeRecorder {
             error_code,
             is_server_error: is_server_error(reply),
             role_digest: role_digest(server, observer),
+            slots: observer
+                .status()
+                .zip(server.node())
+                .and_then(|(status, node)| status.member(node))
+                .map_or(Vec::new(), |own| own.slots.clone()),
             input_digest: digest((replication, clock_ms, self.received_bytes[index])),
         });
     }

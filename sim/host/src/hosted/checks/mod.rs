@@ -510,5 +510,6 @@ impl Checks {
     pub(super) fn hand_over_results(&mut self, finals: &mut [FinalNodeState]) {
         self.comparisons.hand_over_differences(finals);
         self.waits.hand_over_replies(finals);
+        self.exchanges.hand_over_failures(finals);
     }
 }

@@ -54,7 +54,7 @@ pub(super) fn run(
             // Rebound does not see the commands of scripts.
             if let Some(view) = &mut state.inspection.slots
                 && !deployment.servers().has_scripts()
-                && !own_state::may_strand_keys(&plan)
+                && !own_state::may_strand_keys(&plan, node)
             {
                 view.judged_causes.push(Cause::StrayKeys);
                 view.contradictions
@@ -65,7 +65,18 @@ pub(super) fn run(
     }
     for replica in &datasets {
         let difference = compare_with_primary(deployment, replica, &datasets, context)?;
-        finals[usize::from(replica.node.0)].inspection.data = difference;
+        let index = usize::from(replica.node.0);
+        let source = deployment.relay().replication_source(index);
+        // A node that takes a new ID disconnects its replicas (`replicationUnsetPrimary`, 8.0.1).
+        let primary = datasets.iter().find(|other| {
+            Some(usize::from(other.node.0)) == source
+                && other.status.online_replicas > 0
+                && other.status.replid != replica.status.replid
+        });
+        finals[index].inspection.primary_with_other_id = primary
+            .filter(|_| replica.status.replication.link == LinkState::Up)
+            .map(|primary| primary.node);
+        finals[index].inspection.data = difference;
     }
     deployment.hand_over(&mut finals);
     // This comes last, because it replaces the nodes' data.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use rebound_sim::inspection::SlotContradiction;
 use rebound_sim::results::{Cause, FindingDetail};
-use rebound_sim::scenario::{Plan, RawCommand, quoted};
+use rebound_sim::scenario::{ActionTarget, Plan, RawCommand, TimelineAction, quoted};
 use rebound_sim::valkey::{CommandKind, HashSlot, NodeId};
 
 use crate::cluster_nodes::ClusterNodesLine;
@@ -59,18 +59,29 @@ pub(super) fn compare_with_file(
     })
 }
 
-/// Returns whether the operator can leave keys without their slot, as by abandoning an import.
-pub(super) fn may_strand_keys(plan: &Plan) -> bool {
+/// Returns whether the operator can leave keys without their slot in the shard of `node`,
+/// as by abandoning an import.
+pub(super) fn may_strand_keys(plan: &Plan, node: NodeId) -> bool {
     let imports = |command: &RawCommand| {
         let state = command.argument(3).unwrap_or_default();
         command.is("CLUSTER") && state.eq_ignore_ascii_case("IMPORTING")
     };
+    let sets_slot = |action: &TimelineAction| {
+        if let TimelineAction::Send(_, numbers) = action {
+            numbers
+                .clone()
+                .any(|number| imports(&plan.real.commands[number as usize]))
+        } else {
+            action
+                .commands()
+                .iter()
+                .any(|command| command.kind() == CommandKind::ClusterSetSlot)
+        }
+    };
+    let is_in_shard = |action: &&TimelineAction| matches!(action.target(), ActionTarget::Node(other) if plan.root_of(other) == plan.root_of(node));
     plan.visit.is_some()
         || plan.real.unassigns_slots()
-        || plan.real.commands.iter().any(imports)
-        || plan
-            .operators_commands()
-            .any(|command| command.kind() == CommandKind::ClusterSetSlot)
+        || plan.actions().filter(is_in_shard).any(sets_slot)
 }
 
 /// Looks for a key of a primary in a slot that it neither owns nor imports. `diverged-replica`

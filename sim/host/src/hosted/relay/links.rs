@@ -379,6 +379,16 @@ impl PeerLinks {
         Some(bytes)
     }
 
+    /// Returns the server from which the one at `index` replicates, if neither has closed the link.
+    pub(super) fn replication_source(&self, index: usize) -> Option<usize> {
+        let own = self.ends.iter().filter(|(socket, link)| {
+            owning_server(**socket) == index && link.replicates && link.origin.is_some()
+        });
+        own.filter_map(|(_, link)| link.peer)
+            .find(|peer| self.ends.contains_key(peer))
+            .map(owning_server)
+    }
+
     /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
     pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
         let mut own = (self.ends.iter()).filter(|(socket, _)| owning_server(**socket) == index);

@@ -83,6 +83,11 @@ impl Relay {
         self.plan.visit.is_some() && self.clients.has_ambiguous_writes(index)
     }
 
+    /// Returns the server from which the one at `index` replicates, if neither has closed the link.
+    pub(super) fn replication_source(&self, index: usize) -> Option<usize> {
+        self.links.replication_source(index)
+    }
+
     /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
     pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
         self.links.stream_arrived_beyond(index, offset)

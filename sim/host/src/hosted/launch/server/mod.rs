@@ -404,7 +404,7 @@ impl RealServerInstance {
                 "has changed on disk since this command started; run the command again",
             ));
         }
-        let seed = self.draw_seed(chooser);
+        let seed = self.draw_seed(chooser) ^ plan.extensions().entropy_salt;
         let ip = self.address.ip().to_string();
         // `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
         let arguments: &[&str] = match self.id {
