@@ -49,7 +49,12 @@ fn render_problems(ci_report: &CiReport) -> String {
 /// Renders one item of the numbered list.
 fn render_problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
-    let what = if seeds.is_empty() || matches!(case.subject, CiAssertionKind::Regression(_)) {
+    // The name of such a case is the assertion, which would read as the result.
+    let what = if case.subject == CiAssertionKind::Baseline {
+        format!("worse than the baseline, {seeds}")
+    } else if let CiAssertionKind::Survives(failover) = case.subject {
+        format!("{}, {}", case.scenario, failover.name())
+    } else if seeds.is_empty() || matches!(case.subject, CiAssertionKind::Regression(_)) {
         case.name()
     } else {
         format!("{}, {seeds}", case.name())

@@ -165,6 +165,15 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         ));
     }
     rows.push(("commands", describe_command_coverage(coverage, list)));
+    if !coverage.hanging_inputs.is_empty() {
+        rows.push((
+            "hangs",
+            format!(
+                "not drawn, because both builds loop without end in it while writes are paused: {}",
+                list(&coverage.hanging_inputs)
+            ),
+        ));
+    }
     if !coverage.preferred_inputs.is_empty() {
         rows.push(("preferred", list(&coverage.preferred_inputs)));
     }

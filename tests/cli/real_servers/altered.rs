@@ -269,6 +269,15 @@ fn a_failure_that_only_one_build_admits_is_a_regression() {
         report["regressions"][0]["symptom"], "server-error",
         "{report}"
     );
+    workspace.text("check rebound-audit --bless", &server("9.1.0"));
+    let checked = workspace.text(
+        "check rebound-audit",
+        &server_without("rdbSave", &workspace),
+    );
+    assert!(
+        checked.contains(r#"server-error for {"SAVE"}"#),
+        "{checked}"
+    );
 }
 
 fn audit(workspace: &Workspace, patched: &Path) -> Value {
@@ -331,4 +340,62 @@ fn a_blocking_command_of_the_workload_that_never_times_out_is_a_regression() {
         report["regressions"][0]["symptom"], "missing-reply",
         "{report}"
     );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_reply_about_the_server_is_compared_unless_the_baseline_varies_it() {
+    let workspace = Workspace::new();
+    let patched = server_with_strings(
+        &[
+            ("lru_clock:", "lru_ticks:".into()),
+            (
+                "clients_in_timeout_table",
+                "clients_in_timeout_index".into(),
+            ),
+        ],
+        &workspace,
+    );
+    for (command, is_listed) in [("INFO clients", true), ("INFO server", false)] {
+        workspace.write(
+            "s.json",
+            &single_node(&[step("100ms", "send", "a", &[command])]),
+        );
+        let report = audit(&workspace, &patched);
+        assert_eq!(
+            report["changed_replies"]["INFO"].is_string(),
+            is_listed,
+            "{report}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_node_must_drop_the_keys_of_a_slot_that_another_node_has_taken() {
+    let workspace = Workspace::new();
+    let scenario = json!({
+        "name": "s", "cluster": {}, "config": {"cluster-node-timeout": "1s", "cluster-allow-replica-migration": false},
+        "nodes": [{"name": "a", "slots": ["0-13906"]}, {"name": "b", "slots": ["13908-16383"]}, {"name": "c", "slots": ["13907"]}],
+        "timeline": [step("100ms", "command", "c", &["SET 0 x"]), step("500ms", "command", "a", &["CLUSTER SETSLOT 13907 IMPORTING c", "CLUSTER SETSLOT 13907 NODE a"])],
+    });
+    workspace.write("s.json", &scenario.to_string());
+    // Valkey's pull request 1285 has fixed this.
+    for (version, is_kept) in [("8.0.1", true), ("9.1.0", false)] {
+        assert_eq!(
+            causes(&workspace.json("run s.json", &server(version))).contains(&"stray-keys"),
+            is_kept
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow: waits until a loop counts as endless"]
+fn a_command_that_hangs_both_builds_is_reported_and_not_drawn() {
+    let old = server("7.0.15");
+    let report = Workspace::new().json(
+        &format!("audit --seeds 4..5 --baseline {}", old.display()),
+        &old,
+    );
+    assert_eq!(report["coverage"]["hanging_inputs"], json!(["RANDOMKEY"]));
 }

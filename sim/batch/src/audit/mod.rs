@@ -10,6 +10,7 @@
 mod coverage;
 mod diagram;
 mod evidence;
+mod hangs;
 mod hazards;
 mod history;
 mod legacy_keys;

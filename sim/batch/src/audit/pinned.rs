@@ -1,6 +1,7 @@
 //! An audit's symptom in a regression seed. A longer outage or another full resync changes neither
 //! the verdict nor the checks of a run, so the seed also pins the amount.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use rebound_engine::Duration;
@@ -19,6 +20,9 @@ pub(crate) struct PinnedSymptom {
     pub name: String,
     /// A count, the nanoseconds of an outage, or 1 for a finding that occurs and 0 for one that does not.
     amount: u64,
+    /// For `server-error`, the commands that get such an error. Entries of earlier releases lack them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    commands: Option<BTreeSet<String>>,
 }
 
 fn measured_symptom(name: &str) -> Option<Symptom> {
@@ -63,11 +67,19 @@ impl PinnedSymptom {
         PinnedSymptom {
             name: name.to_owned(),
             amount,
+            commands: run
+                .real_servers
+                .as_ref()
+                .filter(|_| measured_symptom(name) == Some(Symptom::ServerError))
+                .map(|servers| servers.failed_commands.clone()),
         }
     }
 
     /// Returns whether an audit would call neither amount worse than the other.
     pub fn agrees_with(&self, other: &PinnedSymptom) -> bool {
+        if let (Some(own), Some(other)) = (&self.commands, &other.commands) {
+            return own == other;
+        }
         let (low, high) = (self.amount.min(other.amount), self.amount.max(other.amount));
         measured_symptom(&self.name).map_or(low == high, |symptom| !symptom.exceeds(high, low))
     }
@@ -75,7 +87,14 @@ impl PinnedSymptom {
 
 impl fmt::Display for PinnedSymptom {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let PinnedSymptom { name, amount } = self;
+        let PinnedSymptom {
+            name,
+            amount,
+            commands,
+        } = self;
+        if let Some(commands) = commands {
+            return write!(f, "{name} for {commands:?}");
+        }
         match measured_symptom(name) {
             Some(Symptom::WriteOutage | Symptom::ReadOutage) => {
                 write!(f, "{name} {}", Duration::millis(amount / 1_000_000))
@@ -103,6 +122,7 @@ mod tests {
             ("lasting no-primary", [0, 1], false),
         ] {
             let [low, high] = amounts.map(|amount| PinnedSymptom {
+                commands: None,
                 name: name.to_owned(),
                 amount,
             });

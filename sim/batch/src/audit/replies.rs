@@ -17,6 +17,21 @@ pub(super) struct ReplyDifference<'a> {
 }
 
 impl ReplyDifference<'_> {
+    /// Returns whether random values could explain the difference.
+    pub(super) fn may_be_chance(self) -> bool {
+        let is_error = |reply: &RecordedReply| reply.is_server_error || reply.error_code.is_some();
+        !(self.exchange.is_deterministic
+            || is_error(self.other)
+            || matches!(&self.exchange.outcome, ExchangeOutcome::Answered(own) if is_error(own)))
+    }
+
+    /// Returns whether the other build has given the same reply in another of its runs.
+    pub(super) fn is_repeated_in(self, rerun: &[CommandExchange]) -> bool {
+        let identity =
+            |exchange: &CommandExchange| (exchange.host, exchange.sent_at, exchange.digest);
+        rerun.iter().any(|again| identity(again) == identity(self.exchange) && matches!(&again.outcome, ExchangeOutcome::Answered(reply) if reply.digest == self.other.digest))
+    }
+
     pub(super) fn describe(self, plan: &Plan) -> String {
         let CommandExchange {
             host,
@@ -90,7 +105,7 @@ impl<'a> ReplyComparison<'a> {
                 (ExchangeOutcome::Answered(own), ExchangeOutcome::Answered(other)) => {
                     if own.at.max(other.at) < diverged_at && is_comparable(own, other) {
                         self.compared += 1;
-                        if is_changed(exchange, own, other) {
+                        if own.digest != other.digest {
                             changed.push(ReplyDifference { exchange, other });
                         }
                     }
@@ -122,9 +137,13 @@ impl<'a> ReplyComparison<'a> {
             {
                 self.server_error.get_or_insert(difference);
             }
-            self.changed
+            let first = self
+                .changed
                 .entry(&difference.exchange.name)
                 .or_insert(difference);
+            if first.may_be_chance() && !difference.may_be_chance() {
+                *first = difference;
+            }
         }
     }
 }
@@ -137,13 +156,8 @@ fn is_comparable(own: &RecordedReply, other: &RecordedReply) -> bool {
         && (own.input_digest == other.input_digest || is_rejection(own) || is_rejection(other))
 }
 
-fn is_changed(exchange: &CommandExchange, own: &RecordedReply, other: &RecordedReply) -> bool {
-    let has_error = own.is_server_error || own.error_code.is_some() || other.error_code.is_some();
-    own.digest != other.digest && (exchange.is_deterministic || has_error)
-}
-
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use rebound_net::HostId;
     use xxhash_rust::xxh3::xxh3_64;
 
@@ -151,7 +165,7 @@ mod tests {
 
     /// Parses exchanges such as `GET=1`, one in each second. `?` stands for no reply, and a final `*`
     /// for another role.
-    fn exchanges(script: &str) -> Vec<CommandExchange> {
+    pub(in crate::audit) fn exchanges(script: &str) -> Vec<CommandExchange> {
         let parse = |(second, item): (u64, &str)| {
             let (name, reply) = item.trim_end_matches('*').split_once('=').unwrap();
             let (at, role_digest) = (
@@ -165,6 +179,7 @@ mod tests {
                 error_code: reply.strip_prefix('-').map(str::to_owned),
                 is_server_error: reply == "-ERR",
                 role_digest,
+                slots: Vec::new(),
                 input_digest: 0,
             };
             CommandExchange {
@@ -199,23 +214,37 @@ mod tests {
     }
 
     #[test]
+    fn a_rerun_of_the_baseline_tells_a_changed_reply_from_a_random_one() {
+        let [ours, theirs, rerun] =
+            ["INFO=1 SPOP=a", "INFO=2 SPOP=b", "INFO=2 SPOP=c"].map(exchanges);
+        let changed = ReplyComparison::of(&ours, &theirs, Time::NEVER).changed;
+        let facts = |name| {
+            (
+                changed[name].may_be_chance(),
+                changed[name].is_repeated_in(&rerun),
+            )
+        };
+        assert_eq!(["INFO", "SPOP"].map(facts), [(true, true), (true, false)]);
+    }
+
+    #[test]
     fn replies_count_only_while_the_inputs_are_the_same() {
         for (ours, theirs, changed, hangs) in [
             (
                 "INFO=1 GET=1 LLEN=1",
                 "INFO=2 GET=2 LLEN=2",
-                "GET LLEN",
+                "GET INFO LLEN",
                 false,
             ),
             ("INCR=1 GET=1", "INCR=2 GET=2", "INCR", false),
-            ("SPOP=a GET=1", "SPOP=b GET=2", "", false),
+            ("SPOP=a GET=1", "SPOP=b GET=2", "SPOP", false),
             ("INFO=-ERR", "INFO=1", "INFO", false),
             ("INCR=1 GET=1", "LLEN=1 GET=2", "", false),
             ("INCR=-READONLY*", "INCR=1", "", false),
             ("GET=1 BLPOP=?", "GET=1 BLPOP=a", "", true),
             ("BLPOP=a", "BLPOP=?", "", false),
             ("BLPOP=?", "BLPOP=-UNBLOCKED*", "", false),
-            ("SPOP=a BLPOP=?", "SPOP=b BLPOP=a", "", false),
+            ("SPOP=a BLPOP=?", "SPOP=b BLPOP=a", "SPOP", false),
             ("GET=1 GET=1 BLPOP=?", "GET=1 GET=1 BLPOP=a", "", false),
         ] {
             let runs = [ours, theirs].map(exchanges);

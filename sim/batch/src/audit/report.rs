@@ -163,6 +163,10 @@ pub struct AuditCoverage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub preferred_inputs: Vec<String>,
+    /// The commands that were not drawn, because both builds hang in them. Missing if there are none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hanging_inputs: Vec<String>,
 }
 
 impl AuditCheckpointState {
@@ -246,6 +250,7 @@ impl AuditCheckpointState {
             unsent_commands: unsent.map(|(command, _)| command.clone()).collect(),
             changed_lines: files(true),
             files: files(false),
+            hanging_inputs: self.hanging_inputs.clone(),
             preferred_inputs: self.preferred_inputs.clone(),
         }
     }

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use rebound_generate::Draw;
+use rebound_sim::scenario::Plan;
 use serde_json::Value;
 
 use super::AuditOptions;
 use super::evidence::{BuildPair, ExaminationScope, Suspect, execute};
+use super::replies::ReplyComparison;
 use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
 use super::state::{AuditDirection, AuditTally, EvidenceKey};
 use super::symptom::{RunOutcome, Symptom};
@@ -27,6 +29,9 @@ const GUIDED_RUNS: usize = 3;
 /// The most differences of one seed that are tried on further seeds. Builds of different releases
 /// differ by chance in many runs.
 const MAX_CONFIRMATIONS: usize = 2;
+
+/// The runs with other random values in which the baseline must repeat a reply that may be random.
+const RERUNS: u64 = 3;
 
 /// The state that all seeds share.
 pub(super) struct AuditContext<'a> {
@@ -58,6 +63,8 @@ struct SetupSearch<'a> {
     setup: AuditSetup,
     fuzzer: Fuzzer,
     tally: AuditTally,
+    /// The commands for which the baseline has been run again.
+    rerun_commands: BTreeSet<String>,
     /// The first run with each difference.
     suspects: BTreeMap<(AuditDirection, Symptom), Suspect>,
 }
@@ -68,7 +75,22 @@ impl AuditContext<'_> {
     /// # Errors
     /// If Rebound panics.
     pub(super) fn search(&self, seed: u64, stop: &StopFlag) -> Result<SearchedSeed, Error> {
-        let mut search = SetupSearch::new(self.options, self.setups.of_seed(seed)?, seed);
+        let mut search = match self.setups.of_seed(seed) {
+            Ok(setup) => SetupSearch::new(self.options, setup, seed),
+            // A build's own lists go into a setup, so one that is invalid must not end the audit.
+            Err(error) => {
+                let tally = AuditTally {
+                    runs: 1,
+                    errors: 1,
+                    first_error: Some(error.to_string()),
+                    ..AuditTally::default()
+                };
+                return Ok(SearchedSeed {
+                    tally,
+                    stopped: false,
+                });
+            }
+        };
         search.run(&self.live, stop)?;
         let mut tally = search.tally;
         // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
@@ -146,6 +168,7 @@ impl<'a> SetupSearch<'a> {
             setup,
             fuzzer,
             tally: AuditTally::default(),
+            rerun_commands: BTreeSet::new(),
             suspects: BTreeMap::new(),
         }
     }
@@ -212,13 +235,45 @@ impl<'a> SetupSearch<'a> {
             );
         }
         if let Some(theirs) = &theirs {
-            self.tally
-                .add_replies(&ours.compare_replies(theirs), &plan, self.audit_seed);
+            let mut replies = ours.compare_replies(theirs);
+            self.remove_random_replies(&mut replies, &plan, trial.seed)?;
+            self.tally.add_replies(&replies, &plan, self.audit_seed);
         }
         let scenario = self.fuzzer.trial_scenario(&trial);
         self.judge(&ours, theirs.as_ref(), &scenario, trial.seed);
         // A setup that cannot run by itself cannot run with injections either.
         Ok(ours.error().is_none() || !trial.injections.is_empty())
+    }
+
+    /// Removes the changed replies that the baseline itself changes with other random values.
+    fn remove_random_replies(
+        &mut self,
+        replies: &mut ReplyComparison<'_>,
+        plan: &Plan,
+        seed: u64,
+    ) -> Result<(), Error> {
+        let changed = &mut replies.changed;
+        changed.retain(|name, difference| {
+            !difference.may_be_chance() || self.rerun_commands.insert((*name).to_owned())
+        });
+        for salt in 1..=RERUNS {
+            let Some(baseline) = self.options.baseline.filter(|_| {
+                changed
+                    .values()
+                    .any(|difference| difference.may_be_chance())
+            }) else {
+                break;
+            };
+            let mut salted = plan.clone();
+            salted.extensions_mut().entropy_salt = salt;
+            let rerun = execute(&Arc::new(salted), baseline, seed)?
+                .history
+                .exchanges;
+            changed.retain(|_, difference| {
+                !difference.may_be_chance() || difference.is_repeated_in(&rerun)
+            });
+        }
+        Ok(())
     }
 
     fn judge(&mut self, ours: &RunOutcome, theirs: Option<&RunOutcome>, run: &Value, seed: u64) {
@@ -251,7 +306,8 @@ impl<'a> SetupSearch<'a> {
                 .collect(),
         };
         for difference in differences {
-            if self.setup.builds_may_differ && !difference.1.is_guarantee() {
+            let is_failure = difference == (AuditDirection::Worse, Symptom::RunError);
+            if self.setup.builds_may_differ && !difference.1.is_guarantee() && !is_failure {
                 continue;
             }
             self.suspects.entry(difference).or_insert_with(|| Suspect {

@@ -12,7 +12,7 @@ use rebound_sim::valkey::{Behaviour, ServerBuild};
 use serde_json::Value;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-use super::{AuditOptions, WatchedSourceFile};
+use super::{AuditOptions, WatchedSourceFile, hangs};
 use crate::error::Error;
 
 /// The runs of a seed that searches one of the user's scenarios.
@@ -36,7 +36,7 @@ pub(super) struct AuditSetup {
     pub(super) origin: SetupOrigin,
     /// The number of runs. The first has no injections.
     pub(super) runs: usize,
-    /// `true` if correct builds can differ in it, so that only broken guarantees count.
+    /// `true` if correct builds can differ in it, so that only broken guarantees and run errors count.
     pub(super) builds_may_differ: bool,
 }
 
@@ -77,6 +77,8 @@ pub(super) struct AuditSetups {
     /// The older of the builds' releases.
     release: ValkeyRelease,
     pub(super) inputs: BuildInputs,
+    /// The commands that hang both builds, and are not among the inputs.
+    pub(super) hanging_inputs: Vec<String>,
     /// The kind of deployment whose own source files the patch changes, if there is only one.
     focus: Option<&'static str>,
 }
@@ -104,7 +106,7 @@ impl AuditSetups {
         let library = options.library.iter().filter(suits_builds);
         let library = interleave(library.filter_map(lighten).collect());
         // A build that cannot start is a finding of the runs, so it must not end the audit here.
-        let inputs = query_inputs(options).unwrap_or_else(|error| {
+        let mut inputs = query_inputs(options).unwrap_or_else(|error| {
             warn(&format!(
                 "{error}; the audit draws no settings or commands from the builds"
             ));
@@ -116,6 +118,7 @@ impl AuditSetups {
             .filter_map(WatchedSourceFile::changed_deployment)
             .collect();
         Ok(AuditSetups {
+            hanging_inputs: hangs::remove_shared(&mut inputs, release, options)?,
             focus: changed.first().copied().filter(|_| changed.len() == 1),
             user: options.scenarios.clone(),
             library,
@@ -279,6 +282,7 @@ mod tests {
     #[test]
     fn generated_setups_and_the_library_take_turns_unless_scenarios_are_given() {
         let mut setups = AuditSetups {
+            hanging_inputs: Vec::new(),
             user: Vec::new(),
             library: plans(&["x", "y", "z"]),
             release: (9, 1),

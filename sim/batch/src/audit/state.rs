@@ -263,6 +263,8 @@ pub(crate) struct AuditCheckpointState {
     setups: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) preferred_inputs: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) hanging_inputs: Vec<String>,
     pub(super) watched: Vec<WatchedSourceFile>,
     pub(super) seeds: Seeds,
     part_of: Option<Seeds>,
@@ -279,6 +281,7 @@ impl AuditCheckpointState {
             baseline: options.baseline.map(|baseline| baseline.name.to_owned()),
             setups: setups.digest(),
             preferred_inputs: setups.inputs.preferred_names(),
+            hanging_inputs: setups.hanging_inputs.clone(),
             watched: options.watched.clone(),
             seeds: options.seeds.clone().unwrap_or(Seeds(0..u64::MAX)),
             part_of: options.part_of.clone(),

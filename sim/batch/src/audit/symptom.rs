@@ -251,8 +251,8 @@ fn waits_for_log(plan: &Plan, step: usize) -> bool {
 pub(super) struct RunOutcome {
     /// The report, or the error that ended the run.
     report: Result<RunReport, String>,
-    /// The index of the first finding with each symptom.
-    findings: BTreeMap<Symptom, usize>,
+    /// The indices of the findings with each symptom.
+    findings: BTreeMap<Symptom, Vec<usize>>,
     /// The indices of the steps that have run because of a log line.
     log_triggered_steps: BTreeSet<usize>,
     /// The indices of the `send` steps that may fail.
@@ -291,7 +291,7 @@ impl RunOutcome {
         if let Ok(report) = &report {
             for (index, finding) in report.findings.iter().enumerate() {
                 for symptom in Symptom::of(finding, plan, report, &history) {
-                    findings.entry(symptom).or_insert(index);
+                    findings.entry(symptom).or_insert_with(Vec::new).push(index);
                 }
             }
         }
@@ -337,8 +337,22 @@ impl RunOutcome {
     }
 
     pub(super) fn finding_with_symptom(&self, symptom: &Symptom) -> Option<&Finding> {
-        let index = *self.findings.get(symptom)?;
+        let index = self.findings.get(symptom)?[0];
         self.report.as_ref().ok()?.findings.get(index)
+    }
+
+    /// Returns a crash with `symptom` that `other` lacks. One crash must not hide another.
+    fn own_crash(&self, symptom: &Symptom, other: &RunOutcome) -> Option<&Finding> {
+        let (ours, theirs) = (self.report.as_ref().ok()?, other.report.as_ref().ok()?);
+        let mut findings = self
+            .findings
+            .get(symptom)?
+            .iter()
+            .map(|index| &ours.findings[*index]);
+        findings.find(|finding| {
+            finding.check == CheckId::ServerCrash
+                && FindingIdentity::of(finding).find(theirs).is_none()
+        })
     }
 
     /// Returns the most serious way in which this run is worse than `other`.
@@ -469,11 +483,6 @@ impl RunOutcome {
             | Symptom::NoRecovery(_)
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..) => {
-                // A symptom groups findings, but one crash must not hide another.
-                let crash = self
-                    .finding_with_symptom(symptom)
-                    .filter(|finding| finding.check == CheckId::ServerCrash);
-                let is_new = |crash| FindingIdentity::of(crash).find(theirs).is_none();
                 // A known hazard stays the same if a release renames its function.
                 let is_shared_hazard = matches!(
                     symptom,
@@ -483,7 +492,7 @@ impl RunOutcome {
                     }
                 ) && other.findings.contains_key(symptom);
                 (self.has_finding(symptom) && !other.has_finding(symptom))
-                    || (!is_shared_hazard && crash.is_some_and(is_new))
+                    || (!is_shared_hazard && self.own_crash(symptom, other).is_some())
             }
             Symptom::RunError => false,
             Symptom::ServerError => self.compare_replies(other).server_error.is_some(),
@@ -525,7 +534,8 @@ impl RunOutcome {
         {
             return failed.describe(plan);
         }
-        if let Some(finding) = self.finding_with_symptom(symptom) {
+        let crash = other.and_then(|other| self.own_crash(symptom, other));
+        if let Some(finding) = crash.or(self.finding_with_symptom(symptom)) {
             let subject = [&finding.client, &finding.command].into_iter().flatten();
             let subject: String = subject.map(|part| format!("{part}: ")).collect();
             return subject + &finding.why;

@@ -119,7 +119,9 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
 /// `millis`. The reload at the end of the run then tests that rewrite.
 fn rewrite_aof(scenario: &mut Value, millis: u64) {
     let config = &scenario["config"];
-    let has_aof = config["appendonly"] == true || config["persistence"] == "everything";
+    let has_aof = config["appendonly"] == true
+        || config["persistence"] == "everything"
+        || scenario["server_config"]["appendonly"] == "yes";
     let send = json!({"send": {"node": "b", "run": ["BGREWRITEAOF"]}});
     if let Some(timeline) = scenario["timeline"].as_array_mut().filter(|_| has_aof) {
         timeline.push(json!({"at": format!("{millis}ms"), "may_fail": true, "do": send}));

@@ -115,9 +115,16 @@ impl<'a> SetupScript<'a> {
         self.add_action(json!({"command": {"node": node, "run": [command]}}));
     }
 
-    /// Sends raw commands.
+    /// Sends a list of raw commands. A long list takes several steps, which share a connection.
     pub(super) fn send(&mut self, node: &str, commands: Value) {
-        self.add_action(json!({"send": {"node": node, "run": commands}}));
+        const MAX_COMMANDS_PER_STEP: usize = 100;
+        for run in commands
+            .as_array()
+            .expect("a list of commands")
+            .chunks(MAX_COMMANDS_PER_STEP)
+        {
+            self.add_action(json!({"send": {"node": node, "run": run}}));
+        }
     }
 
     /// Sends raw commands to every node.

@@ -4,7 +4,8 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Plan, RawCommand, TimelineAction};
 use rebound_sim::sentinel::InstanceId;
-use rebound_sim::valkey::{ClusterFailover, Command, MembershipSubcommand, NodeId};
+use rebound_sim::trace::ExchangeOutcome;
+use rebound_sim::valkey::{ClusterFailover, Command, HashSlot, MembershipSubcommand, NodeId};
 
 use crate::audit::history::{FullResyncAttempt, PartialResync, RunHistory};
 
@@ -160,22 +161,30 @@ impl FindingCircumstances<'_> {
             .any(|detail| matches!(detail, FindingDetail::Key(key) if !is_copy(key)))
     }
 
-    /// Returns whether the finding is about a key that no `MSETEX` writes.
+    /// Returns whether the finding is about a key for which no node outside its slot has accepted `MSETEX`.
     pub(super) fn is_about_key_without_msetex(&self) -> bool {
-        let is_written = |key: &str| {
-            let mut commands = self.plan.real.commands.iter();
-            // `exercise` has two such keys for each hash tag.
-            key.ends_with("}temp")
-                || key.ends_with("}temp2")
-                || commands.any(|command| {
-                    command.is("MSETEX")
-                        && (2..command.arguments.len())
-                            .any(|index| command.argument(index) == Some(key))
-                })
+        let is_misrouted = |key: &str| {
+            let slot = u32::from(HashSlot::of(key.as_bytes()).0);
+            self.history.exchanges.iter().any(|exchange| {
+                let ExchangeOutcome::Answered(reply) = &exchange.outcome else {
+                    return false;
+                };
+                // The command may be in a script, and the end of a long one is not recorded.
+                let mut words = exchange.text.split([' ', '\'', '"']);
+                words
+                    .clone()
+                    .any(|word| word.eq_ignore_ascii_case("MSETEX"))
+                    && words.any(|word| word == key || word.ends_with('…'))
+                    && reply.error_code.is_none()
+                    && !reply
+                        .slots
+                        .iter()
+                        .any(|(first, last)| (*first..=*last).contains(&slot))
+            })
         };
         self.details
             .iter()
-            .any(|detail| matches!(detail, FindingDetail::Key(key) if !is_written(key)))
+            .any(|detail| matches!(detail, FindingDetail::Key(key) if !is_misrouted(key)))
     }
 
     pub(super) fn sent_to_one_node(&self, one: HazardousCommand, other: HazardousCommand) -> bool {

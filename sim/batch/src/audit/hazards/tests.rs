@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::audit::history::{FullResyncAttempt, PartialResync};
+use crate::audit::replies::tests::exchanges;
 use crate::audit::setups::load;
 
 /// A finding about the node `a3`, one second into a run.
@@ -60,6 +61,12 @@ impl ExampleFinding {
             let (at, (name, command)) = (Time(index as u64), line.split_once(' ').unwrap());
             let mut nodes = (0..4).map(NodeId);
             let source = nodes.find(|node| plan.node_name(*node) == name).unwrap();
+            history
+                .exchanges
+                .extend(exchanges("ANY=OK").into_iter().map(|mut exchange| {
+                    exchange.text = command.to_owned();
+                    exchange
+                }));
             match command {
                 "crashes" => history.crashes.push((at, plan.node_host(source))),
                 "resumes a3" => history.partial_resyncs.push(PartialResync {
@@ -284,6 +291,15 @@ fn command_cases() -> Vec<HazardCase> {
                 &["a MSETEX 1 x 1"],
             ),
             |run| run.commands[0] = "a MSETEX 1 y 1",
+        ),
+        (
+            "cluster-msetex-unrouted",
+            example(
+                Cause::StrayKeys,
+                &[FindingDetail::Key("{a}temp".into())],
+                &["a EVAL redis.call('msetex',1,'{a}temp',1) 0"],
+            ),
+            |run| run.commands[0] = "a SET {a}temp 1",
         ),
         (
             "claim-unreplicated-consumer",

@@ -75,29 +75,13 @@ pub(super) fn add_steps(
 /// Sends every read to a primary whose keys or hash fields have expired, while a pause keeps it from
 /// deleting them.
 fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&DrawableCommand]) {
-    let (node, tag) = ("a", "{f}expired-");
-    let mut preparation = key_creations(tag);
-    if script.release >= (9, 0) && script.draw.once_in(3) {
-        preparation.push(format!("HPEXPIRE {tag}hash 1 FIELDS 1 1"));
-    } else {
-        preparation.extend(key_expirations(tag));
-    }
-    preparation.push("CLIENT PAUSE 20 WRITE".to_owned());
-    // `PFCOUNT` may replicate, which no flag shows. It would wait for the end of the pause.
-    let reads = commands.iter().filter(|command| {
-        has_flag(command, "readonly") && !has_flag(command, "blocking") && command.name != "PFCOUNT"
-    });
-    let reads = reads
-        .filter_map(|command| write_call(script, command, tag))
-        .map(|call| to_step_entry(&call.words))
-        .collect();
+    let of_fields = script.release >= (9, 0) && script.draw.once_in(3);
+    let (node, [preparation, reads]) =
+        ("a", reads_of_expired_data(script, commands, of_fields, 20));
     // The node is still a primary before the script begins.
     script.rewind();
     script.wait(100, 600);
-    for mut run in [
-        Vec::from_iter(preparation.into_iter().map(Value::from)),
-        reads,
-    ] {
+    for mut run in [preparation, reads] {
         if !script.is_cluster() {
             // No other keys are in this database.
             run.insert(0, json!("SELECT 3"));
@@ -108,6 +92,49 @@ fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&Drawable
         }
         script.wait(5, 10);
     }
+}
+
+/// Sends the same reads one at a time, so that a run shows which of them hangs.
+pub(super) fn add_single_reads_of_expired_data(
+    script: &mut SetupScript<'_>,
+    commands: &[&DrawableCommand],
+) {
+    let [preparation, reads] = reads_of_expired_data(script, commands, false, 2_000);
+    script.rewind();
+    script.send("a", Value::Array(preparation));
+    script.wait(10, 10);
+    for read in reads {
+        script.send("a", json!([read]));
+        script.wait(1, 1);
+    }
+}
+
+/// Returns the commands that let data expire during a pause, and the reads of those data.
+fn reads_of_expired_data(
+    script: &mut SetupScript<'_>,
+    commands: &[&DrawableCommand],
+    of_fields: bool,
+    pause_millis: u64,
+) -> [Vec<Value>; 2] {
+    let tag = "{f}expired-";
+    let mut preparation = key_creations(tag);
+    if of_fields {
+        preparation.push(format!("HPEXPIRE {tag}hash 1 FIELDS 1 1"));
+    } else {
+        preparation.extend(key_expirations(tag));
+    }
+    preparation.push(format!("CLIENT PAUSE {pause_millis} WRITE"));
+    // `PFCOUNT` may replicate, which no flag shows. It would wait for the end of the pause.
+    let reads = commands.iter().filter(|command| {
+        has_flag(command, "readonly") && !has_flag(command, "blocking") && command.name != "PFCOUNT"
+    });
+    let reads = reads
+        .filter_map(|command| write_call(script, command, tag))
+        .map(|call| to_step_entry(&call.words));
+    [
+        preparation.into_iter().map(Value::from).collect(),
+        reads.collect(),
+    ]
 }
 
 fn write_call(

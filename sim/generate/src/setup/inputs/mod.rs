@@ -10,7 +10,9 @@ mod tests;
 use std::collections::BTreeMap;
 
 use rebound_sim::real::catalog::{BuildCatalog, DocumentedCommand, ProbedSetting};
+use serde_json::{Value, json};
 
+use super::ValkeyRelease;
 use super::script::SetupScript;
 use crate::draw::Draw;
 use patch::PatchMentions;
@@ -72,6 +74,22 @@ impl BuildInputs {
             }
         }
         names
+    }
+
+    /// Returns a scenario with the commands that most setups repeat in the same state.
+    #[doc(hidden)]
+    pub fn hang_probe(&self, release: ValkeyRelease) -> Value {
+        let mut scenario = json!({"name": "probe", "nodes": [{"name": "a"}], "timeline": [], "phases": {"load_until": "3s"}});
+        let draw = &mut Draw::of(0, "probe");
+        let script = &mut SetupScript::new(&mut scenario, release, 3_000, draw);
+        commands::add_single_reads_of_expired_data(script, &available(&self.node_commands, false));
+        scenario
+    }
+
+    /// Keeps a command of the nodes from being drawn.
+    #[doc(hidden)]
+    pub fn remove_command(&mut self, name: &str) {
+        self.node_commands.retain(|command| command.name != name);
     }
 
     /// Adds settings and commands to the setup with this `number`.

@@ -107,3 +107,21 @@ fn the_inputs_that_a_patch_mentions_are_drawn_more_often() {
         [catalog(), patched].map(|audited| count(&setups(&audited, &catalog()), "frob-size"));
     assert!(guided > 3 * plain, "{guided} {plain}");
 }
+
+#[test]
+fn a_build_with_many_reads_has_valid_setups() {
+    let mut catalog = catalog();
+    let read = DocumentedCommand {
+        flags: ["readonly".to_owned()].into(),
+        ..catalog.node_commands["HFROB"].clone()
+    };
+    catalog
+        .node_commands
+        .extend((0..150).map(|number| (format!("HREAD{number}"), read.clone())));
+    let inputs = BuildInputs::new(&catalog, &catalog);
+    let setups = Vec::from_iter((0..6).map(|number| generate(number, (9, 1), &inputs)));
+    assert!(count(&setups, "HREAD149") > 0);
+    for setup in setups {
+        parse(&setup.scenario.to_string(), "setup.json").unwrap();
+    }
+}
