@@ -232,11 +232,21 @@ impl ServiceHistory {
             Repeated([hop, ..], _) if self.state.resolve(hop.to) == Some(hop.from) => {
                 Owner::Servers
             }
-            _ if is_mishandled && self.steady_servers(demand, period).is_some() => Owner::Client,
+            _ if is_mishandled && self.steady_servers(demand, period.clone()).is_some() => {
+                Owner::Client
+            }
             MutualReplicas(..) => self.owner_of_roles(),
             OwnersDisagree(..) | SlotMigration(.., Some(_)) => self.owner_of_slot_maps(),
             OwnName(..) | Repeated(..) | RoleChanges(_) | ReplicaChain | SlotMigration(..)
             | SetSlot(_) | SlotMoved(..) => Owner::Scenario,
+            Unknown(_)
+                if self
+                    .spans(demand, period)
+                    .iter()
+                    .any(|(_, servers)| servers.is_empty()) =>
+            {
+                Owner::Scenario
+            }
             Unknown(_) => Owner::Unknown,
         }
     }
