@@ -154,3 +154,19 @@ fn a_program_that_avoids_the_affected_shard_has_tested_nothing() {
         assert_eq!(text.contains("tested nothing"), is_untouched, "{text}");
     }
 }
+
+#[test]
+fn reported_calls_tell_a_resend_from_the_next_identical_command() {
+    let lost_reply = json!({"when": {"request": "INCR", "stage": "before-reply"}, "not_before": "1s", "do": {"reset": {"from": "app", "to": "a"}}});
+    let lab = lab_with(json!([lost_reply]));
+    for (call, duplicates) in [("say 'INCR k'", 0), ("say 'INCR k' || say 'INCR k'", 1)] {
+        lab.write("app.sh", &CALLER.replace("say \"SET k $n\"", call));
+        let run = report(&lab, "run s.json -- bash app.sh");
+        assert_eq!(
+            owners(&run, "duplicate-write"),
+            vec!["client"; duplicates],
+            "{run}"
+        );
+        assert!(owners(&run, "not-judged").is_empty(), "{run}");
+    }
+}

@@ -178,7 +178,7 @@ impl<'a> SurvivingWrites<'a> {
             (false, true) => return None,
             (false, false) => (
                 Cause::IdenticalRequests,
-                "The client also repeats this request without a failure, so the second may be a duplicate or a new command. Make each request unique to find out.",
+                "The client also repeats this request without a failure, so the second may be a duplicate or a new command. Make each request unique, or write REBOUND_CALLS, to find out.",
             ),
             (true, false) => (Cause::EffectAgain, "Each execution changed the dataset."),
             (true, true) if self.is_written_between(executed) => (

@@ -236,6 +236,28 @@ impl<'a> ResendFinder<'a> {
         Some(resend)
     }
 
+    /// Returns whether two identical attempts belong to one call, if the program's calls show that.
+    fn is_in_one_call(&self, earlier: &RequestAttempt, later: &RequestAttempt) -> Option<bool> {
+        let calls = &self
+            .facts
+            .callers
+            .get(self.facts.connection(earlier.connection).program?)?
+            .calls;
+        let key = self.facts.texts.key(earlier.request).unwrap_or_default();
+        let started = calls[..calls.partition_point(|call| call.started <= later.begun)]
+            .iter()
+            .rev()
+            .take(MAX_CANDIDATES);
+        // A framework may add a prefix to each key.
+        let related = started.filter(|call| {
+            call.ended > earlier.begun && call.key.as_ref().is_none_or(|own| key.ends_with(own))
+        });
+        let (old, new): (Vec<_>, Vec<_>) = related.partition(|call| call.started <= earlier.begun);
+        let [continues, has_new] =
+            [&old, &new].map(|calls| calls.iter().any(|call| call.ended > later.begun));
+        (!old.is_empty() && continues != has_new).then_some(continues)
+    }
+
     /// Returns `None` if `later` is no resend of `earlier`, and otherwise whether that is certain.
     fn certainty(&self, earlier: &RequestAttempt, later: &RequestAttempt) -> Option<bool> {
         let [from, to] = [earlier, later].map(|attempt| self.facts.connection(attempt.connection));
@@ -265,6 +287,9 @@ impl<'a> ResendFinder<'a> {
         }
         if !is_same_sender || later.begun < earlier.ended {
             return None;
+        }
+        if let Some(is_resend) = self.is_in_one_call(earlier, later) {
+            return is_resend.then_some(true);
         }
         let is_concurrent = self.ordinary.concurrent_threads.contains(&thread);
         let is_next = !went_on && !is_concurrent && earlier.thread == later.thread;
