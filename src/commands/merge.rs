@@ -57,7 +57,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                 "the shards of a test take no --keep, --fail-on, --since or --exit-zero-on-findings",
             ))
         }
-        Ok(ReportFromCheckpoints::Test(report)) => super::test::print(*report, &mut ci_report, out),
+        Ok(ReportFromCheckpoints::Test(report)) => super::test::print(&report, &mut ci_report, out),
         Ok(_) if arguments.keep.is_some() => Err(Failure::usage(
             "--keep is for the shards of an audit: the other jobs have no scenarios to save",
         )),

@@ -358,13 +358,13 @@ fn add_causes(
     }
     let mut explained_checks = BTreeSet::from([finding.check]);
     let mut others = Vec::from_iter(others);
-    // Lost writes matter whoever caused them, so they do not compete for space.
+    // Lost writes matter whoever caused them, so only warnings outrank their explanation.
     if let Some(index) = others
         .iter()
         .position(|group| group.findings[0].check == CheckId::LostWrite)
         && explained_checks.insert(CheckId::LostWrite)
     {
-        layout.required(truncate(&explain(others.remove(index).worst_first()[0])));
+        layout.optional(1, truncate(&explain(others.remove(index).worst_first()[0])));
     }
     let further = others.iter().map(|group| {
         let worst = group.worst_first()[0];

@@ -99,7 +99,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let outcome = test_options(arguments).and_then(|options| {
         let (report, ended) =
             progress::test(&options, out)?.map_err(|error| advise(error, &options))?;
-        let exit = print(report, &mut ci_report, out)?;
+        let exit = print(&report, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });
     arguments.formats.finish(ci_report, outcome, out)

@@ -14,27 +14,26 @@ use crate::render::text::suite;
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
-    report: TestReport,
+    report: &TestReport,
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    add_cases(ci_report, &report);
-    out.report(&report, |out| suite::text(out, &report))?;
+    add_cases(ci_report, report);
+    let document = ReportDocument::Test(Box::new(report.clone()));
+    ci_report.page = Some(Box::new(move || page(&document, &[])));
+    out.report(report, |out| suite::text(out, report))?;
     for finding in report
         .results()
         .flat_map(|(_, result)| result.failures.iter().chain(&result.doubts))
     {
         let file = Path::new(&finding.file);
-        // The name has a hash of the contents, and a checkpoint must not replace any file.
+        // The name has a hash of the contents, so an existing file has this scenario.
         if !file.exists() {
             file.parent().map(files::prepare_folder).transpose()?;
             files::write_json(file, &finding.scenario)?;
         }
     }
-    let exit = report.verdict.into();
-    let document = ReportDocument::Test(Box::new(report));
-    ci_report.page = Some(Box::new(move || page(&document, &[])));
-    Ok(exit)
+    Ok(report.verdict.into())
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {

@@ -1,12 +1,13 @@
 //! The finished trials of a test, as its checkpoint stores them. A placement's index is its seed.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use rebound_sim::results::Verdict;
 use serde::{Deserialize, Serialize};
 
 use super::report::{FailoverFigures, FailoverResult, TestFinding, TestReport};
-use super::trial::Trial;
+use super::trial::{Trial, file_name};
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
 use crate::{Error, Seeds};
 
@@ -113,6 +114,18 @@ impl CheckpointedJobState for TestCheckpointState {
     }
 
     fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
+        // `merge` writes these files, so a checkpoint must not choose their names.
+        let has_own_names = |trial: &Trial| {
+            trial.failures.iter().chain(&trial.doubts).all(|finding| {
+                Path::new(&finding.file).ends_with(file_name(trial.failover, &finding.scenario))
+            })
+        };
+        let is_blank = self.outline.results().all(|(_, result)| {
+            result.runs == 0 && result.failures.is_empty() && result.doubts.is_empty()
+        });
+        if !is_blank || !self.trials.iter().all(has_own_names) {
+            return Err(file.refusal("its findings do not match their scenarios"));
+        }
         if self.finished_count() > self.own.count() {
             return Err(file.refusal("it has more results than placements"));
         }

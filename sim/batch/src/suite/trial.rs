@@ -7,6 +7,7 @@ use rebound_sim::results::{Cause, CheckId, Finding, Owner, RunReport, StepOutcom
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::placement::Placement;
@@ -157,6 +158,15 @@ fn measure(case: &RunSpec) -> Result<(RunSpec, RunReport, FailoverFigures), RunE
     Ok((case, report, figures))
 }
 
+/// Returns a name that no other scenario gets, so that a regression seed can refer to it.
+pub(super) fn file_name(failover: SuiteFailover, scenario: &Value) -> String {
+    format!(
+        "{}-{:08x}.json",
+        failover.name(),
+        xxh3_64(scenario.to_string().as_bytes()) as u32
+    )
+}
+
 /// Returns the run of a placement, and the fields that all of its findings share.
 fn prepare(
     options: &TestOptions,
@@ -169,12 +179,7 @@ fn prepare(
         "test",
         "a result of rebound test",
     );
-    // A later test never replaces the file with another scenario, so a regression seed can name it.
-    let name = format!(
-        "{}-{:08x}.json",
-        placement.failover.name(),
-        xxh3_64(scenario.to_string().as_bytes()) as u32
-    );
+    let name = file_name(placement.failover, &scenario);
     let file = options.folder.join(name).to_string_lossy().into_owned();
     let mut case = options.case(placement.program, &scenario, &file)?;
     // The control shows where the request goes, which saves the run from starting over.
