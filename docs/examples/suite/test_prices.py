@@ -10,15 +10,15 @@ cache = valkey.Valkey(os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"]
 database = psycopg.connect(autocommit=True)
 
 
-def price(item):
+def price(item: int) -> int:
     with contextlib.suppress(valkey.ValkeyError):
         if cached := cache.get(f"price:{item}"):
             return int(cached)
     (cents,) = database.execute("SELECT cents FROM prices WHERE item = %s", [item]).fetchone()
     cache.set(f"price:{item}", cents)  # The bug: this call can fail too.
-    return cents
+    return int(cents)
 
 
-def test_a_price_is_the_same_when_it_is_cached():
+def test_a_price_is_the_same_when_it_is_cached() -> None:
     database.execute("CREATE TEMP TABLE prices AS SELECT 7 AS item, 250 AS cents")
     assert [price(7), price(7)] == [250, 250]

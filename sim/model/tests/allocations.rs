@@ -36,14 +36,15 @@ fn events_allocate_nothing() {
         r#""policy": "jedis", "workload": {"mix": {"multi": 1, "get": 1}}"#,
         r#""policy": "warm", "workload": {"pace": {"open": {"every": "5ms", "max_open": 10}}}"#,
     ] {
-        let (for_two, events_of_two) = again(clients, 2);
-        let (for_eight, events_of_eight) = again(clients, 8);
-        let further = events_of_eight - events_of_two;
+        // The shorter run must have every finding of the longer one, since their texts allocate.
+        let (for_four, events_of_four) = again(clients, 4);
+        let (for_ten, events_of_ten) = again(clients, 10);
+        let further = events_of_ten - events_of_four;
         assert!(further > 50_000, "only {further} further events: {clients}");
         assert!(
-            for_eight <= for_two + 5,
+            for_ten <= for_four + 5,
             "{further} further events made {} further allocations: {clients}",
-            for_eight - for_two
+            for_ten - for_four
         );
     }
 }

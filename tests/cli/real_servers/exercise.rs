@@ -193,7 +193,7 @@ fn a_demoted_node_must_release_its_blocked_clients() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn wait_must_not_count_a_replica_that_is_behind() {
     let workspace = Workspace::new();
-    let clog = json!({"at": "1s", "do": {"clog": {"from": "a", "to": "b", "lasts": "1s"}}});
+    let clog = json!({"at": "1s", "do": {"clog": {"from": "b", "to": "a", "lasts": "1s"}}});
     let scenario = pair(&[exercise(&["wait"]), clog]);
     assert_eq!(run(&scenario, &server("9.1.0"))["verdict"], "clean");
     let server = server_without("replicationCountAcksByOffset", &workspace);

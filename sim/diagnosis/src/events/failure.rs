@@ -32,6 +32,8 @@ impl FailureKind {
         let error = error
             .split_once("because of: ")
             .map_or(error, |(_, reason)| reason);
+        // Redis 6.2 wraps the error of a command in a script.
+        let error = error.rsplit_once(": -").map_or(error, |(_, inner)| inner);
         Some(match error.split(' ').next()? {
             "BUSY" | "CLUSTERDOWN" | "LOADING" | "MASTERDOWN" | "MISCONF" | "NOREPLICAS"
             | "OOM" | "TRYAGAIN" => FailureKind::Refused,

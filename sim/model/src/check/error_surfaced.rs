@@ -97,6 +97,7 @@ impl Check for ErrorSurfacedCheck {
                     .any(|other| other.code == kind.code && other.owner != kind.owner);
                 let which = match kind.owner {
                     Owner::Client if is_shared => "avoidable ",
+                    Owner::Unknown if is_shared => "possibly avoidable ",
                     Owner::Scenario if is_shared => "unavoidable ",
                     Owner::Client | Owner::Scenario | Owner::Servers | Owner::Unknown => "",
                 };

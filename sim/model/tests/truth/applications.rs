@@ -36,7 +36,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::ErrorSurfaced],
-        r#"The (?:first of {n}|only) (?P<part>(?:un)?avoidable )?{code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
+        r#"The (?:first of {n}|only) (?P<part>(?:un|possibly )?avoidable )?{code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
         |c| {
             let code = &*c.text("code").replace("redirect", "REDIRECT");
             let failed = c.seen.events().filter(|(_, event)| {
