@@ -38,7 +38,8 @@ def scenario(seconds: int, *, crash: bool) -> str:
     fields = json.loads((ROOT / "scenarios/sentinel-classic-crash.json").read_text())
     fields["phases"]["load_until"] = f"{seconds}s"
     # A flagged seed would run twice.
-    fields["checks"]["connection-storm"] = {"enabled": False}
+    for check in ("connection-storm", "error-surfaced"):
+        fields["checks"][check] = {"enabled": False}
     if not crash:
         fields["timeline"] = []
     return json.dumps(fields)
@@ -93,10 +94,19 @@ def print_memory(builds: list[str], server: str, file: Path) -> None:
         print(f"  {build}: {growth:.0f} bytes")
 
 
+def print_first_pass(build: str, server: str) -> None:
+    client = [sys.executable, str(ROOT / "tests/ground_truth/correct.py"), "calls"]
+    for mode in ("standalone", "dns", "sentinel", "cluster"):
+        options = ["--mode", mode, "--server", server, "--max-time", "0"]
+        cost = measure([build, "test", *options, "--", *client])
+        print(f"test, first pass, {mode}: {cost.processor_seconds:.1f} processor seconds")
+
+
 def main() -> None:
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     rebound, server, *others = sys.argv[1:]
+    print_first_pass(rebound, server)
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "scenario.json")
         print_times([rebound, *others], server, file)
