@@ -26,7 +26,15 @@ LIBRARIES: dict[str, tuple[str, dict[str, Any]]] = {
         "node node/node-redis.mjs",
         {"socket": {"socketTimeout": 1000, "connectTimeout": 1000, "reconnectStrategy": 100}},
     ),
-    "redis-rs": ("target/debug/redis-rs", {"response_timeout": 1, "set_read_timeout": 1}),
+    "redis-rs": (
+        "target/debug/redis-rs",
+        {
+            "response_timeout": 1,
+            "connection_timeout": 1,
+            "set_read_timeout": 1,
+            "get_connection_with_timeout": 1,
+        },
+    ),
     "fred": (
         "target/debug/fred",
         {"unresponsive.max_timeout": 1, "connection_timeout": 1, "internal_command_timeout": 1},

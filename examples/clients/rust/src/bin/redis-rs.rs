@@ -16,6 +16,9 @@ fn main() -> RedisResult<()> {
             if let Some(limit) = timeout("response_timeout") {
                 builder = builder.response_timeout(limit);
             }
+            if let Some(limit) = timeout("connection_timeout") {
+                builder = builder.connection_timeout(limit);
+            }
             let client = builder.build()?;
             run(|| client.get_connection(), |_| false);
         }
@@ -29,8 +32,15 @@ fn main() -> RedisResult<()> {
         _ => {
             let client = Client::open(node)?;
             run(
-                || client.get_connection().and_then(configure),
-                RedisError::is_unrecoverable_error,
+                || {
+                    timeout("get_connection_with_timeout")
+                        .map_or_else(
+                            || client.get_connection(),
+                            |limit| client.get_connection_with_timeout(limit),
+                        )
+                        .and_then(configure)
+                },
+                |error| error.is_unrecoverable_error() || error.is_timeout(),
             );
         }
     }
