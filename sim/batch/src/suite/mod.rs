@@ -35,7 +35,7 @@ pub(crate) use state::TestCheckpointState;
 pub use trial::HarmLimits;
 use trial::{Trial, has_cause};
 
-/// The options of [`test`].
+/// The options of [`test()`].
 pub struct TestOptions {
     pub deployment: TestDeployment,
     /// Each program's name, and a plan that has the program.
@@ -70,7 +70,7 @@ pub enum TestError {
     Job(#[from] Error),
 }
 
-/// The progress of [`test`], in placements.
+/// The progress of [`test()`], in placements.
 pub struct TestProgress {
     pub done: u64,
     pub failed: u64,

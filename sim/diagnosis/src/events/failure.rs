@@ -4,6 +4,7 @@ use rebound_client::CommandOutcome;
 
 /// The meaning of a failure for the question of who caused it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum FailureKind {
     /// The node would have refused any client.
     Refused,

@@ -59,11 +59,13 @@ impl Owner {
 #[doc(hidden)]
 impl Finding {
     /// Returns the owner, which is unknown in the results of earlier releases.
+    #[doc(hidden)]
     pub fn owner(&self) -> Owner {
         self.data.as_ref().map_or(Owner::Unknown, |data| data.owner)
     }
 
     /// Returns whether the finding flags its run, and may be the fault of one of `owners`.
+    #[doc(hidden)]
     pub fn counts_against(&self, owners: &[Owner]) -> bool {
         !self.check.is_inconclusive() && self.owner().may_be_among(owners)
     }
@@ -72,6 +74,7 @@ impl Finding {
 #[doc(hidden)]
 impl RunReport {
     /// Returns the verdict without the findings that are known to belong to others than `owners`.
+    #[doc(hidden)]
     pub fn verdict_for(&self, owners: &[Owner]) -> Verdict {
         let mut checks = self.found().filter_map(CheckId::named);
         if self

@@ -163,6 +163,7 @@ impl RequestNames {
 #[doc(hidden)]
 impl Plan {
     /// Returns the triggers that wait for a request. The first gives the [`RequestNames`].
+    #[doc(hidden)]
     pub fn request_triggers(&self) -> impl Iterator<Item = (Trigger, &RequestTrigger)> {
         (0..)
             .zip(&self.real.conditions)
@@ -178,6 +179,7 @@ impl Plan {
     ///
     /// # Errors
     /// If a step is then invalid, as when it names the replica of a shard without one.
+    #[doc(hidden)]
     pub fn with_request_names(&self, names: RequestNames) -> Result<Plan, ScenarioError> {
         let mut aimed = validate_for(&self.written, &self.path, self.hash, &names)
             .map_err(|error| {
