@@ -32,7 +32,7 @@ pub(super) struct AppendOnlyFile {
     pub(super) synced: Dataset,
     /// The time of the oldest write that is not on the disk.
     pub(super) unsynced_since: Option<Time>,
-    /// The RDB version of its base file, or `None` if there is none.
+    /// The RDB version of the AOF's preamble, or `None` if the AOF has no RDB preamble.
     pub(super) base_version: Option<u8>,
 }
 
