@@ -33,13 +33,13 @@ pub fn assert_reports_match_logs(server: Option<&Path>) {
 
 #[test]
 fn a_client_is_blamed_for_its_bugs_and_for_nothing_else() {
-    // In case 162, a whole shard dies just after a `PUBLISH`, which any node could serve.
-    let text = ground_truth("owners.py", "0..14,162", None);
+    // In cases 162 and 360, a whole shard dies just after a `PUBLISH`, which any node could serve.
+    let text = ground_truth("owners.py", "0..14,162,360", None);
     assert_in_order(
         &text,
         &[
             "runs triggered blamed",
-            "correct 8 0 0",
+            "correct 9 0 0",
             "no-asking 1 1 1",
             "no-timeout 1 1 1",
         ],

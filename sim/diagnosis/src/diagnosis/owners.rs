@@ -24,6 +24,19 @@ pub const ELECTION_TIME: Duration = Duration::secs(5);
 /// hello messages (`sentinelRefreshInstanceInfo`, 9.1, sentinel.c).
 pub const DEMOTION_TIME: Duration = Duration::secs(18);
 
+/// The ways in which correct servers lose an acknowledged write, because they replicate and persist
+/// it asynchronously. `WAIT` does not keep a replica without the write from being promoted.
+const ASYNCHRONOUS_LOSSES: [Cause; 8] = [
+    Cause::TwoHistories,
+    Cause::Promotion,
+    Cause::Force,
+    Cause::Crash,
+    Cause::Snapshot,
+    Cause::Restart,
+    Cause::ConfirmedByWait,
+    Cause::UnconfirmedByWait,
+];
+
 /// A command or a call that its client did not get served.
 #[derive(Clone, Debug)]
 pub struct UnservedRequest {
@@ -209,10 +222,10 @@ impl ServiceHistory {
             Owner::Client
         } else if cause == Cause::OtherShard {
             self.owner_of_slot_maps()
-        } else if cause == Cause::Unseen {
-            Owner::Unknown
-        } else {
+        } else if ASYNCHRONOUS_LOSSES.contains(&cause) {
             Owner::Scenario
+        } else {
+            Owner::Unknown
         }
     }
 

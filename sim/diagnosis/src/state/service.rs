@@ -61,6 +61,15 @@ impl Demand {
             writes,
         }
     }
+
+    /// Describes a command that never reached the wire, given that of a command like it. It may need
+    /// a primary even if any node could serve that one.
+    pub fn of_unsent_command(mut self) -> Demand {
+        if self.route == Route::AnyNode {
+            self.route = Route::UnknownShard;
+        }
+        self
+    }
 }
 
 /// The successive values of one variable. It has its default before the first.

@@ -9,7 +9,6 @@ use crate::check::observed::ObservedRun;
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, WaitReason};
 use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
-use rebound_diagnosis::state::service::Route;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
@@ -166,10 +165,8 @@ impl StuckClientCheck {
             let failure =
                 ObservedRun::of(&self.plan).and_then(|run| run.commands.failure(client, number));
             let mut demand = state.demand_of(stall.command, None);
-            // Without a connection, the command that waits is never seen. It may need a primary
-            // even if any node could serve the one that the stall names.
-            if Cause::from(stall.cause) == Cause::NoConnection && demand.route == Route::AnyNode {
-                demand.route = Route::UnknownShard;
+            if stall.is_unsent {
+                demand = demand.of_unsent_command();
             }
             let wait = UnservedRequest {
                 demand,

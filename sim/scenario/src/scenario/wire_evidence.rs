@@ -116,6 +116,9 @@ pub struct ClientStall {
     pub writable_at: Option<Time>,
     /// The explanation, in full sentences.
     pub description: String,
+    /// True if the command that waits never reached the wire, so that `command` only resembles it.
+    #[doc(hidden)]
+    pub is_unsent: bool,
 }
 
 impl ClientStall {
@@ -133,6 +136,7 @@ impl ClientStall {
             until,
             has_ended: false,
             writable_at: None,
+            is_unsent: matches!(cause, StallReason::NoConnection),
             description,
         }
     }

@@ -168,10 +168,14 @@ impl<'a> CallJudge<'a> {
                         .iter()
                         .all(|attempt| shard_of(self.plan, attempt) == matched.shard)
                 });
+                let mut demand = Demand::new(client, kind, shard);
+                if matched.attempts.is_empty() {
+                    demand = demand.of_unsent_command();
+                }
                 let request = UnservedRequest {
                     demand: Demand {
                         writes: call.kind == ReadOrWrite::Write,
-                        ..Demand::new(client, kind, shard)
+                        ..demand
                     },
                     period: call.started..call.ended,
                     kind: failed
@@ -274,6 +278,7 @@ impl<'a> CallJudge<'a> {
         };
         let mut stall = ClientStall::new(reason, command, [since, until], description);
         stall.has_ended = has_ended;
+        stall.is_unsent |= first.attempts.is_empty();
         // A single failure of the last call says nothing about recovery.
         let is_stall = first.call.error.is_none() || (!has_ended && until > first.call.ended);
         (
