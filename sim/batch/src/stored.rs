@@ -19,7 +19,7 @@ use crate::seeds::Seeds;
 use crate::suite::{TestCheckpointState, TestReport};
 use crate::sweep::SweepCheckpointState;
 
-const EXPECTED: &str = "the result of a sweep, a comparison or an audit (--resume)";
+const EXPECTED: &str = "the result of a sweep, a comparison, an audit or a test (--resume)";
 
 /// The report of one or more checkpoints.
 #[derive(Debug)]

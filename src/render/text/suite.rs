@@ -91,7 +91,7 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     };
     [
         time(figures.outage_ns),
-        time(figures.client_outage_ns),
+        figures.client_outage_ns.map_or("?".to_owned(), time),
         known(figures.failed_calls),
         grouped(figures.lost_writes),
         known(figures.duplicates),

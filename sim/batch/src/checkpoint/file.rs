@@ -25,6 +25,8 @@ pub(crate) trait CheckpointedJobState: Serialize + DeserializeOwned {
     const KIND: &str;
     /// The kind of job, for messages.
     const JOB: &str;
+    /// The name of the job's numbered parts, for messages.
+    const PARTS: &str = "seeds";
     /// The format version that is written.
     const VERSION: &str = SWEEP_VERSION;
 

@@ -24,7 +24,7 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
             let held = shards[0].absorb(shard);
             shards.extend(held);
         }
-        let seeds = covered_seeds(extents)?;
+        let seeds = covered_seeds(extents, T::PARTS)?;
         let state = T::sum(shards, seeds)?;
         Ok(Checkpoint { state, ..first })
     }
@@ -54,13 +54,13 @@ impl<'a> ShardSeedRange<'a> {
 ///
 /// # Errors
 /// If a shard is unfinished, two overlap, or one is missing.
-fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
+fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>, parts: &str) -> Result<Seeds, Error> {
     shards.compact_sort_by_key(|shard| shard.seeds.0.start);
     for shard in &shards {
         let (seeds, done) = (&shard.seeds, shard.finished_seeds);
         if done < seeds.count() {
             return Err(Error::Input(format!(
-                "cannot merge {}: it has {done} of its {} seeds ({seeds}); rerun the command that \
+                "cannot merge {}: it has {done} of its {} {parts} ({seeds}); rerun the command that \
                  wrote it to finish them",
                 shard.path.display(),
                 seeds.count(),
@@ -71,7 +71,7 @@ fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
         let common = next.seeds.0.start..shard.seeds.0.end.min(next.seeds.0.end);
         if !common.is_empty() {
             return Err(Error::Input(format!(
-                "cannot merge {} and {}: both have seeds {}",
+                "cannot merge {} and {}: both have {parts} {}",
                 shard.path.display(),
                 next.path.display(),
                 Seeds(common)
@@ -90,7 +90,7 @@ fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>) -> Result<Seeds, Error> {
     match gaps.find(|(from, to)| from < to) {
         None => Ok(Seeds(span)),
         Some((from, to)) => Err(Error::Input(format!(
-            "cannot merge: seeds {} are in none of the files",
+            "cannot merge: {parts} {} are in none of the files",
             Seeds(from..to)
         ))),
     }

@@ -77,8 +77,9 @@ pub struct FailoverResult {
 pub struct FailoverFigures {
     /// The longest outage.
     pub outage_ns: u64,
-    /// The part of it in which a correct client would have been served.
-    pub client_outage_ns: u64,
+    /// The longest part of an outage in which a correct client would have been served. Null if a
+    /// longer part has an unknown owner.
+    pub client_outage_ns: Option<u64>,
     /// False if that outage lasted until the end of the run.
     pub recovered: bool,
     /// Failed calls. Null, which means unknown, unless the program writes `REBOUND_CALLS`.
@@ -131,16 +132,16 @@ impl TestReport {
 
 impl FailoverFigures {
     pub(super) fn worst(self, other: FailoverFigures) -> FailoverFigures {
+        // Zero in one run says nothing about a run whose figure is unknown.
+        let larger =
+            |own: Option<u64>, other| own.max(other).filter(|most| *most > 0 || own == other);
         FailoverFigures {
             outage_ns: self.outage_ns.max(other.outage_ns),
-            client_outage_ns: self.client_outage_ns.max(other.client_outage_ns),
+            client_outage_ns: larger(self.client_outage_ns, other.client_outage_ns),
             recovered: self.recovered && other.recovered,
             failed_calls: self.failed_calls.max(other.failed_calls),
             lost_writes: self.lost_writes.max(other.lost_writes),
-            duplicates: self
-                .duplicates
-                .max(other.duplicates)
-                .filter(|most| *most > 0 || self.duplicates == other.duplicates),
+            duplicates: larger(self.duplicates, other.duplicates),
             bounces: self.bounces.max(other.bounces),
         }
     }

@@ -89,6 +89,7 @@ impl TestCheckpointState {
 impl CheckpointedJobState for TestCheckpointState {
     const KIND: &str = "rebound.test-state";
     const JOB: &str = "test";
+    const PARTS: &str = "placements";
     const VERSION: &str = "1";
 
     fn seeds(&self) -> &Seeds {

@@ -121,8 +121,10 @@ fn why_missed(report: &RunReport) -> Option<String> {
         );
     }
     report.findings.iter().find_map(|finding| {
-        if has_cause(finding, Cause::Untouched) || finding.check == CheckId::BudgetExceeded {
-            Some("the program or the run ended before the failover did".to_owned())
+        if has_cause(finding, Cause::Untouched) {
+            Some("no request of the program met the failover".to_owned())
+        } else if finding.check == CheckId::BudgetExceeded {
+            Some("the run ended before the failover did".to_owned())
         } else {
             ((finding.check, finding.owner()) == (CheckId::NoPrimary, Owner::Servers))
                 .then(|| "the servers did not recover".to_owned())
@@ -143,11 +145,16 @@ fn measure(case: &RunSpec) -> Result<(RunSpec, RunReport, FailoverFigures), RunE
             .and_then(|causes| causes.get(cause.name()))
             .map_or(0, |count| count.findings)
     };
+    let longest_part = |owner| {
+        outages
+            .iter()
+            .map(|outage| outage.owned_ns(owner))
+            .fold(0, u64::max)
+    };
     let figures = FailoverFigures {
         outage_ns: outages.first().map_or(0, |outage| outage.length_ns()),
-        client_outage_ns: outages
-            .first()
-            .map_or(0, |outage| outage.owned_ns(Owner::Client)),
+        client_outage_ns: Some(longest_part(Owner::Client))
+            .filter(|known| *known >= longest_part(Owner::Unknown)),
         recovered: outages.iter().all(|outage| outage.ended),
         failed_calls: extensions.calls.map(|calls| calls.failed),
         lost_writes: report.writes.lost,
