@@ -317,6 +317,9 @@ pub struct SharedMemoryLayout {
     /// The ID that Linux has given the thread in each slot but the first.
     #[doc(hidden)]
     pub real_thread_ids: [AtomicI32; MAX_THREADS],
+    /// The nanoseconds that a reading of the clock takes beyond the usual ones.
+    #[doc(hidden)]
+    pub clock_step: AtomicU64,
 }
 
 impl SharedMemoryLayout {

@@ -40,6 +40,11 @@ pub struct MappingArea {
 }
 
 impl MappingArea {
+    /// Returns its addresses.
+    pub fn range(self) -> core::ops::Range<u64> {
+        self.start..self.start + self.bytes
+    }
+
     /// Returns the address to suggest to `mmap` for `length` bytes, and advances `offset` past them.
     ///
     /// The offset wraps around. If the address is still in use then, Linux chooses another.

@@ -30,7 +30,7 @@ fn read(shared: &SharedMemoryLayout) -> u64 {
         }
         left => shared.readings_left.store(left - 1, Relaxed),
     }
-    advance(shared, READING_NANOS)
+    advance(shared, READING_NANOS + shared.clock_step.load(Relaxed))
 }
 
 fn wall_clock(shared: &SharedMemoryLayout) -> u64 {

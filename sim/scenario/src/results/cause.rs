@@ -266,6 +266,8 @@ pub enum Cause {
     NodeDemoted,
     /// The node at which the client is blocked has lost the key's slot.
     SlotLost,
+    /// The key has an element for the blocked client, or enough replicas have acknowledged its write.
+    ConditionHolds,
 
     /// Under `appendfsync always`, a reply left before its write was in the AOF.
     ReplyBeforeWrite,
@@ -512,7 +514,7 @@ impl Cause {
             | Cause::UnreportedSlots
             | Cause::StrayKeys
             | Cause::UnsavedSlots => CheckId::InconsistentSlots,
-            Cause::NodeDemoted | Cause::SlotLost => CheckId::StillBlocked,
+            Cause::NodeDemoted | Cause::SlotLost | Cause::ConditionHolds => CheckId::StillBlocked,
             Cause::ReadonlyError => CheckId::MissingRedirect,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{Addr, NodeId};
 
@@ -25,8 +25,10 @@ pub struct PlanExtensions {
     pub announces_cluster_ip: bool,
     /// The time until which real servers record when each changed line of a patch runs.
     pub times_lines_until: Option<Time>,
-    /// Changes the random bytes of real servers, and no choice of the scheduler.
+    /// Changes the random bytes and the memory addresses of real servers, and no choice of the scheduler.
     pub entropy_salt: u64,
+    /// The value of `clock_step`.
+    pub clock_step: Duration,
     /// The values that the timeline has for names such as `request/node`.
     pub request_names: RequestNames,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.

@@ -80,6 +80,9 @@ pub struct ScenarioFile {
     /// ignores them, and is inconclusive if passwords, ACL users or renamed commands can matter.
     #[serde(default)]
     pub server_config: ServerConfig,
+    /// The most time that a real server takes from one reading of its clock to the next, up to 1 ms.
+    /// Time then passes within a command. The model ignores it.
+    pub clock_step: Option<Duration>,
     /// Mistakes in the deployment that no run reproduces, such as a wrong address, each with its
     /// fix. Any entry makes the verdict inconclusive, also on real servers.
     #[serde(default)]
@@ -636,6 +639,10 @@ pub enum ActionSpec {
         /// The commands. The arguments `<ip:NAME>` and `<id:NAME>` stand for a node's IP address
         /// and cluster node ID.
         run: Vec<RawCommandSpec>,
+        /// The number of the connection, up to 255. Each keeps its state between steps, and a blocked
+        /// one holds up no other. The default, 0, is also that of `command`.
+        #[serde(default)]
+        connection: u8,
     },
     /// Seeded commands of every kind run on the primaries. Needs real servers.
     Exercise {

@@ -86,7 +86,7 @@ pub use rebound_server::text::{
     shell_word, truncate,
 };
 pub use replay_command::{replay_command, scenario_arguments};
-pub use resolve::{MAX_NODES, is_access_setting, server_config_refusal};
+pub use resolve::{MAX_NODES, can_send, is_access_setting, server_config_refusal};
 pub use schema::schema;
 pub use server_expectation::ServerExpectation;
 #[doc(hidden)]

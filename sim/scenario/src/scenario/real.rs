@@ -91,6 +91,9 @@ pub struct RawCommand {
     pub arguments: Vec<RawArgument>,
     /// The arguments as the scenario has them, joined by spaces.
     pub text: String,
+    /// The number of the operator's connection that carries it.
+    #[doc(hidden)]
+    pub connection: u8,
 }
 
 /// An argument of a [`RawCommand`].

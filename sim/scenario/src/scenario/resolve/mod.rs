@@ -32,6 +32,7 @@ pub(super) use self::check::require_identifier;
 pub(super) use self::clients::default_preset;
 pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
+pub use self::raw_commands::can_send;
 pub use self::real::refusal as server_config_refusal;
 
 use self::names::ScenarioNameTable;

@@ -43,6 +43,7 @@ pub(super) fn resolve_action(
     path: &str,
     node: &str,
     run: &[RawCommandSpec],
+    connection: u8,
     names: &ScenarioNameTable<'_>,
     plan: &mut RealServerPlan,
 ) -> Result<TimelineAction> {
@@ -62,6 +63,7 @@ pub(super) fn resolve_action(
         let command = RawCommand {
             arguments: arguments.collect::<Result<_>>()?,
             text: words.join(" "),
+            connection,
         };
         if command.is("MULTI") {
             open_transaction = Some(path);
@@ -73,7 +75,8 @@ pub(super) fn resolve_action(
         }
         plan.commands.push(command);
     }
-    if let Some(path) = open_transaction {
+    // The steps of `command` share the first connection, and must not be queued.
+    if let Some(path) = open_transaction.filter(|_| connection == 0) {
         bail!(
             path,
             "MULTI without EXEC: expected \"EXEC\" or \"DISCARD\" after it in the same \"run\""
@@ -83,6 +86,12 @@ pub(super) fn resolve_action(
         target,
         first..plan.commands.len() as u32,
     ))
+}
+
+/// Returns whether `send` accepts a command.
+#[doc(hidden)]
+pub fn can_send(words: &[&str]) -> bool {
+    check_allowed(words).is_ok()
 }
 
 fn resolve_argument(path: &str, word: &str, names: &ScenarioNameTable<'_>) -> Result<RawArgument> {

@@ -238,6 +238,10 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         .cluster
         .as_ref()
         .is_some_and(|cluster| cluster.announce_ip);
+    plan.extensions.clock_step = scenario.clock_step.unwrap_or_default();
+    if plan.extensions.clock_step > Duration::millis(1) {
+        bail!("clock_step", "expected 1ms at most, such as \"100us\"");
+    }
     plan.extensions.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
 }

@@ -492,9 +492,13 @@ fn single_action(
             every,
             lasts,
         } => real::resolve_exercise(path, families, [*every, *lasts], context.real)?,
-        ActionSpec::Send { node, run } => {
+        ActionSpec::Send {
+            node,
+            run,
+            connection,
+        } => {
             check_command_count(&at("run"), run.len())?;
-            raw_commands::resolve_action(path, node, run, names, context.real)?
+            raw_commands::resolve_action(path, node, run, *connection, names, context.real)?
         }
     })
 }
