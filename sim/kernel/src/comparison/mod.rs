@@ -19,6 +19,7 @@ fn output_when_preloaded(program: &Path, directory: &Path, watch_files: bool) ->
         sanitizer_runtime: None,
         directory,
         seed: 0,
+        address_salt: 0,
         files: OpenFileTable::new(Ipv4Addr::LOCALHOST, FileId(0)),
         watch_files,
     })

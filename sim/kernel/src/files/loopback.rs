@@ -11,6 +11,10 @@ impl OpenFileTable {
         self.local_peers.extend([(one, other), (other, one)]);
     }
 
+    pub(crate) fn local_peer(&self, socket: FileId) -> Option<FileId> {
+        self.local_peers.get(&socket).copied()
+    }
+
     fn connect_locally(&mut self, socket: FileId, mut to: SocketAddrV4) -> Option<()> {
         if to.ip().is_unspecified() {
             to.set_ip(Ipv4Addr::LOCALHOST);

@@ -12,7 +12,8 @@ use std::io;
 use std::ops::Range;
 
 use rebound_preload::layout::{
-    CEILING, EXECUTABLE, INTERPRETER, SHARED_MEMORY, SHARED_MEMORY_BYTES, STACK_BYTES,
+    ALLOCATION_AREA, CEILING, EXECUTABLE, INTERPRETER, SHARED_MEMORY, SHARED_MEMORY_BYTES,
+    STACK_BYTES,
 };
 use syscalls::Sysno;
 
@@ -47,12 +48,17 @@ pub(crate) struct AuxiliaryValues<'a> {
 pub(crate) struct EntryRegisters {
     pub(crate) instruction: Address,
     pub(crate) stack: Address,
+    /// The entry point of the executable, to which its interpreter jumps.
+    pub(crate) program_entry: Address,
 }
 
 /// Loads the executable of a process again. The process must have only one thread.
+///
+/// Each `salt` gives other addresses.
 pub(crate) fn reload(
     real_pid: i32,
     values: &AuxiliaryValues<'_>,
+    salt: u64,
     remote_call: RemoteCall<'_>,
 ) -> Result<EntryRegisters, KernelError> {
     let memory = ProcessMemory::open(real_pid).map_err(KernelError::Inspection)?;
@@ -63,7 +69,14 @@ pub(crate) fn reload(
     };
     loader.clear_address_space()?;
     loader.map_zeros(STACK, READ_WRITE, libc::MAP_GROWSDOWN | libc::MAP_STACK)?;
-    let executable = loader.map_image(b"/proc/self/exe\0", EXECUTABLE)?;
+    // Whole huge pages keep the alignment of every segment.
+    let shift = salt % 1_024 * (2 << 20);
+    if shift > 0 {
+        // Linux then places all allocations below the gap under the stack.
+        loader.map_zeros(ALLOCATION_AREA.range(), libc::PROT_NONE, 0)?;
+        loader.map_zeros(STACK.start - shift..STACK.start, libc::PROT_NONE, 0)?;
+    }
+    let executable = loader.map_image(b"/proc/self/exe\0", EXECUTABLE + shift)?;
     let interpreter = (executable.interpreter.as_ref())
         .map(|path| loader.map_image(path, INTERPRETER))
         .transpose()?;
@@ -76,9 +89,11 @@ pub(crate) fn reload(
     loader.write(stack.pointer, &stack.vectors)?;
     loader.write(stack.arguments.start, &stack.strings)?;
     loader.register_layout(&executable, &stack)?;
+    let program_entry = executable.entry;
     Ok(EntryRegisters {
         instruction: interpreter.unwrap_or(executable).entry,
         stack: stack.pointer,
+        program_entry,
     })
 }
 

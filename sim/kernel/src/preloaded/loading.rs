@@ -18,6 +18,7 @@ impl EmulatedKernel {
         program: &Path,
         directory: &Path,
         seed: u64,
+        address_salt: u64,
     ) -> Result<[u64; 6], KernelError> {
         let [real_pid, ..] = self.await_request(LOADING, directory)?;
         let values = AuxiliaryValues {
@@ -25,11 +26,16 @@ impl EmulatedKernel {
             random_bytes: &SeededEntropy::new(seed).next_bytes(16),
             vdso: None,
         };
-        let entry = loader::reload(real_pid as i32, &values, &mut |number, arguments| {
-            self.instruct_guest(number.id() as u64, &arguments);
-            let [_, result, ..] = self.await_request(LOADING, directory)?;
-            Ok(result as i64)
-        })?;
+        let entry = loader::reload(
+            real_pid as i32,
+            &values,
+            address_salt,
+            &mut |number, arguments| {
+                self.instruct_guest(number.id() as u64, &arguments);
+                let [_, result, ..] = self.await_request(LOADING, directory)?;
+                Ok(result as i64)
+            },
+        )?;
         self.instruct_guest(ENTER, &[entry.instruction, entry.stack]);
         self.await_request(HELLO, directory)
     }

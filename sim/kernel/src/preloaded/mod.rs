@@ -65,6 +65,8 @@ pub struct EmulatedKernelOptions<'a> {
     pub directory: &'a Path,
     /// Decides the process IDs and the output of the random devices.
     pub seed: u64,
+    /// Changes the memory addresses, unless it is zero.
+    pub address_salt: u64,
     pub files: OpenFileTable,
     /// True if reads and writes of files count as [`ServerDiskOrLogEvent`]. Renames always do.
     pub watch_files: bool,
@@ -160,8 +162,12 @@ impl EmulatedKernel {
             child_deadline: 0,
             may_be_debugged: false,
         };
-        let [real_pid, code_address, ..] =
-            kernel.load_server(options.program, options.directory, options.seed)?;
+        let [real_pid, code_address, ..] = kernel.load_server(
+            options.program,
+            options.directory,
+            options.seed,
+            options.address_salt,
+        )?;
         let server = SandboxedServerProcess::attach(real_pid, Vec::new())?;
         kernel.processes.insert(server_pid, server);
         kernel.code_address = code_address;
@@ -177,6 +183,11 @@ impl EmulatedKernel {
     pub fn set_wall_clock(&self, since_epoch: Duration) {
         let offset = since_epoch.as_nanos() - UPTIME;
         self.channel.wall_offset.store(offset, Relaxed);
+    }
+
+    /// Makes each reading of the clock advance it by a further `step`.
+    pub fn set_clock_step(&self, step: Duration) {
+        self.channel.clock_step.store(step.as_nanos(), Relaxed);
     }
 
     /// Returns the real process ID of the server, unless it has ended.

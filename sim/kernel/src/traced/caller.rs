@@ -40,7 +40,10 @@ impl Caller for TracedKernel {
     }
 
     fn entropy(&mut self) -> &mut SeededEntropy {
-        &mut self.entropy
+        match (self.is_in_server(), &mut self.substitution) {
+            (true, Some(substitution)) => &mut substitution.entropy,
+            (false, _) | (_, None) => &mut self.entropy,
+        }
     }
 
     fn futex_waiters(&mut self) -> &mut Vec<FutexWaiter> {

@@ -181,11 +181,8 @@ impl TracedKernel {
             self.thread().state = TracedThreadState::SuspendedFor(pid);
             return Ok(CallDisposition::Reschedule);
         }
-        let image = find_image(
-            &self.filesystem,
-            &self.process().working_directory,
-            &program,
-        )?;
+        let (chosen, role) = self.choose_image(&program);
+        let image = find_image(&self.filesystem, &self.process().working_directory, &chosen)?;
         let [path, staged] = self
             .shared
             .stage_exec(&image.real_path, &image.arguments(&arguments))?;
@@ -198,6 +195,7 @@ impl TracedKernel {
             ProcessChange::Executed(arguments),
         ));
         self.discard_old_image()?;
+        self.process_mut().role = role;
         self.prepare_image(&program, image.path)?;
         Ok(CallDisposition::Reschedule)
     }
@@ -238,12 +236,15 @@ impl TracedKernel {
         self.exposes_rdrand |= self.inject(registers, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])? < 0;
         let values = AuxiliaryValues {
             program: program.as_os_str().as_bytes(),
-            random_bytes: &self.entropy.next_bytes(16),
+            random_bytes: &self.entropy().next_bytes(16),
             vdso: Some(SHARED_MEMORY),
         };
-        let entry = loader::reload(tracee.real_id(), &values, &mut |number, arguments| {
-            self.inject(registers, number, arguments)
-        })?;
+        let entry = loader::reload(
+            tracee.real_id(),
+            &values,
+            self.address_salt(),
+            &mut |number, arguments| self.inject(registers, number, arguments),
+        )?;
         (registers.rip, registers.rsp) = (entry.instruction, entry.stack);
         tracee.set_registers(&registers)?;
         let process = self.process_mut();
@@ -252,7 +253,7 @@ impl TracedKernel {
             process.library_offset,
             process.allocation_offset,
         ) = (executable, 0, 0);
-        Ok(())
+        self.watch_image(entry.program_entry)
     }
 
     /// Maps the shared memory through instructions that overwrite the entry point, which never runs.

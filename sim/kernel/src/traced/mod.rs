@@ -19,6 +19,7 @@ mod scheduler;
 mod shared_segments;
 mod signals;
 mod standard_output;
+mod substitution;
 mod threads;
 mod timers;
 mod tracer;
@@ -46,6 +47,8 @@ use self::processes::{ExitedChild, TracedProcess};
 use self::scheduler::CallCostMeter;
 use self::shared_segments::SharedSegments;
 use self::standard_output::StandardOutputReader;
+use self::substitution::Substitution;
+pub use self::substitution::{ServerSubstitute, SubstituteEvent};
 use self::threads::TracedThread;
 use self::timers::{KernelTimer, KernelTimerId};
 use self::tracer::Tracer;
@@ -105,6 +108,7 @@ pub enum TracedOutput {
     },
     Process(u32, ProcessChange),
     InterceptedExec(Vec<String>),
+    Substitute(u32, SubstituteEvent),
     /// The first process has ended with this wait status.
     Exited(i32),
 }
@@ -162,6 +166,7 @@ pub struct TracedKernel {
     costs: CallCostMeter,
     host_name: String,
     intercepted_programs: &'static [&'static str],
+    substitution: Option<Substitution>,
     output: Vec<TracedOutput>,
     pub unsupported_calls: BTreeSet<String>,
     /// The approximate entries of the support table that the program has used.
@@ -231,6 +236,7 @@ impl TracedKernel {
             host_name: options.host_name.to_owned(),
 
             intercepted_programs: options.intercepted_programs,
+            substitution: None,
             output: Vec::new(),
             unsupported_calls: BTreeSet::new(),
             approximations: BTreeSet::new(),

@@ -10,6 +10,7 @@ use syscalls::Sysno;
 
 use super::descriptors::DescriptorTarget;
 use super::signals::{QueuedSignal, SignalActions};
+use super::substitution::ImageRole;
 use super::threads::{TracedThread, TracedThreadState};
 use super::timers::KernelTimerId;
 use super::{ProcessChange, TracedKernel, TracedOutput, WORKING_DIRECTORY};
@@ -69,6 +70,7 @@ pub(super) struct TracedProcess {
     pub(super) signal_actions: SignalActions,
     pub(super) working_directory: PathBuf,
     pub(super) executable: PathBuf,
+    pub(super) role: ImageRole,
     /// The next free offsets in the two areas of [`rebound_preload::layout`].
     pub(super) library_offset: u64,
     pub(super) allocation_offset: u64,
@@ -101,6 +103,7 @@ impl TracedProcess {
             signal_actions: SignalActions::default(),
             working_directory: WORKING_DIRECTORY.into(),
             executable: PathBuf::new(),
+            role: ImageRole::Unrelated,
             library_offset: 0,
             allocation_offset: 0,
             session: pid,

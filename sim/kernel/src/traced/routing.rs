@@ -23,6 +23,7 @@ impl TracedKernel {
                     continue;
                 }
             }
+            self.report_local_write(&output);
             if self.files.deliver_locally(&output).is_some() {
                 continue;
             }

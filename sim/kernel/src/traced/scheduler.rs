@@ -238,7 +238,12 @@ impl TracedKernel {
                     .advance(self.costs.charge(Sysno::sched_yield));
                 break;
             }
-            let Some(status) = self.resume_thread(signal)? else {
+            let mut status = self.resume_thread(signal)?;
+            // A breakpoint must not count as a trap, which would change the schedule.
+            while self.step_over_breakpoint(status)? {
+                status = self.resume_thread(0)?;
+            }
+            let Some(status) = status else {
                 break;
             };
             match status {
@@ -250,6 +255,7 @@ impl TracedKernel {
                     let number = Sysno::new(registers.orig_rax as usize);
                     (self.shared.clock).advance(self.costs.charge(number.unwrap_or(Sysno::getpid)));
                     self.process_mut().processor_time += self.clock() - start;
+                    self.report_log_line();
                     return Ok(true);
                 }
                 TraceeStatus::Signal(_) if traps > MAX_TRAPS => {

@@ -11,6 +11,8 @@ pub enum MachineLoad {
     /// Delays are too short to count as an outage of a client.
     #[default]
     Light,
+    /// Delays are as short, but a thread that never waits is slowed down.
+    Throttled,
     /// Delays are like those on a busy CI machine.
     Heavy,
 }
@@ -19,7 +21,7 @@ impl MachineLoad {
     /// Returns the bounds of a wake-up delay, of that of a slow process, and of a stall.
     fn longest_delays(self) -> [u64; 3] {
         match self {
-            MachineLoad::Light => [20_000, 50_000, 200_000],
+            MachineLoad::Light | MachineLoad::Throttled => [20_000, 50_000, 200_000],
             MachineLoad::Heavy => [500_000, 20_000_000, 400_000_000],
         }
     }
@@ -76,7 +78,7 @@ impl ScheduleVariation {
     /// Returns the pause after a call of a thread that has made `calls` without waiting. A test's load
     /// generator would otherwise make millions in each virtual second.
     pub(super) fn throttle(&self, calls: u32) -> u64 {
-        if self.load == MachineLoad::Heavy && calls > 1_000 {
+        if self.load != MachineLoad::Light && calls > 1_000 {
             500_000
         } else {
             0

@@ -1,0 +1,202 @@
+//! Runs another build in place of the servers that a program executes, and reports their activity.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use rebound_preload::traced::TraceeStatus;
+use syscalls::Sysno;
+
+use super::{TracedKernel, TracedOutput};
+use crate::calls::Caller;
+use crate::entropy::SeededEntropy;
+use crate::error::KernelError;
+use crate::files::{FileId, KernelOutput};
+use crate::memory::Address;
+
+const INT3: u8 = 0xcc;
+
+/// A build, and the programs that it replaces.
+pub struct ServerSubstitute {
+    /// The file names of those programs.
+    pub names: &'static [&'static str],
+    /// The build's absolute path.
+    pub program: PathBuf,
+    /// True if `program` is a wrapper, which executes the server.
+    pub is_wrapper: bool,
+    /// Changes the servers' random bytes, process IDs and addresses.
+    pub salt: u64,
+    /// The distances of one-shot breakpoints from the entry point.
+    pub breakpoints: Vec<i64>,
+}
+
+/// An event on a machine with a [`ServerSubstitute`].
+pub enum SubstituteEvent {
+    /// The process has become a server.
+    Started { parent: u32 },
+    /// A process of any kind has written to a connection within the machine.
+    Sent {
+        socket: FileId,
+        peer: FileId,
+        bytes: Vec<u8>,
+    },
+    /// A server or its child has written to its log or to its standard error.
+    Logged(Vec<u8>),
+    /// A server or its child has reached the breakpoint with this index.
+    Reached(usize),
+}
+
+/// The relation of a process's image to the substitute. A forked child inherits it.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum ImageRole {
+    Unrelated,
+    Wrapper,
+    Server,
+}
+
+/// The state of a machine's substitute.
+pub(super) struct Substitution {
+    substitute: ServerSubstitute,
+    /// The servers have their own random bytes, so that they do not change those of the program.
+    pub(super) entropy: SeededEntropy,
+    /// The index of each breakpoint, and the byte that it replaces.
+    breakpoints: BTreeMap<Address, (usize, u8)>,
+    /// The breakpoints that have been removed, each after its process.
+    hits: Vec<(u32, Address)>,
+}
+
+impl TracedKernel {
+    /// Installs a substitute, before the first turn.
+    pub fn substitute_servers(&mut self, substitute: ServerSubstitute) {
+        // Valkey seeds its generators from the time and its process ID.
+        self.last_id += (substitute.salt % 1_024) as u32;
+        self.substitution = Some(Substitution {
+            entropy: SeededEntropy::new(self.entropy.next_u64() ^ substitute.salt),
+            substitute,
+            breakpoints: BTreeMap::new(),
+            hits: Vec::new(),
+        });
+    }
+
+    /// Returns the program that the current process gets if it executes `program`.
+    pub(super) fn choose_image(&self, program: &Path) -> (PathBuf, ImageRole) {
+        match self.substitution.as_ref().map(|state| &state.substitute) {
+            Some(_) if self.process().role == ImageRole::Wrapper => {
+                (program.to_owned(), ImageRole::Server)
+            }
+            Some(substitute) if substitute.names.iter().any(|name| program.ends_with(name)) => {
+                let role = if substitute.is_wrapper {
+                    ImageRole::Wrapper
+                } else {
+                    ImageRole::Server
+                };
+                (substitute.program.clone(), role)
+            }
+            Some(_) | None => (program.to_owned(), ImageRole::Unrelated),
+        }
+    }
+
+    pub(super) fn is_in_server(&self) -> bool {
+        self.substitution.is_some() && self.process().role == ImageRole::Server
+    }
+
+    pub(super) fn address_salt(&self) -> u64 {
+        let state = self.substitution.as_ref().filter(|_| self.is_in_server());
+        state.map_or(0, |state| state.substitute.salt)
+    }
+
+    fn report(&mut self, event: SubstituteEvent) {
+        self.output
+            .push(TracedOutput::Substitute(self.current_pid, event));
+    }
+
+    /// Sets the breakpoints in a new image, if that is a server.
+    pub(super) fn watch_image(&mut self, entry: Address) -> Result<(), KernelError> {
+        let process = &self.processes[&self.current_pid];
+        let (Some(state), ImageRole::Server) = (&mut self.substitution, process.role) else {
+            return Ok(());
+        };
+        for (index, offset) in state.substitute.breakpoints.iter().enumerate() {
+            let address = entry.wrapping_add_signed(*offset);
+            state
+                .breakpoints
+                .insert(address, (index, process.memory.read(address, 1)?[0]));
+            process.memory.write(address, &[INT3])?;
+        }
+        self.report(SubstituteEvent::Started {
+            parent: process.parent,
+        });
+        Ok(())
+    }
+
+    /// Removes the breakpoint at which the current thread has stopped. Returns false for any other stop.
+    pub(super) fn step_over_breakpoint(
+        &mut self,
+        status: Option<TraceeStatus>,
+    ) -> Result<bool, KernelError> {
+        if status != Some(TraceeStatus::Signal(libc::SIGTRAP)) || !self.is_in_server() {
+            return Ok(false);
+        }
+        let tracee = self.thread().tracee;
+        let mut registers = tracee.registers()?;
+        registers.rip -= 1;
+        let state = self
+            .substitution
+            .as_mut()
+            .expect("a server is a substitute");
+        let Some(&(index, byte)) = state.breakpoints.get(&registers.rip) else {
+            return Ok(false);
+        };
+        state.hits.push((self.current_pid, registers.rip));
+        self.memory().write(registers.rip, &[byte])?;
+        tracee.set_registers(&registers)?;
+        self.report(SubstituteEvent::Reached(index));
+        Ok(true)
+    }
+
+    /// Sets the breakpoints that have been hit again.
+    pub fn restore_breakpoints(&mut self) {
+        for (pid, address) in self
+            .substitution
+            .iter_mut()
+            .flat_map(|state| state.hits.drain(..))
+        {
+            if let Some(process) = self
+                .processes
+                .get(&pid)
+                .filter(|process| process.role == ImageRole::Server)
+            {
+                // The write fails only if the process is ending.
+                let _ = process.memory.write(address, &[INT3]);
+            }
+        }
+    }
+
+    pub(super) fn report_local_write(&mut self, output: &KernelOutput) {
+        if let (Some(_), KernelOutput::Wrote { socket, bytes, .. }) = (&self.substitution, output)
+            && let Some(peer) = self.files.local_peer(*socket)
+        {
+            self.report(SubstituteEvent::Sent {
+                socket: *socket,
+                peer,
+                bytes: bytes.clone(),
+            });
+        }
+    }
+
+    /// Reports the current call if it writes a log line. The program chooses the log's file, and may
+    /// delete it.
+    pub(super) fn report_log_line(&mut self) {
+        /// Shorter writes cannot hold the prefix, and a server truncates longer lines.
+        const LINE_BYTES: std::ops::Range<u64> = 30..1_200;
+        let registers = self.thread().registers;
+        let [fd, buffer, count, ..] = registers.arguments();
+        if registers.orig_rax == Sysno::write.id() as u64
+            && LINE_BYTES.contains(&count)
+            && self.is_in_server()
+            && let Ok(bytes) = self.memory().read(buffer, count as usize)
+            && (fd == 2 || bytes.starts_with(format!("{}:", self.current_pid).as_bytes()))
+        {
+            self.report(SubstituteEvent::Logged(bytes));
+        }
+    }
+}
