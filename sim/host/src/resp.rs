@@ -75,6 +75,53 @@ fn parse_number<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
     str::from_utf8(digits).ok()?.parse().ok()
 }
 
+/// An incremental splitter of RESP2, RESP3 and inline commands, which does not decode them.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct RespFrameSplitter {
+    buffer: Vec<u8>,
+    /// The part of the next frame that has been scanned.
+    scanned: std::ops::Range<usize>,
+    /// The tokens that this part announces, and that have yet to be scanned.
+    missing_tokens: usize,
+}
+
+impl RespFrameSplitter {
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.buffer.drain(..self.scanned.start);
+        self.scanned = 0..self.scanned.len();
+        self.buffer.extend_from_slice(bytes);
+    }
+
+    /// Returns the bytes after the last frame.
+    pub fn unread(&self) -> &[u8] {
+        &self.buffer[self.scanned.start..]
+    }
+
+    /// Discards bytes between two frames.
+    pub fn skip(&mut self, count: usize) {
+        self.scanned = self.scanned.start + count..self.scanned.start + count;
+    }
+
+    /// Returns the tokens of the next frame, if all of it has arrived.
+    pub fn next_frame(&mut self) -> Option<impl Iterator<Item = RawRespToken<'_>> + Clone> {
+        while self.scanned.is_empty() || self.missing_tokens > 0 {
+            let mut rest = &self.buffer[self.scanned.end..];
+            let children = RawRespToken::split_off(&mut rest)?.children;
+            self.missing_tokens = self
+                .missing_tokens
+                .saturating_sub(1)
+                .saturating_add(children);
+            self.scanned.end = self.buffer.len() - rest.len();
+        }
+        let mut frame = &self.buffer[self.scanned.clone()];
+        self.scanned.start = self.scanned.end;
+        Some(std::iter::from_fn(move || {
+            RawRespToken::split_off(&mut frame)
+        }))
+    }
+}
+
 /// An incremental decoder of replies or requests.
 #[derive(Debug, Default)]
 pub struct RespDecoder {

@@ -58,3 +58,16 @@ pub struct RecordedReply {
     /// A hash of its replication state, its wall clock, and the amount of its other input.
     pub input_digest: u64,
 }
+
+/// A command in a replication stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplicatedCommand {
+    /// The time at which the primary sent it.
+    pub at: Time,
+    /// Its name in upper case.
+    pub name: String,
+    /// Its start, which may contain a secret.
+    pub text: Vec<u8>,
+    /// A hash of the command and its database. It ignores readings of the wall clock.
+    pub digest: u64,
+}

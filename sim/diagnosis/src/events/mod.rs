@@ -17,7 +17,7 @@ use rebound_server::valkey::{Message, NodeId};
 #[doc(hidden)]
 pub use annotation::{Annotation, DnsAnswer};
 #[doc(hidden)]
-pub use exchange::{CommandExchange, ExchangeOutcome, RecordedReply};
+pub use exchange::{CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand};
 pub use record::{Event, FaultKind, Record};
 
 /// The lost writes of a run, counted by the time of their acknowledgement.
@@ -47,6 +47,9 @@ pub struct ServerCoverage {
     /// The commands of the operator and of `exercise`, in the order in which they were sent.
     #[doc(hidden)]
     pub exchanges: Vec<CommandExchange>,
+    /// The replication streams of a run with such commands, by primary and replica.
+    #[doc(hidden)]
+    pub streams: BTreeMap<(HostId, HostId), Vec<ReplicatedCommand>>,
     /// The server's write commands in upper case, each with whether `exercise` has run it without
     /// an error. Empty if the scenario has no such step.
     pub write_commands: BTreeMap<String, bool>,

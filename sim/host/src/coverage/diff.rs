@@ -15,14 +15,38 @@ pub(super) struct ChangedFile {
     pub(super) added_lines: BTreeSet<u32>,
     /// The line after each deletion that nothing replaces.
     pub(super) after_deletions: BTreeSet<u32>,
+    /// The added lines that have more than a comment or a brace.
+    pub(super) added_statements: BTreeSet<u32>,
+    /// True if it deletes more such lines in some place than it adds there.
+    pub(super) deletes_statements: bool,
     /// The old and new lines of all hunks, with their context and the names of their functions.
     pub(super) hunk_text: String,
+}
+
+fn is_statement(line: &str) -> bool {
+    let line = line.trim();
+    let is_comment = ["//", "/*", "* "]
+        .iter()
+        .any(|start| line.starts_with(start))
+        && line
+            .split_once("*/")
+            .is_none_or(|(_, rest)| rest.is_empty());
+    !is_comment && !["", "{", "}", "*", "*/"].contains(&line)
 }
 
 impl ChangedFile {
     fn add_hunk(&mut self, hunk: &Hunk<'_, str>) {
         self.hunk_text
             .extend([hunk.function_context().unwrap_or_default(), "\n"]);
+        for place in hunk.lines().split(|line| matches!(line, Line::Context(_))) {
+            let deleted = place
+                .iter()
+                .filter(|line| matches!(line, Line::Delete(text) if is_statement(text)));
+            let added = place
+                .iter()
+                .filter(|line| matches!(line, Line::Insert(text) if is_statement(text)));
+            self.deletes_statements |= deleted.count() > added.count();
+        }
         let range = hunk.new_range();
         // An empty range names the line before it.
         let first = range.start().saturating_add(range.is_empty().into());
@@ -39,6 +63,8 @@ impl ChangedFile {
             }
             if let Line::Insert(_) = line {
                 self.added_lines.insert(number);
+                self.added_statements
+                    .extend(is_statement(text).then_some(number));
             }
             number = number.saturating_add(1);
         }
@@ -84,6 +110,8 @@ impl ChangedLines {
                 added_lines: BTreeSet::new(),
                 after_deletions: BTreeSet::new(),
                 hunk_text: String::new(),
+                added_statements: BTreeSet::new(),
+                deletes_statements: false,
             };
             let path = &file.path.text;
             if patch.hunks().is_empty() {

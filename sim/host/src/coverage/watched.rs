@@ -53,6 +53,21 @@ impl WatchedFile {
         }
     }
 
+    /// Returns whether a breakpoint sees every effect of `change`. That is not so for a table, a macro or a
+    /// build option, nor for a deletion, whose nearest line may be in another branch.
+    fn has_code_for(&self, change: &ChangedFile) -> bool {
+        let is_test_or_text = self.source.is_none()
+            && [".tcl", ".md", ".conf"]
+                .iter()
+                .any(|suffix| self.path.ends_with(suffix));
+        is_test_or_text
+            || (!change.deletes_statements
+                && change
+                    .added_statements
+                    .iter()
+                    .all(|line| self.lines.contains_key(line)))
+    }
+
     /// Selects the added lines, and for each deletion the nearest line with code.
     fn with_changed_lines(change: &ChangedFile, table: &LineTable) -> WatchedFile {
         let mut file = WatchedFile::with_all_lines(&change.path, table);
@@ -81,6 +96,11 @@ pub struct WatchedLines {
     pub(crate) hash: String,
     /// The distance of each breakpoint from `aeMain`, in ascending order.
     pub(crate) offsets: Vec<i32>,
+    /// The distance of `aeMain` from the entry point.
+    pub(crate) event_loop_offset: i64,
+    /// True if the patch can affect only the runs that reach one of its lines.
+    #[doc(hidden)]
+    pub changes_only_code: bool,
     /// For each breakpoint, the IDs of the lines that start there.
     pub(crate) lines_at: Vec<Vec<u32>>,
     /// The indices of the breakpoints at changed lines.
@@ -169,6 +189,15 @@ impl WatchedLines {
             })
             .flatten()
             .collect();
+        let changes_only_code = selection.changed.as_ref().is_some_and(|changed| {
+            changed
+                .files
+                .iter()
+                .zip(&changes)
+                .all(|(change, file)| file.has_code_for(change))
+        });
+        // The field `e_entry` of the ELF header.
+        let entry = u64::from_le_bytes(std::array::from_fn(|index| bytes[24 + index]));
         let mut files: Vec<WatchedFile> = changes.into_iter().chain(whole_files).collect();
         let mut rows_by_line: BTreeMap<SourceLine, Vec<LineRow>> = BTreeMap::new();
         for file in &files {
@@ -206,6 +235,8 @@ impl WatchedLines {
             .collect();
         Ok(WatchedLines {
             changed_breakpoints,
+            changes_only_code,
+            event_loop_offset: event_loop.wrapping_sub(entry).cast_signed(),
             patch_words,
             hash: program::binary_hash(bytes).map_err(|error| error.to_string())?,
             offsets: breakpoints.keys().copied().collect(),

@@ -21,7 +21,7 @@ use super::checks::keyspace::Query;
 use super::exercise::ExerciseState;
 use super::launch::{RealServers, VerifiedBinarySet, config};
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
-use super::relay::{OperatorCommand, OperatorCommandSource, OperatorConnection, Relay};
+use super::relay::{OperatorCommand, OperatorCommandSource, OperatorConnections, Relay};
 use super::scripts::{AfterScript, NodeScriptRunner, ScriptHost};
 use super::turn::Turn;
 use crate::reply::Resp;
@@ -33,7 +33,7 @@ pub(super) struct RealServerDeployment {
     servers: RealServers,
     observers: Observers,
     relay: Relay,
-    operators: Vec<OperatorConnection>,
+    operators: Vec<OperatorConnections>,
     checks: Checks,
     exercise: ExerciseState,
     scripts: NodeScriptRunner,
@@ -53,7 +53,7 @@ impl RealServerDeployment {
             plan: Arc::clone(plan),
             observers: Observers::new(plan, &servers),
             relay: Relay::new(plan, &servers),
-            operators: servers.iter().map(OperatorConnection::new).collect(),
+            operators: servers.iter().map(OperatorConnections::new).collect(),
             checks: Checks::new(plan, &servers),
             exercise: ExerciseState::new(plan, chooser),
             scripts: NodeScriptRunner::default(),
@@ -165,6 +165,9 @@ impl RealServerDeployment {
         let mut coverage = ServerCoverage::default();
         coverage.exchanges = self.checks.exchanges().recorded().to_vec();
         coverage
+            .streams
+            .clone_from(&self.checks.exchanges().streams);
+        coverage
             .judged_causes
             .clone_from(&self.checks.durability().judged_causes);
         for server in self.servers.iter() {
@@ -197,7 +200,7 @@ impl RealServerDeployment {
         let started = self.servers.start(index, context.chooser)?;
         self.observers
             .process_started(&self.servers, index, &started);
-        self.operators[index] = OperatorConnection::new(&self.servers[index]);
+        self.operators[index] = OperatorConnections::new(&self.servers[index]);
         self.checks
             .process_started(&mut self.servers, index, &started, context.now);
         self.exercise.process_started(&self.servers, index);
@@ -296,12 +299,11 @@ impl RealServerDeployment {
             Input::RawCommand(number) => {
                 let ip =
                     |node: NodeId| self.servers[usize::from(node.0)].address().ip().to_string();
-                let words = self.plan.real.commands[number as usize].words(ip);
-                self.run_operator_command(
-                    index,
-                    context.now,
-                    OperatorCommand::new(OperatorCommandSource::Raw(number), words),
-                );
+                let raw = &self.plan.real.commands[number as usize];
+                let mut command =
+                    OperatorCommand::new(OperatorCommandSource::Raw(number), raw.words(ip));
+                command.connection = raw.connection;
+                self.run_operator_command(index, context.now, command);
             }
             Input::SentinelCommand(command) => {
                 for command in OperatorCommand::for_sentinel(&self.plan, server.id(), command) {
@@ -363,13 +365,15 @@ impl RealServerDeployment {
         self.checks.exchanges_mut().on_sent(
             &self.servers,
             index,
-            ExchangeConnection::Operator,
+            ExchangeConnection::Operator(command.connection),
             command.words(),
             now,
         );
-        if let Some(kernel) = self.servers[index].kernel_mut() {
-            self.operators[index].send(command, &mut self.observers[index], &mut kernel.files);
-        }
+        self.operators[index].send(
+            command,
+            &mut self.observers[index],
+            &mut self.servers[index],
+        );
     }
 
     fn deliver(&mut self, socket: FileId, message: Message, context: &mut Context<'_>) {

@@ -16,6 +16,7 @@
 //! | [`deployment`] | Owns the modules above, and routes the world's inputs to them |
 //! | [`redials`] | Slows down a server that reconnects in a loop during the warm-up |
 //! | [`warm_up`], [`inspection`] | Drive a deployment before and after the scenario |
+//! | [`test_suite`] | Records the servers that a test suite starts by itself |
 //! | [`processes`] | Implements the world's interface |
 
 mod addresses;
@@ -32,6 +33,7 @@ mod processes;
 mod redials;
 mod relay;
 mod scripts;
+mod test_suite;
 mod turn;
 mod warm_up;
 

@@ -7,6 +7,7 @@ use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::real::catalog::BuildCatalog;
+use rebound_sim::real::test_suite::{SuiteRecording, SuiteRun};
 use rebound_sim::real::{
     Context, FinalNodeState, Input, RealServerProcesses, ServerError, ServerLauncher, SocketId,
 };
@@ -16,11 +17,15 @@ use rebound_sim::trace::ServerCoverage;
 
 use super::deployment::RealServerDeployment;
 use super::launch::{VerifiedBinarySet, is_script_socket, owning_server};
-use super::{inspection, warm_up};
+use super::{inspection, test_suite, warm_up};
 
 impl ServerLauncher for VerifiedBinarySet {
     fn query_catalog(&self) -> Result<BuildCatalog, ServerError> {
         self.default.query_catalog()
+    }
+
+    fn record_suite(&self, run: SuiteRun<'_>) -> Result<SuiteRecording, ServerError> {
+        test_suite::record(&self.default, run)
     }
 
     fn scripts_expose_rdrand(&self) -> bool {

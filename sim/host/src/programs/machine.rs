@@ -8,8 +8,8 @@ use std::{fs, io};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::{
-    FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, TEMPORARY_DIRECTORY, TracedKernel,
-    TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
+    FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerSubstitute,
+    TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
 };
 use rebound_kernel::{FileId, KernelError, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
@@ -21,7 +21,7 @@ use super::{
     ProgramOutput, ProgramSocket,
 };
 
-const SERVER_NAMES: &[&str] = &[
+pub(crate) const SERVER_NAMES: &[&str] = &[
     "valkey-server",
     "valkey-sentinel",
     "redis-server",
@@ -142,6 +142,15 @@ impl ProgramMachine {
         command: &ProgramCommand,
         options: ProgramMachineOptions,
     ) -> Result<ProgramMachine, ProgramError> {
+        Self::start_with(command, options, None)
+    }
+
+    /// Like [`start`](Self::start), with a build that replaces the program's own servers.
+    pub(crate) fn start_with(
+        command: &ProgramCommand,
+        options: ProgramMachineOptions,
+        substitute: Option<ServerSubstitute>,
+    ) -> Result<ProgramMachine, ProgramError> {
         // With its path as the first argument, an interpreter does not search `PATH` for itself.
         let mut arguments = command.arguments().to_vec();
         arguments[0] = command.executable.clone().into();
@@ -157,7 +166,9 @@ impl ProgramMachine {
             container: options.container.as_ref(),
             file_policy: &FILE_POLICY,
             seed: options.seed,
-            load: if options.is_self_contained {
+            load: if substitute.is_some() {
+                MachineLoad::Throttled
+            } else if options.is_self_contained {
                 MachineLoad::Heavy
             } else {
                 MachineLoad::Light
@@ -173,6 +184,9 @@ impl ProgramMachine {
                 &[]
             },
         })?;
+        if let Some(substitute) = substitute {
+            kernel.substitute_servers(substitute);
+        }
         kernel.follow_file(super::CALLS_FILE.as_ref());
         kernel.call_log = crate::call_logs::create(&options.host_name)?;
         Ok(ProgramMachine {
@@ -231,6 +245,7 @@ impl ProgramMachine {
                 TracedOutput::Appended { process, bytes } => {
                     outputs.push(ProgramActivity::CallLine { process, bytes })
                 }
+                TracedOutput::Substitute(..) => {}
                 TracedOutput::Process(pid, change) => self.history.on_change(pid, change),
                 TracedOutput::InterceptedExec(arguments) => {
                     outputs.push(ProgramOutput::ServerExec { arguments }.into())
@@ -246,6 +261,22 @@ impl ProgramMachine {
             }
         }
         Ok(outputs)
+    }
+
+    /// Runs the next turn of a self-contained machine, and returns the kernel's own output.
+    pub(crate) fn run_alone(&mut self) -> Result<Vec<TracedOutput>, ProgramError> {
+        let turn = self.kernel.run(self.next_turn());
+        let outputs = turn.map_err(|error| self.with_output(&error))?;
+        for output in &outputs {
+            if let TracedOutput::Line { process, bytes } = output {
+                self.history.on_line(*process, bytes);
+            }
+        }
+        Ok(outputs)
+    }
+
+    pub(crate) fn restore_breakpoints(&mut self) {
+        self.kernel.restore_breakpoints();
     }
 
     /// Returns the options that a socket had before its connection, which have not been reported.

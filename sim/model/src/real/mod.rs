@@ -10,6 +10,8 @@
 #[doc(hidden)]
 pub mod catalog;
 #[doc(hidden)]
+pub mod test_suite;
+#[doc(hidden)]
 pub mod waivers;
 
 #[doc(inline)]
@@ -54,6 +56,20 @@ pub trait ServerLauncher: OpaqueServerBinaries {
     #[doc(hidden)]
     fn query_catalog(&self) -> Result<catalog::BuildCatalog, ServerError> {
         Ok(catalog::BuildCatalog::default())
+    }
+
+    /// Runs a test suite, with the default binary in place of each server that the suite executes.
+    ///
+    /// # Errors
+    /// If the suite cannot be started.
+    #[doc(hidden)]
+    fn record_suite(
+        &self,
+        _run: test_suite::SuiteRun<'_>,
+    ) -> Result<test_suite::SuiteRecording, ServerError> {
+        Err(ServerError::new(
+            "these servers cannot run a test suite".to_owned(),
+        ))
     }
 
     /// Returns whether a node's script has run on a processor that cannot hide `RDRAND`.

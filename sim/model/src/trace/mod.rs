@@ -11,7 +11,9 @@ use rebound_net::HostId;
 pub use crate::compat::trace::*;
 pub use hash::TraceHasher;
 #[doc(hidden)]
-pub use rebound_diagnosis::events::{Annotation, CommandExchange, ExchangeOutcome, RecordedReply};
+pub use rebound_diagnosis::events::{
+    Annotation, CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand,
+};
 pub use rebound_diagnosis::events::{
     ClientOutage, Event, FaultKind, LostWritesByTime, NoTrace, OutgoingMessage, Record,
     ServerCoverage, Sink, TraceLevel,

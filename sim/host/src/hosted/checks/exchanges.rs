@@ -1,20 +1,27 @@
-//! Records the replies to the operator and to `exercise`, and reports internal errors among them.
+//! Records the replies to the operator and to `exercise`, and the replication streams. Reports
+//! internal errors among the replies.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_kernel::FileId;
+use rebound_net::HostId;
 use rebound_sim::real::{Context, Effect, FinalNodeState};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::{Plan, is_unprintable, truncate};
 use rebound_sim::text::mask_secrets;
-use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply};
+use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand};
+use rebound_sim::valkey::NodeId;
 use xxhash_rust::xxh3::Xxh3Default;
 
+use super::blocked::BlockedClientCheck;
 use super::safety::BUS_SIGNATURE;
+use super::streams::{ReplicationStreamReader, granted_replication_id, join_start};
 use crate::hosted::launch::{RealServerInstance, RealServers};
 use crate::hosted::observe::{Observers, ProcessObserver};
+use crate::hosted::relay::Relay;
 use crate::reply::Resp;
 
 /// The most exchanges of one run that are kept. Later replies are still judged.
@@ -35,7 +42,7 @@ const INTERNAL_ERRORS: [&str; 6] = [
 /// One of Rebound's connections to a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum ExchangeConnection {
-    Operator,
+    Operator(u8),
     Exercise(usize),
 }
 
@@ -57,9 +64,13 @@ pub(crate) struct ExchangeRecorder {
     received_bytes: Vec<u64>,
     /// The commands for which an internal error has been reported.
     reported_commands: BTreeSet<String>,
+    links: BTreeMap<FileId, ReplicationStreamReader>,
+    pub(crate) streams: BTreeMap<(HostId, HostId), Vec<ReplicatedCommand>>,
+    /// By the index of the server.
+    pub(crate) blocked: Vec<BlockedClientCheck>,
 }
 
-fn digest(value: impl Hash) -> u64 {
+pub(crate) fn digest(value: impl Hash) -> u64 {
     let mut hasher = Xxh3Default::new();
     value.hash(&mut hasher);
     hasher.finish()
@@ -85,16 +96,22 @@ fn quote(text: &str) -> String {
 }
 
 /// Returns an error in `reply` that has one of [`INTERNAL_ERRORS`].
-fn internal_error(reply: &Resp) -> Option<&str> {
+pub(crate) fn internal_error<'a>(command: &str, reply: &'a Resp) -> Option<&'a str> {
     let Resp::Error(error) = reply else {
-        return reply.items()?.iter().find_map(internal_error);
+        return reply
+            .items()?
+            .iter()
+            .find_map(|item| internal_error(command, item));
     };
     // A script's errors are its author's, and the server echoes arguments in quotes.
     let own_words = error.split('\'').next()?.to_ascii_lowercase();
     let is_internal = INTERNAL_ERRORS
         .iter()
         .any(|phrase| own_words.contains(phrase));
-    (is_internal && !error.contains("script:")).then_some(error)
+    let may_be_users = ["EVAL", "FCALL", "DEBUG"]
+        .iter()
+        .any(|name| command.starts_with(name));
+    (is_internal && !may_be_users && !error.contains("script:")).then_some(error)
 }
 
 /// Returns whether `reply` has an error that gives no reason, or that refers to the server's logs.
@@ -118,6 +135,11 @@ impl ExchangeRecorder {
             open: BTreeMap::new(),
             received_bytes: vec![0; server_count],
             reported_commands: BTreeSet::new(),
+            links: BTreeMap::new(),
+            streams: BTreeMap::new(),
+            blocked: (0..server_count)
+                .map(|_| BlockedClientCheck::default())
+                .collect(),
         }
     }
 
@@ -147,6 +169,30 @@ impl ExchangeRecorder {
         }
     }
 
+    /// Handles bytes that the server at `index` has written to a connection.
+    pub(super) fn on_bytes_written(
+        &mut self,
+        index: usize,
+        socket: FileId,
+        relay: &Relay,
+        bytes: &[u8],
+        now: Time,
+    ) {
+        if self.is_recording && granted_replication_id(bytes).is_some() {
+            self.links.entry(socket).or_default();
+        }
+        if let Some(reader) = self.links.get_mut(&socket)
+            && let Some(replica) = relay.peer_of(socket)
+        {
+            let [from, to] = [index, replica].map(|node| self.plan.node_host(NodeId(node as u16)));
+            let stream = self.streams.entry((from, to)).or_default();
+            if stream.len() < MAX_EXCHANGES {
+                reader.push(bytes);
+                stream.extend(std::iter::from_fn(|| reader.next_command(now)));
+            }
+        }
+    }
+
     pub(crate) fn on_sent(
         &mut self,
         servers: &RealServers,
@@ -161,7 +207,7 @@ impl ExchangeRecorder {
         let texts = words
             .iter()
             .map(|word| String::from_utf8_lossy(word.as_ref()));
-        let names = Vec::from_iter(texts.clone().take(2).map(|word| word.to_ascii_uppercase()));
+        let names = Vec::from_iter(texts.take(2).map(|word| word.to_ascii_uppercase()));
         let table = servers[index].binary().commands().unwrap_or_default();
         let found = table.find(&names);
         let name = found.map(|(name, _)| name).or(names.first());
@@ -175,6 +221,8 @@ impl ExchangeRecorder {
         let group = found.and_then(|(_, command)| command.group.as_deref());
         let is_about_data =
             (has("write") || has("readonly")) && (group != Some("server") || has("@keyspace"));
+        let arguments = Vec::from_iter(words.iter().map(AsRef::as_ref));
+        self.blocked[index].on_sent(connection, &name, &arguments, has("write"), &table, now);
         let queue = self.open.entry((index, connection)).or_default();
         queue.push_back(OpenExchange {
             position: self.exchanges.len(),
@@ -186,7 +234,7 @@ impl ExchangeRecorder {
                 host: self.plan.names().party_host(servers[index].id()),
                 sent_at: now,
                 name,
-                text: quote(&Vec::from_iter(texts).join(" ")),
+                text: quote(&String::from_utf8_lossy(&join_start(words.iter()))),
                 digest: digest((connection, words)),
                 may_write: has("write") || runs_others,
                 is_deterministic: is_about_data && !runs_others && !is_random,
@@ -198,7 +246,7 @@ impl ExchangeRecorder {
     pub(crate) fn on_reply(
         &mut self,
         servers: &RealServers,
-        observers: &Observers,
+        observers: &mut Observers,
         index: usize,
         connection: ExchangeConnection,
         reply: &Resp,
@@ -211,11 +259,9 @@ impl ExchangeRecorder {
         else {
             return;
         };
+        self.blocked[index].on_reply(connection, reply, &mut observers[index], context.now);
         let (server, observer) = (&servers[index], &observers[index]);
-        let may_be_users_error = ["EVAL", "FCALL", "DEBUG"]
-            .iter()
-            .any(|name| open.name.starts_with(name));
-        if let Some(error) = internal_error(reply).filter(|_| !may_be_users_error)
+        if let Some(error) = internal_error(&open.name, reply)
             && self.reported_commands.insert(open.name.clone())
         {
             let why = format!(
@@ -256,10 +302,12 @@ impl ExchangeRecorder {
 
     pub(crate) fn on_closed(&mut self, index: usize, connection: ExchangeConnection) {
         self.open.remove(&(index, connection));
+        self.blocked[index].on_closed(connection);
     }
 
     pub(super) fn process_started(&mut self, index: usize) {
         self.open.retain(|(server, _), _| *server != index);
+        self.blocked[index] = BlockedClientCheck::default();
     }
 
     /// Marks the command for which each connection waits. The final inspection may release it.
@@ -287,7 +335,11 @@ mod tests {
             ("ERR user_script:1: assertion failed!", false),
         ] {
             let reply = Resp::Array(vec![Resp::Int(1), Resp::Error(text.to_owned())]);
-            assert_eq!(internal_error(&reply).is_some(), is_internal, "{text}");
+            assert_eq!(
+                internal_error("EXEC", &reply).is_some(),
+                is_internal,
+                "{text}"
+            );
         }
     }
 }

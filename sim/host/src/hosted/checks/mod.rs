@@ -3,6 +3,7 @@
 //! [`Checks`] has one method for each thing that can happen to a server, and passes it to the checks
 //! that need it. Its callers therefore do not change when a check does.
 
+mod blocked;
 mod comparison;
 mod durability;
 pub(super) mod exchanges;
@@ -11,6 +12,7 @@ pub(super) mod keyspace;
 mod replicated_writes;
 mod safety;
 mod set_commands;
+pub(super) mod streams;
 mod values;
 mod wait;
 
@@ -34,6 +36,7 @@ use self::exchanges::ExchangeRecorder;
 use self::external_writes::{ChangeCountInterval, WrittenSlots};
 use self::replicated_writes::{ReplicatedWriteTracker, opaque_op};
 use self::safety::SafetyRuleMonitor;
+pub(super) use self::safety::invariants::broken_invariant;
 use self::set_commands::{ClientSetCommandTracker, operator_changes_keys};
 use self::wait::WaitChecks;
 use super::launch::{RealServerInstance, RealServers, StartedProcess, owning_server};
@@ -73,7 +76,7 @@ impl Checks {
             safety: SafetyRuleMonitor::new(plan, servers),
             durability: DurabilityChecks::new(plan, servers.len()),
             exchanges: ExchangeRecorder::new(plan, servers.len()),
-            waits: WaitChecks::new(plan, servers.len()),
+            waits: WaitChecks::new(plan),
             comparisons: ReplicaComparisons::new(plan, servers),
             replicated_writes: ReplicatedWriteTracker::new(plan.nodes.len()),
             set_commands: ClientSetCommandTracker::default(),
@@ -109,7 +112,7 @@ impl Checks {
             .process_started(index, &mut servers[index], started);
         self.safety
             .process_started(servers, index, &started.directory, now);
-        self.waits.end_session(index);
+        self.waits.end_sessions(index, 0..=u8::MAX);
         self.comparisons.process_started(index);
         self.exchanges.process_started(index);
         self.forget_change_count(index);
@@ -159,11 +162,11 @@ impl Checks {
         context: &mut Context<'_>,
     ) {
         self.waits
-            .on_operator_reply(servers, observers, node, command.words(), reply, context);
+            .on_operator_reply(servers, observers, node, command, reply, context);
     }
 
-    pub(super) fn operator_disconnected(&mut self, index: usize) {
-        self.waits.end_session(index);
+    pub(super) fn operator_disconnected(&mut self, index: usize, connection: u8) {
+        self.waits.end_sessions(index, connection..=connection);
     }
 
     pub(super) fn observer_disconnected(&mut self, index: usize) {
@@ -205,6 +208,10 @@ impl Checks {
         context: &mut Context<'_>,
     ) {
         self.safety.on_output(servers, relay, index, output);
+        if let KernelOutput::Wrote { socket, bytes, .. } = output {
+            self.exchanges
+                .on_bytes_written(index, *socket, relay, bytes, context.now);
+        }
         self.durability
             .judge_output(servers, index, output, context);
     }
@@ -227,9 +234,16 @@ impl Checks {
         &mut self,
         servers: &RealServers,
         index: usize,
-        effects: &mut Vec<Effect>,
+        context: &mut Context<'_>,
     ) {
-        self.safety.report(servers, index, effects);
+        self.safety.report(servers, index, context.effects);
+        if servers[index].is_polling() {
+            self.exchanges.blocked[index].end_turn(
+                servers[index].name(),
+                context.now,
+                context.effects,
+            );
+        }
         self.comparisons.end_turn(index);
     }
 
@@ -271,6 +285,9 @@ impl Checks {
         let index = usize::from(node.0);
         match query {
             ObserverQuery::WaitProbe(probe) => self.waits.on_probe_reply(probe, node, &reply),
+            ObserverQuery::AwaitedKey(number) => {
+                self.exchanges.blocked[index].on_length(number, &reply, context.now)
+            }
             ObserverQuery::ReplicaOffset => self.comparisons.receive_offset(index, &reply),
             ObserverQuery::Snapshot { last } => {
                 self.comparisons
@@ -456,6 +473,12 @@ impl Checks {
         reply: WaitReply,
         effects: &mut Vec<Effect>,
     ) {
+        if let Some((command, offset)) = &reply.by_offset
+            && command == "WAITAOF"
+        {
+            self.durability
+                .judge_synced_replicas(usize::from(node.0), reply.replicas, *offset);
+        }
         self.waits
             .probe_offsets(servers, observers, node, reply, effects);
     }

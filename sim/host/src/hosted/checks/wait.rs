@@ -4,6 +4,8 @@
 //! a `WAIT`. Each node is instead asked for the key of the connection's last `SET`. The kernel
 //! serves the observer first, so even a stopped process answers with its data of that moment.
 
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use rebound_engine::Time;
@@ -14,6 +16,7 @@ use rebound_sim::valkey::NodeId;
 
 use crate::hosted::launch::RealServers;
 use crate::hosted::observe::{ObserverQuery, Observers, ProcessObserver};
+use crate::hosted::relay::OperatorCommand;
 use crate::info;
 use crate::reply::Resp;
 
@@ -166,25 +169,24 @@ impl PendingWaitReplyCheck {
 /// The `WAIT` commands of one run.
 pub(super) struct WaitChecks {
     plan: Arc<Plan>,
-    /// The state of the operator's connection to each server.
-    sessions: Vec<WaitCommandContext>,
+    /// The state of the operator's connections, by server and number.
+    sessions: BTreeMap<(usize, u8), WaitCommandContext>,
     pending: Vec<PendingWaitReplyCheck>,
 }
 
 impl WaitChecks {
-    pub(super) fn new(plan: &Arc<Plan>, server_count: usize) -> WaitChecks {
+    pub(super) fn new(plan: &Arc<Plan>) -> WaitChecks {
         WaitChecks {
             plan: Arc::clone(plan),
-            sessions: (0..server_count)
-                .map(|_| WaitCommandContext::default())
-                .collect(),
+            sessions: BTreeMap::new(),
             pending: Vec::new(),
         }
     }
 
-    /// Forgets what the operator has sent to the server at `index`, whose connection has ended.
-    pub(super) fn end_session(&mut self, index: usize) {
-        self.sessions[index] = WaitCommandContext::default();
+    /// Forgets what the operator has sent to the server at `index`, on connections that have ended.
+    pub(super) fn end_sessions(&mut self, index: usize, connections: RangeInclusive<u8>) {
+        self.sessions
+            .retain(|(server, number), _| *server != index || !connections.contains(number));
     }
 
     /// Handles a node's reply to the operator. For each `WAIT` in it, asks every node for the key of
@@ -194,7 +196,7 @@ impl WaitChecks {
         servers: &mut RealServers,
         observers: &mut Observers,
         primary: NodeId,
-        words: &[String],
+        command: &OperatorCommand,
         reply: &Resp,
         context: &mut Context<'_>,
     ) {
@@ -202,8 +204,12 @@ impl WaitChecks {
             return;
         }
         let is_cluster = self.plan.cluster.is_some();
-        let session = &mut self.sessions[usize::from(primary.0)];
-        for (replicas, set) in session.on_reply(context.now, CommandEffectOnWait::of(words), reply)
+        let session = self
+            .sessions
+            .entry((primary.0.into(), command.connection))
+            .or_default();
+        for (replicas, set) in
+            session.on_reply(context.now, CommandEffectOnWait::of(command.words()), reply)
         {
             let mut reply = WaitReply::new(context.now, replicas, quoted(&set.key), set.at);
             // Nothing is concluded until the primary confirms that the value is current.

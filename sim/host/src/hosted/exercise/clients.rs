@@ -63,6 +63,7 @@ pub(crate) struct ExerciseReply {
 pub(super) struct BatchProgress {
     /// The number in the hash tag of its keys.
     pub(super) tag: u32,
+    pub(super) database: u64,
     /// The node's replication ID when the batch was sent.
     pub(super) replid: String,
     /// The name of its last command.
@@ -91,8 +92,8 @@ pub(crate) struct ExerciseClients {
     pub(super) payloads: BTreeMap<String, Vec<u8>>,
     /// The time of the process's last turn, and its count of streamed bytes then.
     pub(super) last_turn: (Time, u64),
-    /// The commands of rows that the checks have yet to see, each with its connection.
-    pub(crate) newly_sent: Vec<(usize, CommandWords)>,
+    /// The commands of rows that the checks have yet to see, each after its connection and its database.
+    pub(crate) newly_sent: Vec<(usize, u64, CommandWords)>,
 }
 
 impl ExerciseClients {
@@ -216,7 +217,8 @@ impl ExerciseClients {
                 link.send_bytes(words, BatchPart::Command(name.clone(), may_write));
             }
             batch.last_command.clone_from(name);
-            self.newly_sent.push((connection, words.clone()));
+            self.newly_sent
+                .push((connection, batch.database, words.clone()));
         }
         if matches!(kind, RowKind::Write | RowKind::Block) {
             link.send(&["ROLE"], BatchPart::Closing);

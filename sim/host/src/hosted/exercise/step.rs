@@ -170,8 +170,12 @@ impl NodeExercise {
             clients.prepare(connection, &["SET", &anchor, "1"], BatchPart::Ignored);
             clients.prepare(connection, &["SELECT", "2"], BatchPart::DatabaseProbe);
         }
+        let database = if clients.has_databases == Some(true) {
+            self.database
+        } else {
+            0
+        };
         if clients.has_databases != Some(false) {
-            let database = clients.has_databases.map_or(0, |_| self.database);
             clients.prepare(
                 connection,
                 &["SELECT", &database.to_string()],
@@ -181,6 +185,7 @@ impl NodeExercise {
         let status = process.observer.status();
         let batch = BatchProgress {
             tag: target.tag,
+            database,
             replid: status
                 .map(|status| status.replid.clone())
                 .unwrap_or_default(),

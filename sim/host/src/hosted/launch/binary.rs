@@ -143,6 +143,7 @@ impl VerifiedServerBinary {
             sanitizer_runtime: None,
             directory: directory.path(),
             seed: 0,
+            address_salt: 0,
             files: OpenFileTable::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
             watch_files: false,
         })

@@ -81,7 +81,7 @@ pub(super) fn details(report: &[String]) -> Vec<FindingDetail> {
 /// Returns the reproducible essence of a crash report: its reason and the innermost functions.
 ///
 /// The rest of a report contains registers and raw memory, which can differ between two runs.
-pub(super) fn summary(report: &[String]) -> String {
+pub(crate) fn summary(report: &[String]) -> String {
     const MARKERS: [&str; 4] = [
         "==> ",
         "crashed by signal",

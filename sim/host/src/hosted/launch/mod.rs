@@ -1,11 +1,11 @@
 //! Starts and kills the server processes of a run, and owns their directories and clocks.
 
 mod access;
-mod binary;
+pub(super) mod binary;
 mod clock;
 pub(super) mod command_table;
 pub(super) mod config;
-mod crash_report;
+pub(super) mod crash_report;
 mod disk_faults;
 mod hostnames;
 mod io_threads;
@@ -18,7 +18,7 @@ pub(super) mod padding;
 mod probe;
 mod routing;
 pub(super) mod run_files;
-mod sanitizer;
+pub(super) mod sanitizer;
 mod server;
 mod setting_table;
 

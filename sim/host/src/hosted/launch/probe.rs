@@ -78,6 +78,7 @@ impl ProbedProgram<'_> {
             .concat(),
             directory: directory.path(),
             seed: 0,
+            address_salt: 0,
             files: OpenFileTable::new(Ipv4Addr::LOCALHOST, FileId(0)),
             watch_files: false,
         })?;

@@ -12,7 +12,7 @@ use crate::debug_info::{Executable, LineTable};
 const FRAMES: usize = 8;
 
 /// Returns the error that `line` states, if it is the first line of a report.
-pub(super) fn error_line(line: &str) -> Option<&str> {
+pub(crate) fn error_line(line: &str) -> Option<&str> {
     if let Some(marked) = line.strip_prefix("==") {
         let (_, error) = marked.split_once("==ERROR: ")?;
         // The registers follow.

@@ -25,6 +25,8 @@ pub(crate) enum ObserverQuery {
     Status { last: bool },
     /// The query that tests whether a node has the write that the `WAIT` with this index covers.
     WaitProbe(usize),
+    /// The length of a key for which the command with this number waits.
+    AwaitedKey(usize),
     /// `GET` of a key to which the node had acknowledged this write before it restarted.
     PromisedWrite(u32, WriteId),
     /// A command whose reply is of no interest.

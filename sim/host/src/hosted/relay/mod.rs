@@ -30,7 +30,7 @@ use xxhash_rust::xxh3::xxh3_64;
 pub(super) use self::blocked_pops::OtherBlockedClients;
 use self::clients::ClientConnections;
 use self::links::PeerLinks;
-pub(super) use self::operator::{OperatorCommand, OperatorCommandSource, OperatorConnection};
+pub(super) use self::operator::{OperatorCommand, OperatorCommandSource, OperatorConnections};
 pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::addresses;
 use super::launch::{RealServers, is_script_socket, owning_server};

@@ -1,4 +1,6 @@
-//! The operator's connection to one server, which carries the commands of a scenario's steps.
+//! The operator's connections to one server, which carry the commands of a scenario's steps.
+
+use std::collections::BTreeMap;
 
 use rebound_kernel::{FileId, OpenFileTable};
 use rebound_sim::inspection::RawCommandReply;
@@ -33,11 +35,16 @@ pub(crate) enum OperatorCommandSource {
 pub(crate) struct OperatorCommand {
     source: OperatorCommandSource,
     words: Vec<String>,
+    pub(crate) connection: u8,
 }
 
 impl OperatorCommand {
     pub(crate) fn new(source: OperatorCommandSource, words: Vec<String>) -> OperatorCommand {
-        OperatorCommand { source, words }
+        OperatorCommand {
+            source,
+            words,
+            connection: 0,
+        }
     }
 
     /// Returns the commands that carry out a step on a Sentinel.
@@ -134,48 +141,73 @@ impl OperatorCommand {
     }
 }
 
-/// The operator's connection to a server's current process.
-pub(crate) struct OperatorConnection(AdminConnection<OperatorCommand>);
+/// The operator's connections to a server's current process, by number.
+pub(crate) struct OperatorConnections(BTreeMap<u8, AdminConnection<OperatorCommand>>);
 
-impl OperatorConnection {
-    pub(crate) fn new(server: &RealServerInstance) -> OperatorConnection {
-        let mut connection = server.admin_connection();
-        connection.stays_open = server.node().is_some();
-        OperatorConnection(connection)
+impl OperatorConnections {
+    pub(crate) fn new(server: &RealServerInstance) -> OperatorConnections {
+        let mut first = server.admin_connection();
+        first.stays_open = server.node().is_some();
+        OperatorConnections(BTreeMap::from([(0, first)]))
     }
 
-    pub(crate) fn socket(&self) -> Option<FileId> {
-        self.0.socket()
+    /// Returns the connection that has this socket, after its number.
+    fn find(&mut self, socket: FileId) -> Option<(&u8, &mut AdminConnection<OperatorCommand>)> {
+        self.0
+            .iter_mut()
+            .find(|(_, connection)| connection.socket() == Some(socket))
     }
 
-    /// Sends a command. Before a pause of all clients, it exempts the process's `observer`.
+    pub(crate) fn owns(&self, socket: FileId) -> bool {
+        self.0
+            .values()
+            .any(|connection| connection.socket() == Some(socket))
+    }
+
+    /// Sends a command, if the server runs. Before a pause of all clients, it exempts the `observer`.
     pub(crate) fn send(
         &mut self,
         command: OperatorCommand,
         observer: &mut ProcessObserver,
-        files: &mut OpenFileTable,
+        server: &mut RealServerInstance,
     ) {
+        let connection = self
+            .0
+            .entry(command.connection)
+            .or_insert_with(|| server.admin_connection());
+        let Some(kernel) = server.kernel_mut() else {
+            return;
+        };
         if command.pauses_all_clients() {
             observer.set_exempt_from_pauses(true);
-            observer.flush(files);
+            observer.flush(&mut kernel.files);
         }
-        self.0.send(&command.words.clone(), command);
-        self.flush(files);
+        connection.send(&command.words.clone(), command);
+        connection.flush(&mut kernel.files);
     }
 
     /// Delivers the commands that have waited for the server to listen.
     pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
-        self.0.flush(files);
+        self.0
+            .values_mut()
+            .for_each(|connection| connection.flush(files));
     }
 
     /// Takes bytes from the server and returns the replies that they complete.
-    pub(crate) fn receive(&mut self, bytes: &[u8]) -> Result<Vec<(OperatorCommand, Resp)>, String> {
-        self.0.receive(bytes)
+    pub(crate) fn receive(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+    ) -> Result<Vec<(OperatorCommand, Resp)>, String> {
+        self.find(socket)
+            .map_or(Ok(Vec::new()), |(_, connection)| connection.receive(bytes))
     }
 
-    /// Forgets the connection, which the server has closed.
-    pub(crate) fn disconnect(&mut self) {
-        self.0.reset();
+    /// Forgets a connection that the server has closed, and returns its number.
+    pub(crate) fn disconnect(&mut self, socket: FileId) -> Option<u8> {
+        let (number, connection) = self.find(socket)?;
+        connection.reset();
+        Some(*number)
     }
 }
 

@@ -7,6 +7,7 @@ use rebound_sim::real::{Context, simulated_ip};
 use rebound_sim::scenario::{Plan, RealServerTrigger};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Config, LinkState};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::hosted::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
@@ -77,6 +78,12 @@ pub(super) fn run_kernel(
     kernel.fork_delay = save;
     kernel.child_output_bytes = (save >= SLOW_SAVE).then(|| padding_bytes(plan)).flatten();
     let chooser = &mut *context.chooser;
+    let longest_step = plan.extensions().clock_step;
+    if in_scenario && longest_step > Duration::ZERO {
+        // The seed decides the times of turns. A draw for each would fill a schedule.
+        let random = xxh3_64(&context.now.nanos().to_le_bytes());
+        kernel.set_clock_step(Duration(random % longest_step.as_nanos()));
+    }
     let mut delays = |event: ServerDiskOrLogEvent<'_>| {
         if !in_scenario {
             return Duration::ZERO;

@@ -22,7 +22,7 @@ use super::exercise::{ExerciseReply, ExerciseState};
 use super::launch::{RealServerInstance, RealServers};
 use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
-use super::relay::{DecodedReplyBatch, OperatorCommand, OperatorConnection, Relay, ReplyOutcome};
+use super::relay::{DecodedReplyBatch, OperatorCommand, OperatorConnections, Relay, ReplyOutcome};
 use crate::hosted::observe::annotations;
 use crate::reply::Resp;
 use crate::server_log::LogLine;
@@ -59,7 +59,7 @@ pub(super) struct Turn<'a> {
     pub(super) servers: &'a mut RealServers,
     pub(super) observers: &'a mut Observers,
     pub(super) relay: &'a mut Relay,
-    pub(super) operator: &'a mut OperatorConnection,
+    pub(super) operator: &'a mut OperatorConnections,
     pub(super) checks: &'a mut Checks,
     pub(super) exercise: &'a mut ExerciseState,
 }
@@ -79,7 +79,7 @@ impl Turn<'_> {
     ) -> (
         &mut EmulatedKernel,
         &mut ProcessObserver,
-        &mut OperatorConnection,
+        &mut OperatorConnections,
     ) {
         let kernel = self.servers[self.index]
             .kernel_mut()
@@ -108,8 +108,9 @@ impl Turn<'_> {
         let index = self.index;
         self.exercise
             .begin_turn(self.servers, self.observers, index, context.now);
-        for (connection, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
+        for (connection, database, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
             let connection = ExchangeConnection::Exercise(connection);
+            self.checks.exchanges_mut().blocked[index].select(connection, database);
             self.checks.exchanges_mut().on_sent(
                 self.servers,
                 index,
@@ -159,7 +160,7 @@ impl Turn<'_> {
             self.run_iteration(false, &mut deferred, context)?;
             self.flush(was_primary, &mut deferred, &mut replies, context)?;
         }
-        self.checks.end_turn(self.servers, index, context.effects);
+        self.checks.end_turn(self.servers, index, context);
         self.exercise
             .end_turn(self.servers, self.observers, index, context);
 
@@ -285,7 +286,7 @@ impl Turn<'_> {
         deferred: &mut DeferredServerOutput,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
-        let (observer, operator) = (self.observer().socket(), self.operator.socket());
+        let observer = self.observer().socket();
         let exercise = self.exercise.clients_mut(self.index);
         match output {
             KernelOutput::Log(line) => self.handle_log_line(&line, context),
@@ -302,11 +303,11 @@ impl Turn<'_> {
                     self.handle_observer_reply(query, reply, asked_offset, deferred, context);
                 }
             }
-            KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == operator => {
+            KernelOutput::Wrote { socket, bytes, .. } if self.operator.owns(socket) => {
                 self.kernel().files.acknowledge(socket, bytes.len());
                 deferred
                     .operator_replies
-                    .extend(self.operator.receive(&bytes)?);
+                    .extend(self.operator.receive(socket, &bytes)?);
                 self.observer().mark_stale();
             }
             KernelOutput::Wrote { socket, bytes, .. } if exercise.owns(socket) => {
@@ -324,10 +325,11 @@ impl Turn<'_> {
                 self.checks.observer_disconnected(self.index);
                 self.observer().disconnect();
             }
-            KernelOutput::Closed(socket) if Some(socket) == operator => {
-                self.checks.operator_disconnected(self.index);
-                self.operator.disconnect();
-                deferred.closed.push(ExchangeConnection::Operator);
+            KernelOutput::Closed(socket) if self.operator.owns(socket) => {
+                if let Some(number) = self.operator.disconnect(socket) {
+                    self.checks.operator_disconnected(self.index, number);
+                    deferred.closed.push(ExchangeConnection::Operator(number));
+                }
             }
             KernelOutput::Exited { child: false, exit } => deferred.exit = Some(exit),
             KernelOutput::Exited { child: true, exit } => {
@@ -457,6 +459,7 @@ impl Turn<'_> {
                 }
             }
             ObserverQuery::WaitProbe(_)
+            | ObserverQuery::AwaitedKey(_)
             | ObserverQuery::ChangeCount
             | ObserverQuery::ReplicaOffset
             | ObserverQuery::Snapshot { .. }
@@ -494,7 +497,7 @@ impl Turn<'_> {
                 self.servers,
                 self.observers,
                 index,
-                ExchangeConnection::Operator,
+                ExchangeConnection::Operator(command.connection),
                 &reply,
                 context,
             );

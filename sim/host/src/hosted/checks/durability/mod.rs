@@ -26,7 +26,7 @@ use rebound_sim::valkey::{Persistence, ReplOp, Role, WriteId};
 
 use self::monitor::DurabilityMonitor;
 use self::recovery::{RecoverableAof, compare_restarts};
-use self::replies::DurabilityClaim;
+use self::replies::{DurabilityClaim, acknowledged_offsets};
 use self::settings::FsyncPolicy;
 use super::keyspace::{KeyspaceSnapshot, Query};
 use super::set_commands::operator_changes_keys;
@@ -40,6 +40,8 @@ use crate::reply::Resp;
 struct ServerDurability {
     /// The view of the running or last process.
     monitor: DurabilityMonitor,
+    /// The highest offset that any of its processes has reported as synced.
+    synced_offset: u64,
     /// True if a status has shown that this process has loaded its files.
     has_loaded: bool,
     /// By key, the last `SET` that must survive a restart.
@@ -137,7 +139,19 @@ impl DurabilityChecks {
         context: &mut Context<'_>,
     ) {
         let now = servers.clock().kernel_time(context.now);
-        let monitor = &mut self.servers[index].monitor;
+        let ServerDurability {
+            monitor,
+            synced_offset,
+            ..
+        } = &mut self.servers[index];
+        if let KernelOutput::Wrote { bytes, .. } = output {
+            for [applied, synced] in acknowledged_offsets(bytes) {
+                *synced_offset = synced.max(*synced_offset);
+                if synced >= applied {
+                    monitor.judge_sync_report();
+                }
+            }
+        }
         monitor.has_refused_write = servers[index].disk().has_refused_write;
         for claim in monitor.observe(now, output) {
             if let DurabilityClaim::Synced {
@@ -219,6 +233,18 @@ impl DurabilityChecks {
         } else if let Some(counted) = strictly {
             let text = format!("(WAITAOF counts {counted} before the write is synced)");
             context.effects.push(Effect::Log { text, hashed: true });
+        }
+    }
+
+    /// Judges the `replicas` that `WAITAOF` has counted for a write that ends at `offset`.
+    pub(super) fn judge_synced_replicas(&mut self, index: usize, replicas: u32, offset: u64) {
+        let synced = self
+            .servers
+            .iter()
+            .filter(|server| server.synced_offset >= offset)
+            .count();
+        if synced < replicas as usize {
+            self.servers[index].monitor.record_finding(Cause::OverstatedWaitaof, || format!("counted {replicas} of its replicas in a reply to WAITAOF, but only {synced} had synced offset {offset}."));
         }
     }
 

@@ -183,6 +183,24 @@ impl DurabilityMonitor {
         });
     }
 
+    /// Judges a replica's report that it has synced all that it has applied. Every release overstates
+    /// that under `everysec`.
+    pub(super) fn judge_sync_report(&mut self) {
+        if matches!(
+            self.settings.policy,
+            Some(FsyncPolicy::Always | FsyncPolicy::Never)
+        ) && self
+            .log
+            .as_ref()
+            .is_some_and(|log| log.unsynced_append.is_some())
+        {
+            self.record_finding(Cause::OverstatedWaitaof, || {
+                "reported unsynced data to its primary as synced, so WAITAOF counts it too early."
+                    .to_owned()
+            });
+        }
+    }
+
     fn judge_rename(&mut self, file: &RenamedFile) {
         if !must_be_durable(&self.settings, file, self.has_refused_write) {
             return;

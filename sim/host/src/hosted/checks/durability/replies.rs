@@ -88,6 +88,22 @@ fn classify(request: &Resp) -> Option<AwaitedReply> {
     })
 }
 
+/// Returns the applied and the synced offset of each `REPLCONF ACK … FACK …` in a replica's output.
+pub(super) fn acknowledged_offsets(bytes: &[u8]) -> Vec<[u64; 2]> {
+    if bytes.get(2..16) != Some(b"\r\n$8\r\nREPLCONF") {
+        return Vec::new();
+    }
+    let text = String::from_utf8_lossy(bytes);
+    let offsets = |lines: &[&str]| match lines {
+        [applied, _, "FACK", _, synced] => Some([applied.parse().ok()?, synced.parse().ok()?]),
+        _ => None,
+    };
+    Vec::from_iter(text.lines())
+        .windows(5)
+        .filter_map(offsets)
+        .collect()
+}
+
 impl ReplyPairing {
     fn give_up(&mut self) {
         *self = ReplyPairing::default();

@@ -59,7 +59,7 @@ const EXPECTED: [&str; 7] = [
 /// Returns the kind of broken invariant that a warning reports, if it reports one.
 ///
 /// The commands of a primary can fail on a replica that clients may write to.
-pub(super) fn broken_invariant(text: &str, is_writable_replica: bool) -> Option<Cause> {
+pub(crate) fn broken_invariant(text: &str, is_writable_replica: bool) -> Option<Cause> {
     let (_, cause) = MARKERS.iter().find(|(marker, _)| text.contains(marker))?;
     let is_expected = EXPECTED.iter().any(|marker| text.contains(marker))
         || (is_writable_replica && *cause == Cause::ReplicatedCommandFailed);

@@ -8,7 +8,7 @@
 mod cluster;
 mod context;
 mod failover;
-mod invariants;
+pub(super) mod invariants;
 mod log_coverage;
 mod min_replicas;
 mod resyncs;

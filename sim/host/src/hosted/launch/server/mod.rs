@@ -448,6 +448,7 @@ impl RealServerInstance {
             sanitizer_runtime: self.binary.sanitizer_runtime.as_deref(),
             directory: &directory,
             seed,
+            address_salt: plan.extensions().entropy_salt,
             files: OpenFileTable::new(*self.address.ip(), self.next_file),
             watch_files: padding_bytes(plan).is_some()
                 || plan.real.conditions.len() > plan.request_triggers().count(),

@@ -1,0 +1,248 @@
+//! The cause `condition-holds` of `still-blocked`, for the connections of `send` and `exercise`.
+//!
+//! A server serves blocked clients before its next command (`handleClientsBlockedOnKeys`, 9.1.2), and
+//! all clients of `WAIT` together (`processClientsWaitingReplicas`). A pause also holds a command back,
+//! so the evidence is always a write that was sent later and has succeeded.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::real::Effect;
+use rebound_sim::results::Cause;
+use rebound_sim::scenario::wire_evidence::CommandCatalog;
+
+use super::exchanges::ExchangeConnection;
+use crate::hosted::launch::command_table::ServerCommandTable;
+use crate::hosted::observe::{ObserverQuery, ProcessObserver};
+use crate::reply::Resp;
+
+/// The time by which a write must follow a blocking command, whose connection may be new.
+const HEAD_START: Duration = Duration::millis(2);
+/// The turns and the time in which an I/O thread must have sent the reply.
+const GRACE: (u32, Duration) = (4, Duration::millis(20));
+
+/// The meaning of a command for this check.
+#[derive(Debug)]
+enum BlockingRole {
+    /// It waits until the command `probe` counts an element in one of the keys.
+    Pop {
+        probe: &'static str,
+        keys: Vec<String>,
+    },
+    /// It waits until each number of its reply is at least this.
+    Wait(Vec<i64>),
+    /// It may change these keys.
+    Write(Vec<String>),
+    Select(String),
+    None,
+}
+
+impl BlockingRole {
+    fn of(name: &str, words: &[&[u8]], is_write: bool, table: &ServerCommandTable) -> BlockingRole {
+        let text = |word: &&[u8]| String::from_utf8_lossy(word).into_owned();
+        let keys = |most| {
+            let positions = table
+                .describe(words)
+                .and_then(|request| request.keys)
+                .unwrap_or_default();
+            Vec::from_iter(
+                positions
+                    .iter()
+                    .take(most)
+                    .map(|index| text(&words[*index])),
+            )
+        };
+        let pop = |probe, most| BlockingRole::Pop {
+            probe,
+            keys: keys(most),
+        };
+        match (name, words) {
+            ("BLPOP" | "BRPOP" | "BLMPOP", _) => pop("LLEN", usize::MAX),
+            ("BLMOVE" | "BRPOPLPUSH", _) => pop("LLEN", 1),
+            ("BZPOPMIN" | "BZPOPMAX" | "BZMPOP", _) => pop("ZCARD", usize::MAX),
+            ("XREAD", [.., b"$"]) if keys(2).len() == 1 => pop("XLEN", 1),
+            ("WAIT" | "WAITAOF", [_, counts @ .., _]) => BlockingRole::Wait(
+                counts
+                    .iter()
+                    .map(|count| text(count).parse().unwrap_or(i64::MAX))
+                    .collect(),
+            ),
+            ("SELECT", [_, database]) => BlockingRole::Select(text(database)),
+            ("RESET", _) => BlockingRole::Select("0".to_owned()),
+            _ if is_write => BlockingRole::Write(keys(usize::MAX)),
+            _ => BlockingRole::None,
+        }
+    }
+}
+
+/// An unanswered command.
+#[derive(Debug)]
+struct AwaitedCommand {
+    number: usize,
+    name: String,
+    role: BlockingRole,
+    sent_at: Time,
+    /// The time from which its condition is known to hold, and the turns since.
+    due: Option<(Time, u32)>,
+}
+
+#[derive(Debug, Default)]
+struct WatchedConnection {
+    awaited: VecDeque<AwaitedCommand>,
+    /// The time since which the first of those has been the first.
+    waits_since: Time,
+    /// `None` for database 0.
+    database: Option<String>,
+    /// The time at which it sent its latest `INCR` that succeeded, which always moves the offset.
+    wrote_at: Time,
+}
+
+/// The check's state for one process.
+#[derive(Debug, Default)]
+pub(crate) struct BlockedClientCheck {
+    connections: BTreeMap<ExchangeConnection, WatchedConnection>,
+    sent: usize,
+}
+
+impl BlockedClientCheck {
+    pub(super) fn on_sent(
+        &mut self,
+        connection: ExchangeConnection,
+        name: &str,
+        words: &[&[u8]],
+        is_write: bool,
+        table: &ServerCommandTable,
+        now: Time,
+    ) {
+        let own = self.connections.entry(connection).or_default();
+        if own.awaited.is_empty() {
+            own.waits_since = now;
+        }
+        self.sent += 1;
+        own.awaited.push_back(AwaitedCommand {
+            number: self.sent,
+            name: name.to_owned(),
+            role: BlockingRole::of(name, words, is_write, table),
+            sent_at: now,
+            due: None,
+        });
+    }
+
+    /// Notes a `SELECT` that [`on_sent`](Self::on_sent) does not see.
+    pub(crate) fn select(&mut self, connection: ExchangeConnection, database: u64) {
+        self.connections.entry(connection).or_default().database =
+            (database > 0).then(|| database.to_string());
+    }
+
+    pub(super) fn on_closed(&mut self, connection: ExchangeConnection) {
+        self.connections.remove(&connection);
+    }
+
+    /// Handles a reply. If that may have filled a key for which a client waits, asks for its length.
+    pub(super) fn on_reply(
+        &mut self,
+        connection: ExchangeConnection,
+        reply: &Resp,
+        observer: &mut ProcessObserver,
+        now: Time,
+    ) {
+        let own = self.connections.entry(connection).or_default();
+        own.waits_since = now;
+        let has_run = !matches!(reply, Resp::Error(_) | Resp::Nil)
+            && !matches!(reply, Resp::Simple(status) if status == "QUEUED");
+        let Some(command) = own.awaited.pop_front().filter(|_| has_run) else {
+            return;
+        };
+        if let BlockingRole::Select(database) = &command.role {
+            own.database = Some(database.clone()).filter(|database| database != "0");
+        } else if command.name == "INCR" {
+            own.wrote_at = command.sent_at;
+        }
+        let (wrote_at, database) = (own.wrote_at, own.database.clone());
+        for other in self.connections.values_mut() {
+            let blocked_by = other.waits_since + HEAD_START;
+            let Some(waiter) = other
+                .awaited
+                .front_mut()
+                .filter(|waiter| waiter.due.is_none())
+            else {
+                continue;
+            };
+            match (&waiter.role, &command.role) {
+                (BlockingRole::Wait(wanted), BlockingRole::Wait(_))
+                    if waiter.name == command.name && blocked_by <= wrote_at =>
+                {
+                    let mut pairs = reply
+                        .items()
+                        .unwrap_or(std::slice::from_ref(reply))
+                        .iter()
+                        .zip(wanted);
+                    let suffices = pairs.all(
+                        |(count, wanted)| matches!(count, Resp::Int(count) if count >= wanted),
+                    );
+                    waiter.due = suffices.then_some((now, 0));
+                }
+                (BlockingRole::Pop { probe, keys }, BlockingRole::Write(written))
+                    if blocked_by <= command.sent_at
+                        && !observer.is_exempt_from_pauses()
+                        // `XREAD` ignores the entries that were there before it.
+                        && (*probe != "XLEN" || (command.name == "XADD" && database == other.database)) =>
+                {
+                    for key in keys
+                        .iter()
+                        .filter(|key| written.contains(key) || command.name == "SWAPDB")
+                    {
+                        observer.send(
+                            &["SELECT", other.database.as_deref().unwrap_or("0")],
+                            ObserverQuery::Ignored,
+                        );
+                        observer.send(
+                            &[probe, key.as_str()],
+                            ObserverQuery::AwaitedKey(waiter.number),
+                        );
+                        observer.send(&["SELECT", "0"], ObserverQuery::Ignored);
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn waiters(&mut self) -> impl Iterator<Item = &mut AwaitedCommand> {
+        self.connections
+            .values_mut()
+            .filter_map(|connection| connection.awaited.front_mut())
+    }
+
+    /// Handles the reply to [`ObserverQuery::AwaitedKey`].
+    pub(super) fn on_length(&mut self, number: usize, reply: &Resp, now: Time) {
+        if let (Resp::Int(1..), Some(waiter)) =
+            (reply, self.waiters().find(|waiter| waiter.number == number))
+        {
+            waiter.due.get_or_insert((now, 0));
+        }
+    }
+
+    /// Reports the overdue replies, after a whole iteration of the event loop of `server`.
+    pub(super) fn end_turn(&mut self, server: &str, now: Time, effects: &mut Vec<Effect>) {
+        for waiter in self.waiters() {
+            let Some((since, turns)) = &mut waiter.due else {
+                continue;
+            };
+            *turns += 1;
+            if *turns >= GRACE.0 && now >= *since + GRACE.1 {
+                let fact = if matches!(waiter.role, BlockingRole::Wait(_)) {
+                    "a later write had enough acknowledgements"
+                } else {
+                    "its key had an element"
+                };
+                let why = format!(
+                    "A client is still blocked in {} at {server}, although {fact} at {since}.",
+                    waiter.name
+                );
+                effects.push(Effect::Violation(Cause::ConditionHolds, why));
+                (waiter.role, waiter.due) = (BlockingRole::None, None);
+            }
+        }
+    }
+}
