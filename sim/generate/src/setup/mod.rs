@@ -24,6 +24,8 @@ use serde_json::{Value, json};
 
 use crate::draw::Draw;
 pub use inputs::BuildInputs;
+#[doc(hidden)]
+pub use inputs::LearnedSequence;
 pub use reduce::without_unneeded_groups;
 use script::SetupScript;
 

@@ -78,6 +78,15 @@ impl<'a> SetupScript<'a> {
         };
     }
 
+    /// Moves in either direction, but not beyond the end of the faults.
+    pub(super) fn shift(&mut self, millis: i64) {
+        self.jump_to(self.now.saturating_add_signed(millis));
+    }
+
+    pub(super) fn step_count(&self) -> usize {
+        self.scenario["timeline"].as_array().map_or(0, Vec::len)
+    }
+
     pub(super) fn is_cluster(&self) -> bool {
         self.scenario.get("cluster").is_some()
     }
@@ -117,13 +126,22 @@ impl<'a> SetupScript<'a> {
 
     /// Sends a list of raw commands. A long list takes several steps, which share a connection.
     pub(super) fn send(&mut self, node: &str, commands: Value) {
+        self.send_on(node, 0, commands);
+    }
+
+    /// Like [`send`](Self::send), on the operator's connection with this number.
+    pub(super) fn send_on(&mut self, node: &str, connection: u8, commands: Value) {
         const MAX_COMMANDS_PER_STEP: usize = 100;
         for run in commands
             .as_array()
             .expect("a list of commands")
             .chunks(MAX_COMMANDS_PER_STEP)
         {
-            self.add_action(json!({"send": {"node": node, "run": run}}));
+            let mut send = json!({"node": node, "run": run});
+            if connection > 0 {
+                send["connection"] = json!(connection);
+            }
+            self.add_action(json!({"send": send}));
         }
     }
 
@@ -210,6 +228,15 @@ impl<'a> SetupScript<'a> {
     /// Changes a setting that only real servers have.
     pub(super) fn set_unmodelled(&mut self, name: &str, value: &str) {
         self.scenario["server_config"][name] = json!(value);
+    }
+
+    /// Changes such a setting on each node with a probability of one half.
+    pub(super) fn set_on_some_nodes(&mut self, name: &str, value: &str) {
+        for node in self.scenario["nodes"].as_array_mut().into_iter().flatten() {
+            if self.draw.once_in(2) {
+                node["server_config"][name] = json!(value);
+            }
+        }
     }
 
     pub(super) fn add_node(&mut self, node: Value) {

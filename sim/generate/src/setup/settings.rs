@@ -86,7 +86,7 @@ const GROUPS: &[SettingGroup] = &[
     ),
 ];
 
-/// Adds settings for replication, persistence and encodings.
+/// Adds settings for replication, persistence, encodings and the speed of commands.
 pub(super) fn add(scenario: &mut Value, release: ValkeyRelease, draw: &mut Draw) {
     for group in GROUPS {
         // The draw comes first, so that a setup differs between releases only where it must.
@@ -102,6 +102,16 @@ pub(super) fn add(scenario: &mut Value, release: ValkeyRelease, draw: &mut Draw)
         2 => config["appendonly"] = json!(true),
         3 => config["persistence"] = json!("none"),
         _ => {}
+    }
+    if draw.once_in(4) {
+        for node in scenario["nodes"].as_array_mut().into_iter().flatten() {
+            if draw.once_in(2) {
+                node["config"]["persistence"] = json!(draw.one_of(&["everything", "none"]));
+            }
+        }
+    }
+    if draw.once_in(5) {
+        scenario["clock_step"] = json!(draw.one_of(&["10us", "50us", "200us"]));
     }
 }
 

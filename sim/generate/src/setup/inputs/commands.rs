@@ -4,8 +4,8 @@ use rebound_sim::real::catalog::DocumentedCommand;
 use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
-use super::DrawableInput;
 use super::arguments::{ArgumentWriter, CommandCall, key_creations, key_expirations};
+use super::{DrawableInput, waiters};
 use crate::setup::script::SetupScript;
 
 type DrawableCommand = DrawableInput<DocumentedCommand>;
@@ -31,7 +31,7 @@ pub(super) fn can_be_sent(name: &str) -> bool {
 }
 
 /// Returns a hash tag whose slot the shard of `node` has at first, and that no script moves alone.
-fn hash_tag(script: &SetupScript<'_>, node: &str) -> &'static str {
+pub(super) fn hash_tag(script: &SetupScript<'_>, node: &str) -> &'static str {
     match node.chars().next().filter(|_| script.is_cluster()) {
         Some('b') => "{c}",
         Some('c') => "{a}",
@@ -66,6 +66,11 @@ pub(super) fn add_steps(
     for_nodes.retain(|command| script.is_cluster() || command.definition.group != "cluster");
     add_steps_at(script, &script.node_names(), &for_nodes, STEPS);
     add_reads_of_expired_data(script, &for_nodes);
+    waiters::add_steps(script, |name| {
+        for_nodes
+            .iter()
+            .any(|command| command.name == name && !command.is_new)
+    });
     if script.has_sentinels() {
         let sentinels = [0, 1, 2].map(|index| format!("sentinel/{index}"));
         add_steps_at(script, &sentinels, for_sentinels, 1);
@@ -240,10 +245,10 @@ fn in_random_context(
 }
 
 /// Returns a command as one line, unless splitting that line would give other words.
-fn to_step_entry(words: &[String]) -> Value {
+pub(super) fn to_step_entry(words: &[String]) -> Value {
     if words
         .iter()
-        .any(|word| word.is_empty() || word.contains(' '))
+        .any(|word| word.is_empty() || word.contains(char::is_whitespace))
     {
         json!(words)
     } else {

@@ -3,9 +3,11 @@
 mod arguments;
 mod commands;
 mod patch;
+mod sequences;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod waiters;
 
 use std::collections::BTreeMap;
 
@@ -16,6 +18,7 @@ use super::ValkeyRelease;
 use super::script::SetupScript;
 use crate::draw::Draw;
 use patch::PatchMentions;
+pub use sequences::LearnedSequence;
 
 /// One setup in this many has the inputs that the baseline lacks, if there are any.
 const NEW_INPUTS_ONCE_IN: u64 = 4;
@@ -37,6 +40,9 @@ pub struct BuildInputs {
     settings: Vec<DrawableInput<ProbedSetting>>,
     node_commands: Vec<DrawableInput<DocumentedCommand>>,
     sentinel_commands: Vec<DrawableInput<DocumentedCommand>>,
+    /// The commands of the user's tests, in the order of those tests.
+    #[doc(hidden)]
+    pub sequences: Vec<LearnedSequence>,
 }
 
 impl BuildInputs {
@@ -44,6 +50,7 @@ impl BuildInputs {
     pub fn new(audited: &BuildCatalog, baseline: &BuildCatalog) -> BuildInputs {
         let mentions = PatchMentions::new(&audited.patch_words);
         BuildInputs {
+            sequences: Vec::new(),
             settings: drawable_settings(&audited.settings, &baseline.settings, &mentions),
             node_commands: drawable_commands(
                 &audited.node_commands,
@@ -106,6 +113,8 @@ impl BuildInputs {
             &available(&self.node_commands, with_new),
             &available(&self.sentinel_commands, with_new),
         );
+        *script.draw = Draw::of(number, "sequences");
+        sequences::add_steps(script, self);
     }
 }
 

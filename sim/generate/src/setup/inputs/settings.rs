@@ -31,6 +31,14 @@ const DISRUPTIVE: [&str; 14] = [
 /// module `eviction` sets the memory limits.
 const NEVER_DRAWN: [&str; 4] = ["databases", "maxclients", "maxmemory", "maxmemory-clients"];
 
+/// Returns whether a learned `CONFIG SET` of this setting could stop the deployment for good.
+pub(super) fn is_unsafe_to_replay(name: &str) -> bool {
+    DISRUPTIVE
+        .iter()
+        .chain(&NEVER_DRAWN)
+        .any(|own| own.eq_ignore_ascii_case(&name.replace("slave", "replica")))
+}
+
 /// Returns `true` for one random setup in each block of `once_in` setups of one kind. Independent
 /// draws would leave some settings out of a short audit.
 fn has_turn(name: &str, number: u64, once_in: u64) -> bool {
@@ -92,6 +100,8 @@ pub(super) fn maybe_add(
         let node = script.random_node();
         script.jump_to_random_time();
         script.send(&node, json!([change(value)]));
+    } else if own_value.is_none() && script.draw.once_in(3) {
+        script.set_on_some_nodes(name, value);
     } else if own_value.is_none() {
         script.set_unmodelled(name, value);
     }
