@@ -54,17 +54,24 @@ pub fn swarm(
 /// Runs an audit. The first Ctrl-C returns the results so far.
 pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failure> {
     interrupts::enable_graceful_stop()?;
+    let began = std::time::Instant::now();
     let seconds = options.max_time.map_or(0, |time| time.as_secs());
     let length = options.seeds.as_ref().map_or(seconds, Seeds::count);
     let lines = MinutelyLines::new(out);
     let show = |bar: &ProgressBar, progress: &AuditProgress| {
+        if progress.is_in_suite {
+            const STATUS: &str = "running the test suite";
+            lines.update(progress.elapsed, STATUS);
+            bar.set_message(STATUS);
+            return (0, 0);
+        }
         let found = match progress.regressions.first() {
             Some(symptom) => format!("worse: {symptom}"),
             None => "nothing confirmed yet".to_owned(),
         };
         let status = format!("{}, {found}", count(progress.runs, "run"));
         let seeds = count(progress.resumed + progress.seeds, "seed");
-        lines.update(progress.elapsed, &format!("{seeds} finished, {status}"));
+        lines.update(began.elapsed(), &format!("{seeds} finished, {status}"));
         // There is no estimate before the first seed has finished.
         bar.set_message(if options.seeds.is_some() && progress.seeds == 0 {
             status

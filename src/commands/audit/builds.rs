@@ -40,6 +40,9 @@ impl BuildArguments {
         let mut server = binary_selection(&self.server);
         server.watched_lines.clone_from(&watched);
         let mut options = AuditOptions::new(server.behaviour().map_err(Failure::usage)?);
+        options.changes_only_code = watched
+            .as_ref()
+            .is_some_and(|lines| lines.changes_only_code);
         for file in watched.iter().flat_map(|watched| watched.files()) {
             let file = WatchedSourceFile::new(file.path.clone(), file.changed, file.lines.clone());
             options.watched.push(file);

@@ -36,9 +36,13 @@ pub struct Arguments {
     /// Search only these scenario files or built-in scenarios
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<PathBuf>,
+    /// Run this test suite on both builds first, such as ./runtest --single unit/expire, and
+    /// replay its commands in the search
+    #[arg(last = true, value_name = "SUITE")]
+    suite: Vec<String>,
     #[command(flatten)]
     builds: BuildArguments,
-    /// Stop after this much wall time [default: 10m, or no limit with --seeds]
+    /// Stop the search after this much wall time [default: 10m, or no limit with --seeds]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<Duration>,
     /// Search these seeds, which gives the same result every time; each is a few runs of one
@@ -51,6 +55,10 @@ pub struct Arguments {
     /// Save the scenarios of findings in this folder [default: rebound-audit]
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
+    /// Keep learned commands and runs that reach something new in this folder, and start from
+    /// those that it has
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
     /// Keep a checkpoint in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
@@ -133,6 +141,8 @@ fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
     options.scenarios = scenarios;
     options.max_time = (arguments.max_time).or(seeds.is_none().then_some(DEFAULT_TIME));
     (options.seeds, options.part_of) = (seeds, part_of.flatten());
+    options.suite.clone_from(&arguments.suite);
+    options.corpus.clone_from(&arguments.corpus);
     options.fail_fast = arguments.fail_fast;
     options.threads = arguments.jobs.threads();
     options.resume.clone_from(&arguments.resume);

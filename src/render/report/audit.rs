@@ -75,15 +75,14 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         }
         body.push(table.render());
     }
-    let text = evidence.text();
-    let lines = text.lines().map(|line| markup!("{}", line));
+    if evidence.suite_command.is_none() {
+        let lines = Vec::from_iter(evidence.text().lines().map(|line| markup!("{}", line)));
+        body.push(markup!("<details>\n<summary>The scenario, for seed {}</summary>\n<pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n", evidence.run_seed, Markup::joined(&lines, "\n")));
+    }
     markup!(
-        "<h3>{}</h3>\n<p>{}</p>\n{}<details>\n<summary>The scenario, for seed {}</summary>\n\
-         <pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n",
+        "<h3>{}</h3>\n<p>{}</p>\n{}",
         wording::title(finding),
         Abbreviations::default().apply(&evidence.why),
-        body,
-        evidence.run_seed,
-        Markup::joined(&Vec::from_iter(lines), "\n")
+        body
     )
 }

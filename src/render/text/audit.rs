@@ -3,8 +3,10 @@
 use itertools::Itertools;
 use rebound_batch::audit::{
     AuditCoverage, AuditFinding, AuditReport, AuditVerdict, BuildStories, SourceFileCoverage,
+    SuiteCoverage,
 };
 use rebound_sim::results::Verdict;
+use rebound_sim::scenario::escape;
 
 use super::format::{abridged, count, counts, grouped, share};
 
@@ -34,6 +36,12 @@ pub fn headline(report: &AuditReport) -> String {
         let symptoms = report.unconfirmed.iter().map(|finding| &finding.symptom);
         text += &format!(", but suspected of {}", symptoms.unique().join(" and "));
     }
+    if !report.changed_replies.is_empty() {
+        text += &format!(
+            "; changed behaviour in {}",
+            count(report.changed_replies.len() as u64, "command")
+        );
+    }
     if report.interrupted {
         text += " (interrupted)";
     }
@@ -41,7 +49,7 @@ pub fn headline(report: &AuditReport) -> String {
 }
 
 /// The heading of the replies that differ between the builds.
-pub const CHANGED_HEADING: &str = "Changed behaviour: these replies differ";
+pub const CHANGED_HEADING: &str = "Changed behaviour: these replies and replicated commands differ";
 
 /// The headings of the columns of [`story_rows`].
 pub const STORY_HEADINGS: [&str; 2] = ["audited build", "baseline"];
@@ -90,6 +98,14 @@ pub fn title(finding: &AuditFinding) -> String {
 /// Says how often a finding occurred.
 pub fn frequency(finding: &AuditFinding) -> String {
     let (further, all) = (finding.evidence.seeds, finding.seeds);
+    if finding.evidence.suite_command.is_some() {
+        return format!(
+            "in seed {}, and in {} of {}",
+            finding.evidence.run_seed,
+            further.agree,
+            count(further.tried, "further seed")
+        );
+    }
     let reverse = |seeds| match seeds {
         0 => String::new(),
         seeds => format!(" ({} showed the reverse)", grouped(seeds)),
@@ -114,6 +130,7 @@ pub fn frequency(finding: &AuditFinding) -> String {
 /// Describes the settings and the steps of a finding's scenario.
 pub fn steps(finding: &AuditFinding) -> String {
     let steps = match &finding.evidence.steps()[..] {
+        [] if finding.evidence.suite_command.is_some() => "the test suite".to_owned(),
         [] => "no step and no fault".to_owned(),
         steps => steps.join("; "),
     };
@@ -131,12 +148,26 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         abridged(&items[..shown.min(items.len())], items.len() as u64)
     };
     let mut rows = vec![("runs", describe_runs(report))];
+    if let Some(suite) = &coverage.suite {
+        rows.extend(suite_rows(suite, list));
+    }
+    rows.extend(
+        coverage
+            .kept_runs
+            .map(|runs| ("corpus", format!("{} added", count(runs, "run")))),
+    );
     if let Some(replies) = coverage.compared_replies {
         rows.push((
             "replies",
             format!("{} compared after the same inputs", grouped(replies)),
         ));
     }
+    rows.extend(coverage.compared_replicated.map(|commands| {
+        (
+            "streams",
+            format!("{} compared", count(commands, "replicated command")),
+        )
+    }));
     let unjudged = coverage.judged_runs.iter().filter(|(_, runs)| **runs == 0);
     let unjudged = Vec::from_iter(unjudged.map(|(cause, _)| cause.clone()));
     if !unjudged.is_empty() {
@@ -187,12 +218,50 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
     rows
 }
 
+fn suite_rows(
+    suite: &SuiteCoverage,
+    list: impl Fn(&[String]) -> String,
+) -> Vec<(&'static str, String)> {
+    let mut rows = vec![
+        (
+            "suite",
+            format!(
+                "{} on {}; {} of its {} replies compared",
+                count(suite.tests, "test"),
+                count(suite.servers, "server"),
+                grouped(suite.compared_replies),
+                grouped(suite.replies)
+            ),
+        ),
+        (
+            "not judged",
+            "the data, slots, disks and blocked clients of the suite's own servers".to_owned(),
+        ),
+    ];
+    if !suite.varying_commands.is_empty() {
+        rows.push((
+            "varying",
+            format!(
+                "no change is listed for replies that a build does not repeat: {}",
+                list(&Vec::from_iter(suite.varying_commands.clone()))
+            ),
+        ));
+    }
+    rows
+}
+
 fn describe_runs(report: &AuditReport) -> String {
     let coverage = &report.coverage;
     let builds = report.baseline.as_ref().map_or("", |_| " on each build");
     let mut text = format!("{}{builds}", grouped(coverage.runs));
     if !coverage.deployments.is_empty() {
         text += &format!(" ({})", counts(&coverage.deployments));
+    }
+    if let Some(runs) = coverage.skipped_baselines {
+        text += &format!(
+            ", except {} that reached no changed line and needed no baseline",
+            grouped(runs)
+        );
     }
     format!("{text}, {} finished", count(report.seeds.done, "seed"))
 }
@@ -227,8 +296,16 @@ fn changed_lines(file: &SourceFileCoverage, list: impl Fn(&[String]) -> String) 
     }
 }
 
-/// Returns a warning if the audit says little about the patch.
+/// Returns a warning if the suite has failed, or if the audit says little about the patch.
 pub fn caveat(report: &AuditReport) -> Option<String> {
+    if let Some(why) = report
+        .coverage
+        .suite
+        .as_ref()
+        .and_then(|suite| suite.failure.as_ref())
+    {
+        return Some(escape(&format!("On the audited build, the suite {why}")));
+    }
     let files = report.coverage.changed_lines.iter();
     let (reached, lines) = files.fold((0, 0), |(reached, lines), file| {
         (reached + file.reached, lines + file.lines)

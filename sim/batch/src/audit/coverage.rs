@@ -38,6 +38,19 @@ impl WatchedSourceFile {
             .find(|kind| name.starts_with(kind))
     }
 
+    /// Returns the ID of each line, with a name such as `src/aof.c:17`.
+    pub(super) fn named_lines(&self) -> impl Iterator<Item = (u32, String)> {
+        self.lines
+            .iter()
+            .map(|(line, id)| (*id, format!("{}:{line}", self.path)))
+    }
+
+    /// Returns whether such a name is in this file. `--lines` gives only the end of a path.
+    pub(super) fn has_line(&self, name: &str) -> bool {
+        name.rsplit_once(':')
+            .is_some_and(|(path, _)| self.path.ends_with(path))
+    }
+
     pub(super) fn ids(&self) -> impl Iterator<Item = u32> {
         self.lines.values().copied()
     }

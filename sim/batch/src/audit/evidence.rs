@@ -75,7 +75,7 @@ impl SeedComparison {
 }
 
 /// A run that shows a symptom.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct AuditEvidence {
@@ -108,6 +108,10 @@ pub struct AuditEvidence {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recent_lines: Vec<String>,
+    /// For a symptom in a test suite, whose `scenario` is null: the command that repeats the audit.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suite_command: Option<String>,
 }
 
 /// The log lines of two builds in the same run, from the last one before they diverge.
@@ -267,6 +271,7 @@ impl BuildPair<'_> {
             run_seed: seed.to_string(),
             scenario,
             options: self.suspected.options(),
+            suite_command: None,
             diagram,
             log,
             stories,

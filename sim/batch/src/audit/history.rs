@@ -1,12 +1,14 @@
 //! The facts of a run that its report lacks: its steps, roles, crashes, resyncs, replies and logs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::sentinel::SentinelEvent;
-use rebound_sim::trace::{CommandExchange, Event, FaultKind, Record, ServerCoverage, Sink};
+use rebound_sim::trace::{
+    CommandExchange, Event, FaultKind, Record, ReplicatedCommand, ServerCoverage, Sink,
+};
 use rebound_sim::valkey::{LinkState, NodeId, Resync, Role, ServerEvent};
 
 use super::diagram::ProcessStateLog;
@@ -45,6 +47,7 @@ pub(super) struct RunHistory {
     pub(super) logs: ServerLogs,
     pub(super) states: ProcessStateLog,
     pub(super) exchanges: Vec<CommandExchange>,
+    pub(super) streams: BTreeMap<(HostId, HostId), Vec<ReplicatedCommand>>,
     /// The times at which a Sentinel saw that the replica of its choice had been promoted.
     pub(super) sentinel_promotions: Vec<Time>,
     /// `None` for a run that is not traced.
@@ -112,6 +115,7 @@ impl Sink for RunHistory {
 
     fn server_coverage(&mut self, coverage: &ServerCoverage) {
         self.exchanges.clone_from(&coverage.exchanges);
+        self.streams.clone_from(&coverage.streams);
     }
 
     fn step(&mut self, at: Time, index: usize) {

@@ -4,9 +4,11 @@
 //! executes every run on both builds (`search`). Where the two runs differ in a `symptom`, further
 //! seeds confirm the difference or dismiss it, and its scenario is shrunk (`evidence`).
 //!
+//! The user's `test_suite` runs first, and supplies further inputs, as does the `corpus` of earlier audits.
 //! No seed learns from another one, so an audit can be sharded and resumed (`state`), and a range of
 //! seeds gives the same report with any number of threads.
 
+mod corpus;
 mod coverage;
 mod diagram;
 mod evidence;
@@ -23,7 +25,9 @@ mod report;
 mod search;
 mod setups;
 mod state;
+mod streams;
 mod symptom;
+mod test_suite;
 mod variants;
 
 use std::ops::ControlFlow;
@@ -43,15 +47,19 @@ pub use evidence::BuildStories;
 pub use evidence::{AuditEvidence, SeedComparison};
 pub use report::{AuditCoverage, AuditFinding, AuditReport, AuditVerdict};
 pub(crate) use state::AuditCheckpointState;
+#[doc(hidden)]
+pub use test_suite::SuiteCoverage;
 
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, StopFlag, break_if};
 use crate::seeds::Seeds;
+use corpus::AuditCorpus;
 use search::{AuditContext, LiveAuditProgress, SearchedSeed};
 use setups::AuditSetups;
 use state::AuditTally;
+use test_suite::SuiteAudit;
 
 /// The options of [`audit`].
 #[derive(Clone, Debug)]
@@ -79,6 +87,15 @@ pub struct AuditOptions {
     pub resume: Option<PathBuf>,
     /// The wall-clock time after which the audit stops.
     pub max_time: Option<Duration>,
+    /// The command of a test suite that starts its own servers. It may be empty.
+    #[doc(hidden)]
+    pub suite: Vec<String>,
+    /// The folder that carries inputs from one audit to the next.
+    #[doc(hidden)]
+    pub corpus: Option<PathBuf>,
+    /// True if the builds are the same in a run that reaches no changed line.
+    #[doc(hidden)]
+    pub changes_only_code: bool,
 }
 
 impl AuditOptions {
@@ -97,7 +114,18 @@ impl AuditOptions {
             threads: crate::available_threads(),
             resume: None,
             max_time: None,
+            suite: Vec::new(),
+            corpus: None,
+            changes_only_code: false,
         }
+    }
+
+    /// Returns the first seed of all shards.
+    fn first_seed(&self) -> u64 {
+        self.part_of
+            .as_ref()
+            .or(self.seeds.as_ref())
+            .map_or(0, |seeds| seeds.0.start)
     }
 }
 
@@ -115,6 +143,9 @@ pub struct AuditProgress {
     pub regressions: Vec<String>,
     /// The wall-clock time since the start.
     pub elapsed: Duration,
+    /// True while the test suite runs, before the first seed.
+    #[doc(hidden)]
+    pub is_in_suite: bool,
 }
 
 /// The result of [`audit`].
@@ -135,9 +166,44 @@ pub fn audit(
     options: &AuditOptions,
     observer: &mut impl ProgressListener<AuditProgress>,
 ) -> Result<AuditResult, Error> {
-    let setups = AuditSetups::new(options, |warning| observer.warn(warning))?;
+    let mut setups = AuditSetups::new(options, |warning| observer.warn(warning))?;
     let state = AuditCheckpointState::new(options, &setups);
-    let checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
+    let mut checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
+    let corpus = options.corpus.as_ref().map(|folder| {
+        AuditCorpus::open(folder, &options.watched, |warning| observer.warn(warning))
+    });
+    let mut corpus = corpus.transpose()?;
+    if !options.suite.is_empty() {
+        let began = Instant::now();
+        let tick = &mut || {
+            observer.progress(&AuditProgress {
+                elapsed: began.elapsed(),
+                is_in_suite: true,
+                ..AuditProgress::default()
+            })
+        };
+        let (result, sequences) = match (SuiteAudit { options, tick }).run() {
+            Err(Error::Stopped) => {
+                let mut report = checkpointer
+                    .state
+                    .report(rebound_sim::results::MODEL, false);
+                report.interrupted = true;
+                return Ok(AuditResult {
+                    report,
+                    error: None,
+                });
+            }
+            result => result?,
+        };
+        corpus
+            .iter()
+            .try_for_each(|corpus| corpus.add_tests(&options.suite, &sequences))?;
+        (checkpointer.state.suite, setups.inputs.sequences) = (Some(result), sequences);
+    }
+    if let Some(corpus) = &mut corpus {
+        setups.kept_runs.append(&mut corpus.runs);
+        setups.inputs.sequences.append(&mut corpus.sequences);
+    }
     let state = &checkpointer.state;
     let seeds = state.remaining_seeds();
     let context = AuditContext {
@@ -156,6 +222,7 @@ pub fn audit(
         },
         checkpointer,
         unfinished: None,
+        corpus,
         live: &context.live,
         options,
         observer,
@@ -179,6 +246,7 @@ struct AuditCollector<'a, O> {
     /// The results from the first seed on that was stopped midway. They are reported, but a resumed
     /// audit repeats those seeds.
     unfinished: Option<AuditTally>,
+    corpus: Option<AuditCorpus>,
     options: &'a AuditOptions,
     live: &'a LiveAuditProgress,
     observer: &'a mut O,
@@ -212,7 +280,9 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
         self.checkpointer.save(self.observer);
         let mut state = self.checkpointer.state.clone();
         // Without a range of seeds, the time limit is the budget.
-        let is_spent = self.options.seeds.is_none() && !self.interrupted && state.finished > 0;
+        let is_spent = self.options.seeds.is_none()
+            && !self.interrupted
+            && (state.finished > 0 || state.suite.is_some());
         let complete = succeeded && (is_spent || state.remaining_seeds().is_empty());
         state.tally.append(self.unfinished.unwrap_or_default());
         let mut report = state.report(rebound_sim::results::MODEL, complete);
@@ -224,10 +294,25 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
 impl<O: ProgressListener<AuditProgress>> JobResultCollector<SearchedSeed>
     for AuditCollector<'_, O>
 {
-    fn done(&mut self, _: usize, searched: SearchedSeed) {
+    fn done(&mut self, _: usize, mut searched: SearchedSeed) {
         // Other threads may be ahead, and the report must not depend on how far.
         if self.has_answer() {
             return;
+        }
+        if let Some(corpus) = &mut self.corpus {
+            match searched
+                .runs
+                .into_iter()
+                .map(|run| corpus.add_run(run).map(u64::from))
+                .sum()
+            {
+                Ok(kept) => searched.tally.kept_runs = Some(kept),
+                Err::<_, Error>(error) => {
+                    self.observer
+                        .warn(&format!("{error}; the audit keeps no further runs"));
+                    self.corpus = None;
+                }
+            }
         }
         if searched.stopped || self.unfinished.is_some() {
             let unfinished = self.unfinished.get_or_insert_default();

@@ -3,8 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply};
+use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand};
+
+use super::history::RunHistory;
+use super::streams::StreamDifference;
 
 /// A reply is missing only if the other build sent it at least this long before the run ended.
 const REPLY_MARGIN: Duration = Duration::secs(2);
@@ -70,6 +74,12 @@ pub(super) struct ReplyComparison<'a> {
     pub(super) missing: Option<ReplyDifference<'a>>,
     /// A command that succeeded on the other build, and that this one admits to have failed.
     pub(super) server_error: Option<ReplyDifference<'a>>,
+    /// The time of each server's last reply after the same inputs, and before its data may differ.
+    same_until: BTreeMap<HostId, Time>,
+    /// The number of replicated commands that both sent by then.
+    pub(super) compared_replicated: u64,
+    /// The first difference in each stream by then, after its primary and its replica.
+    pub(super) streams: Vec<((HostId, HostId), StreamDifference<'a>)>,
 }
 
 impl<'a> ReplyComparison<'a> {
@@ -88,6 +98,37 @@ impl<'a> ReplyComparison<'a> {
         comparison
     }
 
+    /// Compares the replication streams of the same two runs.
+    pub(super) fn add_streams(&mut self, ours: &'a RunHistory, theirs: &'a RunHistory) {
+        for (link, own) in &ours.streams {
+            let (Some(until), Some(other)) =
+                (self.same_until.get(&link.0), theirs.streams.get(link))
+            else {
+                continue;
+            };
+            let (equal, difference) = StreamDifference::find(own, other);
+            self.compared_replicated += equal as u64;
+            // If only one build has sent something at that time, its link or a timer may differ.
+            let is_comparable = |difference: &StreamDifference<'_>| {
+                let at = difference.command().at;
+                let has_sent_then =
+                    |stream: &[ReplicatedCommand]| stream.iter().any(|command| command.at == at);
+                let is_answer = theirs
+                    .exchanges
+                    .iter()
+                    .any(|exchange| (exchange.host, exchange.sent_at) == (link.0, at));
+                let continues = [own, other].iter().all(|stream| stream.len() > equal);
+                at <= *until
+                    && ((has_sent_then(own) && has_sent_then(other)) || (is_answer && continues))
+            };
+            self.streams.extend(
+                difference
+                    .filter(is_comparable)
+                    .map(|difference| (*link, difference)),
+            );
+        }
+    }
+
     fn add_server(
         &mut self,
         pairs: impl Iterator<Item = (&'a CommandExchange, &'a CommandExchange)>,
@@ -95,7 +136,7 @@ impl<'a> ReplyComparison<'a> {
     ) {
         // The time from which the two servers may have different data or commands.
         let mut diverged_at = Time::NEVER;
-        let (mut changed, mut missing) = (Vec::new(), Vec::new());
+        let (mut changed, mut missing, mut in_step) = (Vec::new(), Vec::new(), Vec::new());
         for (exchange, theirs) in pairs {
             if (exchange.sent_at, exchange.digest) != (theirs.sent_at, theirs.digest) {
                 diverged_at = diverged_at.min(exchange.sent_at).min(theirs.sent_at);
@@ -105,6 +146,9 @@ impl<'a> ReplyComparison<'a> {
                 (ExchangeOutcome::Answered(own), ExchangeOutcome::Answered(other)) => {
                     if own.at.max(other.at) < diverged_at && is_comparable(own, other) {
                         self.compared += 1;
+                        if (own.at, own.input_digest) == (other.at, other.input_digest) {
+                            in_step.push((exchange.host, own.at));
+                        }
                         if own.digest != other.digest {
                             changed.push(ReplyDifference { exchange, other });
                         }
@@ -127,6 +171,12 @@ impl<'a> ReplyComparison<'a> {
                 _ => {}
             }
         }
+        self.same_until.extend(
+            in_step
+                .into_iter()
+                .filter(|(_, at)| *at < diverged_at)
+                .max(),
+        );
         // The reply to a blocking command also depends on the commands that were sent after it.
         let is_in_time = |difference: &ReplyDifference<'_>| difference.other.at <= diverged_at;
         self.missing = self.missing.or(missing.into_iter().find(is_in_time));
@@ -158,7 +208,6 @@ fn is_comparable(own: &RecordedReply, other: &RecordedReply) -> bool {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use rebound_net::HostId;
     use xxhash_rust::xxh3::xxh3_64;
 
     use super::*;

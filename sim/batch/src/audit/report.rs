@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::coverage::SourceFileCoverage;
 use super::evidence::{AuditEvidence, SeedComparison};
 use super::state::{AuditCheckpointState, AuditDirection, SymptomTally};
+use super::test_suite::SuiteCoverage;
 use crate::files::{self, FileError};
 use crate::seeds::Seeds;
 
@@ -65,7 +66,7 @@ pub struct AuditReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub masked: BTreeMap<String, String>,
-    /// The commands that the builds answered differently after the same inputs, each with its first
+    /// The commands that the builds answered or replicated differently after the same inputs, each with its first
     /// example. They do not affect the verdict. Missing if there are none.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -88,7 +89,11 @@ impl AuditReport {
             &mut self.known,
             &mut self.improvements,
         ];
-        for finding in lists.into_iter().flatten() {
+        for finding in lists
+            .into_iter()
+            .flatten()
+            .filter(|finding| finding.evidence.suite_command.is_none())
+        {
             let evidence = &finding.evidence;
             let path = folder.join(evidence.file_name());
             files::prepare_folder(folder)?;
@@ -109,7 +114,7 @@ impl AuditReport {
 #[non_exhaustive]
 pub struct AuditFinding {
     /// A check, a check with its cause, or one of `run-error`, `lost-writes`, `failed-step`,
-    /// `missing-reply`, `full-resyncs`, `write-outage` and `read-outage`.
+    /// `failed-test`, `missing-reply`, `full-resyncs`, `write-outage` and `read-outage`.
     pub symptom: String,
     /// The check, if the symptom is a finding.
     pub check: Option<CheckId>,
@@ -142,6 +147,22 @@ pub struct AuditCoverage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compared_replies: Option<u64>,
+    /// The replicated commands that were equal in both builds. Missing without a baseline.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compared_replicated: Option<u64>,
+    /// The runs that reached no changed line, and did not execute on the baseline. Missing if there are none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skipped_baselines: Option<u64>,
+    /// The runs that were added to the corpus. Missing without one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_runs: Option<u64>,
+    /// The user's test suite, if there is one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suite: Option<SuiteCoverage>,
     /// For each cause that needs a settled cluster or a restart, the runs that were judged for it.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -172,12 +193,24 @@ pub struct AuditCoverage {
 impl AuditCheckpointState {
     /// Returns the report. `complete` says whether the audit has spent its budget.
     pub(crate) fn report(&self, model: &str, complete: bool) -> AuditReport {
+        let mut whole = self.clone();
+        if let Some(suite) = &self.suite {
+            // The suite's examples come first, because they name a test.
+            let searched = std::mem::replace(&mut whole.tally, suite.tally.clone());
+            whole.tally.append(searched);
+        }
+        whole.report_tally(model, complete)
+    }
+
+    fn report_tally(&self, model: &str, complete: bool) -> AuditReport {
         let (worse, better) = (AuditDirection::Worse, AuditDirection::Better);
         let regressions = self.findings_in_direction(worse, |it| self.is_regression(it));
         let tally = &self.tally;
         let verdict = if !regressions.is_empty() {
             AuditVerdict::Worse
-        } else if complete && 2 * tally.errors < tally.runs {
+        } else if complete
+            && (2 * tally.errors < tally.runs || (tally.runs == 0 && self.suite.is_some()))
+        {
             AuditVerdict::NothingFound
         } else {
             AuditVerdict::Inconclusive
@@ -225,7 +258,7 @@ impl AuditCheckpointState {
                 seeds: symptom.comparison(direction, self.finished),
                 evidence: symptom.evidence.get(&direction)?.clone(),
                 file: None,
-                replay: None,
+                replay: symptom.evidence.get(&direction)?.suite_command.clone(),
             })
         };
         symptoms.filter_map(finding).collect()
@@ -243,6 +276,10 @@ impl AuditCheckpointState {
             deployments: tally.deployments.clone(),
             errors: tally.errors,
             compared_replies: tally.compared_replies,
+            compared_replicated: tally.compared_replicated,
+            skipped_baselines: tally.skipped_baselines,
+            kept_runs: tally.kept_runs,
+            suite: self.suite.as_ref().map(|suite| suite.coverage.clone()),
             judged_runs: tally.judged_runs.clone(),
             first_error: tally.first_error.clone(),
             skipped_scenarios: tally.skipped.iter().cloned().collect(),

@@ -6,10 +6,13 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use rebound_generate::Draw;
 use rebound_sim::scenario::Plan;
+use rebound_sim::trace::ReplicatedCommand;
 use serde_json::Value;
 
 use super::AuditOptions;
+use super::corpus::{self, CorpusRun};
 use super::evidence::{BuildPair, ExaminationScope, Suspect, execute};
+use super::history::RunHistory;
 use super::replies::ReplyComparison;
 use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
 use super::state::{AuditDirection, AuditTally, EvidenceKey};
@@ -52,6 +55,8 @@ pub(super) struct LiveAuditProgress {
 /// The result of one seed.
 pub(super) struct SearchedSeed {
     pub(super) tally: AuditTally,
+    /// The candidates for the corpus.
+    pub(super) runs: Vec<CorpusRun>,
     /// `true` if the audit was stopped before the seed had finished.
     pub(super) stopped: bool,
 }
@@ -63,6 +68,9 @@ struct SetupSearch<'a> {
     setup: AuditSetup,
     fuzzer: Fuzzer,
     tally: AuditTally,
+    runs: Vec<CorpusRun>,
+    /// The IDs of the patch's lines.
+    changed_lines: BTreeSet<u32>,
     /// The commands for which the baseline has been run again.
     rerun_commands: BTreeSet<String>,
     /// The first run with each difference.
@@ -87,6 +95,7 @@ impl AuditContext<'_> {
                 };
                 return Ok(SearchedSeed {
                     tally,
+                    runs: Vec::new(),
                     stopped: false,
                 });
             }
@@ -137,7 +146,11 @@ impl AuditContext<'_> {
             }
         }
         let stopped = stop.is_set();
-        Ok(SearchedSeed { tally, stopped })
+        Ok(SearchedSeed {
+            tally,
+            runs: search.runs,
+            stopped,
+        })
     }
 
     fn is_known(&self, key: &EvidenceKey, seed: u64) -> bool {
@@ -169,14 +182,18 @@ impl<'a> SetupSearch<'a> {
             fuzzer,
             tally: AuditTally::default(),
             rerun_commands: BTreeSet::new(),
+            runs: Vec::new(),
+            changed_lines: options
+                .watched
+                .iter()
+                .filter(|file| file.changed)
+                .flat_map(|file| file.ids())
+                .collect(),
             suspects: BTreeMap::new(),
         }
     }
 
     fn run(&mut self, live: &LiveAuditProgress, stop: &StopFlag) -> Result<(), Error> {
-        let watched = self.options.watched.iter();
-        let changed = watched.filter(|file| file.changed);
-        let changed: BTreeSet<u32> = changed.flat_map(|file| file.ids()).collect();
         let mut limit = self.setup.runs;
         let mut reached = 0;
         let mut done = 0;
@@ -187,11 +204,15 @@ impl<'a> SetupSearch<'a> {
             }
             done += 1;
             let before = reached;
-            reached = self.tally.reached_lines.intersection(&changed).count();
+            reached = self
+                .tally
+                .reached_lines
+                .intersection(&self.changed_lines)
+                .count();
             // The first run has no injections, so the lines that it reaches earn no further runs.
             if reached > before && done > 1 {
                 limit += GUIDED_RUNS;
-            } else if reached == 0 && !changed.is_empty() {
+            } else if reached == 0 && !self.changed_lines.is_empty() {
                 limit = limit.min(GUIDED_RUNS);
             }
         }
@@ -203,10 +224,19 @@ impl<'a> SetupSearch<'a> {
         let Some(trial) = self.fuzzer.next_trial() else {
             return Ok(false);
         };
-        let mut exchanges = Vec::new();
+        let (mut history, mut features) = (RunHistory::default(), BTreeSet::new());
+        let mut misses_patch = false;
         let (trial, plan, report) = match self.fuzzer.run(&trial) {
             Ok(mut executed) => {
-                exchanges = std::mem::take(&mut executed.coverage.servers.exchanges);
+                let servers = &mut executed.coverage.servers;
+                history.exchanges = std::mem::take(&mut servers.exchanges);
+                history.streams = std::mem::take(&mut servers.streams);
+                misses_patch = self.options.changes_only_code
+                    && !self.changed_lines.is_empty()
+                    && servers.lines.is_disjoint(&self.changed_lines);
+                if self.options.corpus.is_some() {
+                    features = corpus::features(&executed.coverage, &self.options.watched);
+                }
                 self.fuzzer.add_run(&executed);
                 self.tally.add_coverage(executed.coverage.servers);
                 (executed.trial, executed.plan, Ok(executed.report))
@@ -219,7 +249,25 @@ impl<'a> SetupSearch<'a> {
             Err(error) => return Err(error.into()),
         };
         let mut ours = RunOutcome::new(&plan, report);
-        ours.history.exchanges = exchanges;
+        ours.history = history;
+        let scenario = self.fuzzer.trial_scenario(&trial);
+        if !features.is_empty() {
+            self.runs.push(CorpusRun {
+                scenario: scenario.clone(),
+                builds_may_differ: self.setup.builds_may_differ,
+                features,
+            });
+        }
+        // Coverage is inexact in an optimized build, so a broken guarantee is always compared.
+        if misses_patch
+            && self.options.baseline.is_some()
+            && !ours.finding_symptoms().any(Symptom::is_guarantee)
+        {
+            self.tally
+                .add_run(self.setup.deployment_kind(), &ours, None);
+            *self.tally.skipped_baselines.get_or_insert(0) += 1;
+            return Ok(true);
+        }
         let theirs = (self.options.baseline)
             .map(|baseline| execute(&plan, baseline, trial.seed))
             .transpose()?;
@@ -236,41 +284,54 @@ impl<'a> SetupSearch<'a> {
         }
         if let Some(theirs) = &theirs {
             let mut replies = ours.compare_replies(theirs);
+            replies.add_streams(&ours.history, &theirs.history);
             self.remove_random_replies(&mut replies, &plan, trial.seed)?;
             self.tally.add_replies(&replies, &plan, self.audit_seed);
         }
-        let scenario = self.fuzzer.trial_scenario(&trial);
         self.judge(&ours, theirs.as_ref(), &scenario, trial.seed);
         // A setup that cannot run by itself cannot run with injections either.
         Ok(ours.error().is_none() || !trial.injections.is_empty())
     }
 
-    /// Removes the changed replies that the baseline itself changes with other random values.
+    /// Removes the differences that the baseline itself has with other random values and addresses.
     fn remove_random_replies(
         &mut self,
         replies: &mut ReplyComparison<'_>,
         plan: &Plan,
         seed: u64,
     ) -> Result<(), Error> {
-        let changed = &mut replies.changed;
+        let ReplyComparison {
+            changed, streams, ..
+        } = replies;
+        streams.retain(|(_, difference)| self.rerun_commands.insert(difference.label()));
         changed.retain(|name, difference| {
             !difference.may_be_chance() || self.rerun_commands.insert((*name).to_owned())
         });
         for salt in 1..=RERUNS {
             let Some(baseline) = self.options.baseline.filter(|_| {
-                changed
-                    .values()
-                    .any(|difference| difference.may_be_chance())
+                !streams.is_empty()
+                    || changed
+                        .values()
+                        .any(|difference| difference.may_be_chance())
             }) else {
                 break;
             };
             let mut salted = plan.clone();
             salted.extensions_mut().entropy_salt = salt;
-            let rerun = execute(&Arc::new(salted), baseline, seed)?
-                .history
-                .exchanges;
+            let rerun = execute(&Arc::new(salted), baseline, seed)?.history;
+            streams.retain(|(link, difference)| {
+                let has = |command: &ReplicatedCommand| {
+                    rerun
+                        .streams
+                        .get(link)
+                        .into_iter()
+                        .flatten()
+                        .any(|again| (again.at, again.digest) == (command.at, command.digest))
+                };
+                difference.other.is_none_or(has) && !difference.own.is_some_and(has)
+            });
             changed.retain(|_, difference| {
-                !difference.may_be_chance() || difference.is_repeated_in(&rerun)
+                !difference.may_be_chance() || difference.is_repeated_in(&rerun.exchanges)
             });
         }
         Ok(())
@@ -278,7 +339,11 @@ impl<'a> SetupSearch<'a> {
 
     fn judge(&mut self, ours: &RunOutcome, theirs: Option<&RunOutcome>, run: &Value, seed: u64) {
         let error = ours.error().or(theirs.and_then(RunOutcome::error));
-        if self.setup.origin == SetupOrigin::Library && theirs.unwrap_or(ours).error().is_some() {
+        if matches!(
+            self.setup.origin,
+            SetupOrigin::Library | SetupOrigin::Corpus
+        ) && theirs.unwrap_or(ours).error().is_some()
+        {
             self.tally.skipped.insert(self.setup.plan.name.clone());
             return;
         }

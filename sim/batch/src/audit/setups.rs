@@ -1,9 +1,11 @@
 //! The choice of the scenario that each seed of an audit searches.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
+use rebound_generate::Draw;
 use rebound_generate::setup::{self, BuildInputs, ValkeyRelease};
 use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{ServerError, launcher_for};
@@ -12,7 +14,7 @@ use rebound_sim::valkey::{Behaviour, ServerBuild};
 use serde_json::Value;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-use super::{AuditOptions, WatchedSourceFile, hangs};
+use super::{AuditOptions, WatchedSourceFile, corpus, hangs, variants};
 use crate::error::Error;
 
 /// The runs of a seed that searches one of the user's scenarios.
@@ -28,6 +30,8 @@ pub(super) enum SetupOrigin {
     /// The library, whose scenarios may need a setting that one of the builds lacks.
     Library,
     User,
+    /// An earlier audit, whose build may have had other settings.
+    Corpus,
 }
 
 /// The scenario of one seed.
@@ -81,6 +85,9 @@ pub(super) struct AuditSetups {
     pub(super) hanging_inputs: Vec<String>,
     /// The kind of deployment whose own source files the patch changes, if there is only one.
     focus: Option<&'static str>,
+    /// The files of the corpus's runs.
+    pub(super) kept_runs: Vec<PathBuf>,
+    first_seed: u64,
 }
 
 impl AuditSetups {
@@ -121,6 +128,8 @@ impl AuditSetups {
             hanging_inputs: hangs::remove_shared(&mut inputs, release, options)?,
             focus: changed.first().copied().filter(|_| changed.len() == 1),
             user: options.scenarios.clone(),
+            kept_runs: Vec::new(),
+            first_seed: options.first_seed(),
             library,
             release,
             inputs,
@@ -161,6 +170,28 @@ impl AuditSetups {
                 builds_may_differ: false,
             });
         }
+        // Two seeds in three mutate the corpus, until each of its runs has had a turn.
+        let (position, kept) = (seed - self.first_seed, self.kept_runs.len() as u64);
+        let turn = position - position / 3;
+        if let Some(path) = self
+            .kept_runs
+            .get(turn as usize)
+            .filter(|_| position % 3 < 2)
+            && let Some(run) = corpus::read_run(path)
+            && let Ok(plan) = load(
+                &variants::shift_one_step(&run.scenario, &mut Draw::of(seed, "corpus")),
+                "corpus.json",
+            )
+        {
+            return Ok(AuditSetup {
+                plan,
+                origin: SetupOrigin::Corpus,
+                runs: GENERATED_RUNS,
+                builds_may_differ: run.builds_may_differ,
+            });
+        }
+        // The other seeds must not repeat the setups of the audit that has filled the corpus.
+        let seed = (seed - turn.min(kept)).wrapping_add(kept << 20);
         match self.focus {
             None => self.choose(seed, |_| true),
             // One seed in four is left for the patch's effects on the other kinds.
@@ -178,9 +209,13 @@ impl AuditSetups {
         );
         // Of each two setups, one is a library scenario. With this order, the first three have all kinds
         // of deployment.
-        if matches!(position % 4, 1 | 2)
-            && let Some((plan, pass)) = round_robin(&library, position / 2)
-        {
+        // Only generated setups replay learned commands, so those get a larger share.
+        let (is_library, library_turn, generated_turn) = if self.inputs.sequences.is_empty() {
+            (matches!(position % 4, 1 | 2), position / 2, position / 2)
+        } else {
+            (position % 4 == 3, position / 4, position - position / 4)
+        };
+        if is_library && let Some((plan, pass)) = round_robin(&library, library_turn) {
             return Ok(AuditSetup {
                 plan: Arc::clone(plan),
                 origin: SetupOrigin::Library,
@@ -192,7 +227,7 @@ impl AuditSetups {
         let turn = if library.is_empty() {
             position
         } else {
-            position / 2
+            generated_turn
         };
         let kinds = (0..).zip(setup::DEPLOYMENT_KINDS);
         let kinds = Vec::from_iter(kinds.filter(|(_, kind)| is_wanted(kind)));
@@ -288,6 +323,8 @@ mod tests {
             release: (9, 1),
             inputs: BuildInputs::default(),
             focus: None,
+            kept_runs: Vec::new(),
+            first_seed: 0,
         };
         let (mixed, digest) = (names(&setups), setups.digest());
         let expected = "standalone-failover x y cluster-manual-failover sentinel-crash z x";

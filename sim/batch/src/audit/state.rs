@@ -16,6 +16,7 @@ use super::evidence::{AuditEvidence, SeedComparison};
 use super::replies::ReplyComparison;
 use super::setups::AuditSetups;
 use super::symptom::{RunOutcome, Symptom};
+use super::test_suite::SuiteResult;
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
 use crate::error::Error;
 use crate::seeds::Seeds;
@@ -65,7 +66,10 @@ pub(super) struct SymptomTally {
 impl SymptomTally {
     /// As [`Symptom::is_severe`].
     pub(super) fn is_severe(&self) -> bool {
-        self.is_guarantee || self.name == Symptom::RunError.name()
+        self.is_guarantee
+            || [Symptom::RunError, Symptom::FailedTest]
+                .iter()
+                .any(|symptom| symptom.name() == self.name)
     }
 
     /// Compares the builds over all `finished` seeds of the audit.
@@ -115,6 +119,14 @@ pub(super) struct AuditTally {
     /// The replies that were compared. `None` without a baseline, and in older files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) compared_replies: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) compared_replicated: Option<u64>,
+    /// The runs that reached no changed line, and therefore needed no baseline.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) skipped_baselines: Option<u64>,
+    /// The runs that were added to the corpus, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) kept_runs: Option<u64>,
     /// The runs that were judged for each of [`CONDITIONAL_CAUSES`]. Empty in older files.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) judged_runs: BTreeMap<String, u64>,
@@ -155,6 +167,18 @@ impl AuditTally {
 
     pub(super) fn add_replies(&mut self, replies: &ReplyComparison<'_>, plan: &Plan, seed: u64) {
         *self.compared_replies.get_or_insert(0) += replies.compared;
+        *self.compared_replicated.get_or_insert(0) += replies.compared_replicated;
+        for ((primary, _), difference) in &replies.streams {
+            let text = format!(
+                "In seed {seed} at {}, {} {}",
+                difference.command().at,
+                plan.names().host(*primary),
+                difference.describe()
+            );
+            self.changed_replies
+                .entry(difference.label())
+                .or_insert(text);
+        }
         for (command, difference) in &replies.changed {
             let entry = self.changed_replies.entry((*command).to_owned());
             entry.or_insert_with(|| format!("In seed {seed}, {}", difference.describe(plan)));
@@ -214,8 +238,13 @@ impl AuditTally {
         self.errors += later.errors;
         self.first_error = self.first_error.take().or(later.first_error);
         self.skipped.extend(later.skipped);
-        if let Some(count) = later.compared_replies {
-            *self.compared_replies.get_or_insert(0) += count;
+        for (sum, count) in [
+            (&mut self.compared_replies, later.compared_replies),
+            (&mut self.compared_replicated, later.compared_replicated),
+            (&mut self.skipped_baselines, later.skipped_baselines),
+            (&mut self.kept_runs, later.kept_runs),
+        ] {
+            *sum = count.map(|count| count + sum.unwrap_or(0)).or(*sum);
         }
         for (command, text) in later.changed_replies {
             self.changed_replies.entry(command).or_insert(text);
@@ -259,7 +288,7 @@ impl AuditTally {
 pub(crate) struct AuditCheckpointState {
     pub(super) server: String,
     pub(super) baseline: Option<String>,
-    /// A hash of the scenarios that the seeds stand for.
+    /// A hash of the scenarios that the seeds stand for, followed by the command of the suite.
     setups: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) preferred_inputs: Vec<String>,
@@ -271,6 +300,9 @@ pub(crate) struct AuditCheckpointState {
     /// The number of finished seeds. They are the first of `seeds`.
     pub(super) finished: u64,
     pub(super) tally: AuditTally,
+    /// Every shard and every resumption runs the suite, so its results are not summed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) suite: Option<SuiteResult>,
 }
 
 impl AuditCheckpointState {
@@ -279,7 +311,7 @@ impl AuditCheckpointState {
         AuditCheckpointState {
             server: options.server.name.to_owned(),
             baseline: options.baseline.map(|baseline| baseline.name.to_owned()),
-            setups: setups.digest(),
+            setups: [&[setups.digest()], &options.suite[..]].concat().join(" "),
             preferred_inputs: setups.inputs.preferred_names(),
             hanging_inputs: setups.hanging_inputs.clone(),
             watched: options.watched.clone(),
@@ -287,6 +319,7 @@ impl AuditCheckpointState {
             part_of: options.part_of.clone(),
             finished: 0,
             tally: AuditTally::default(),
+            suite: None,
         }
     }
 
@@ -303,7 +336,12 @@ impl AuditCheckpointState {
 
     /// Returns the names of the symptoms that make the audited build worse.
     pub(super) fn regressed_symptom_names(&self) -> impl Iterator<Item = &str> {
-        let symptoms = self.tally.symptoms.values();
+        let tallies = self
+            .suite
+            .iter()
+            .map(|suite| &suite.tally)
+            .chain([&self.tally]);
+        let symptoms = tallies.flat_map(|tally| tally.symptoms.values());
         let worse = symptoms.filter(|symptom| self.is_regression(symptom));
         worse.map(|symptom| symptom.name.as_str())
     }

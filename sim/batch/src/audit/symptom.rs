@@ -34,6 +34,8 @@ pub(super) enum Symptom {
     },
     /// The run has no result, for example because a replica never synchronized.
     RunError,
+    /// The user's own suite fails.
+    FailedTest,
     /// A command of a step or of `exercise` never gets its reply.
     MissingReply,
     /// Such a command fails with an error that blames the server, and succeeds on the other build.
@@ -75,6 +77,7 @@ impl Symptom {
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..)
             | Symptom::RunError
+            | Symptom::FailedTest
             | Symptom::MissingReply
             | Symptom::ServerError
             | Symptom::FailedStep
@@ -151,6 +154,7 @@ impl Symptom {
             | Symptom::ServerFinding(check)
             | Symptom::ClientFinding(check, _) => Some(*check),
             Symptom::RunError
+            | Symptom::FailedTest
             | Symptom::MissingReply
             | Symptom::ServerError
             | Symptom::LostWrites
@@ -181,6 +185,7 @@ impl Symptom {
             }
             Symptom::NoRecovery(check) => format!("lasting {}", check.name()),
             Symptom::RunError => "run-error".to_owned(),
+            Symptom::FailedTest => "failed-test".to_owned(),
             Symptom::MissingReply => "missing-reply".to_owned(),
             Symptom::ServerError => "server-error".to_owned(),
             Symptom::LostWrites => "lost-writes".to_owned(),
@@ -197,6 +202,7 @@ impl Symptom {
         let rank = match self {
             Symptom::BrokenGuarantee { is_consequence, .. } => u8::from(*is_consequence),
             Symptom::RunError
+            | Symptom::FailedTest
             | Symptom::MissingReply
             | Symptom::ServerError
             | Symptom::NoRecovery(_) => 2,
@@ -494,7 +500,7 @@ impl RunOutcome {
                 (self.has_finding(symptom) && !other.has_finding(symptom))
                     || (!is_shared_hazard && self.own_crash(symptom, other).is_some())
             }
-            Symptom::RunError => false,
+            Symptom::RunError | Symptom::FailedTest => false,
             Symptom::ServerError => self.compare_replies(other).server_error.is_some(),
             Symptom::MissingReply => {
                 (unanswered_step(ours, theirs).is_some()
@@ -579,6 +585,7 @@ impl RunOutcome {
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..)
             | Symptom::RunError
+            | Symptom::FailedTest
             | Symptom::ServerError => String::new(),
         }
     }
@@ -596,7 +603,8 @@ pub(super) fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
         | Symptom::NoRecovery(_)
         | Symptom::ServerFinding(_)
         | Symptom::ClientFinding(..)
-        | Symptom::RunError => 0,
+        | Symptom::RunError
+        | Symptom::FailedTest => 0,
         Symptom::MissingReply => report.steps.iter().filter(|step| step.lacks_reply).count() as u64,
         Symptom::FailedStep | Symptom::ServerError => report
             .steps

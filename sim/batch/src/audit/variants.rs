@@ -41,7 +41,7 @@ pub(super) fn search_around(
 }
 
 /// Returns `scenario` with one time of its timeline moved by up to 1, 10 or 100 ms.
-fn shift_one_step(scenario: &Value, draw: &mut Draw) -> Value {
+pub(super) fn shift_one_step(scenario: &Value, draw: &mut Draw) -> Value {
     let mut variant = scenario.clone();
     let steps = variant.get_mut("timeline").and_then(Value::as_array_mut);
     let fields = steps

@@ -5,7 +5,7 @@
 //! on the number of threads.
 
 mod corpus;
-mod coverage;
+pub(crate) mod coverage;
 mod findings;
 pub(crate) mod fuzzer;
 mod late_pause;

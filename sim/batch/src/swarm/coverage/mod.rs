@@ -41,6 +41,10 @@ impl CoveragePointSet {
         self.0[point.0 / 64] |= 1 << (point.0 % 64);
     }
 
+    pub(crate) fn indices(&self) -> impl Iterator<Item = usize> {
+        (0..POINTS).filter(|index| self.contains(CoveragePoint(*index)))
+    }
+
     fn contains(&self, point: CoveragePoint) -> bool {
         self.0[point.0 / 64] & (1 << (point.0 % 64)) != 0
     }

@@ -1,0 +1,165 @@
+//! The folder in which audits keep their learned commands, and the runs that reached something new.
+//!
+//! A file's name is a hash of its run or its suite, so audits can share a folder, and copying merges two.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use rebound_engine::CompactSort;
+use rebound_generate::setup::LearnedSequence;
+use rebound_sim::real::test_suite::LearnedCommand;
+use rebound_sim::scenario::can_send;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::WatchedSourceFile;
+use crate::error::Error;
+use crate::files;
+use crate::swarm::coverage::RunCoverage;
+
+/// Each mutation adds steps, and a scenario may have only 1,000.
+const MAX_STEPS: usize = 800;
+
+/// A run of the audited build.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CorpusRun {
+    pub(super) scenario: Value,
+    pub(super) builds_may_differ: bool,
+    /// The lines and states that it has reached. A file has only those that were new.
+    pub(super) features: BTreeSet<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "schema", deny_unknown_fields)]
+enum CorpusFile {
+    #[serde(rename = "rebound.corpus-run/1")]
+    Run(CorpusRun),
+    #[serde(rename = "rebound.corpus-tests/1")]
+    Tests { tests: Vec<Vec<LearnedCommand>> },
+}
+
+/// Returns names for what a run has reached that do not depend on the build's addresses.
+pub(super) fn features(coverage: &RunCoverage, watched: &[WatchedSourceFile]) -> BTreeSet<String> {
+    let lines = watched.iter().flat_map(WatchedSourceFile::named_lines);
+    let reached = lines
+        .filter(|(id, _)| coverage.servers.lines.contains(id))
+        .map(|(_, name)| name);
+    reached
+        .chain(
+            coverage
+                .points
+                .indices()
+                .map(|index| format!("state {index}")),
+        )
+        .collect()
+}
+
+/// A folder, as it was at the start of the audit and with the audit's own additions.
+#[derive(Default)]
+pub(super) struct AuditCorpus {
+    folder: PathBuf,
+    features: BTreeSet<String>,
+    /// The runs of earlier audits, those that reached a file of the patch first.
+    pub(super) runs: Vec<PathBuf>,
+    /// The tests of earlier audits.
+    pub(super) sequences: Vec<LearnedSequence>,
+}
+
+fn read(path: &Path) -> Result<CorpusFile, Error> {
+    Ok(files::read_json(path, "a file of an audit's corpus")?)
+}
+
+/// Reads a run again, because those of a large corpus would not all fit in memory.
+pub(super) fn read_run(path: &Path) -> Option<CorpusRun> {
+    if let Ok(CorpusFile::Run(run)) = read(path) {
+        Some(run)
+    } else {
+        None
+    }
+}
+
+impl AuditCorpus {
+    /// Reads a folder, or creates it. A damaged file only costs its own inputs.
+    pub(super) fn open(
+        folder: &Path,
+        watched: &[WatchedSourceFile],
+        mut warn: impl FnMut(&str),
+    ) -> Result<AuditCorpus, Error> {
+        files::prepare_folder(folder)?;
+        let mut corpus = AuditCorpus {
+            folder: folder.to_owned(),
+            ..AuditCorpus::default()
+        };
+        let (paths, mut runs) = (files::list(folder, &["json"])?, Vec::new());
+        for path in &paths {
+            match read(path) {
+                Ok(CorpusFile::Run(run)) => {
+                    let is_near_patch = watched.iter().any(|file| {
+                        file.changed && run.features.iter().any(|name| file.has_line(name))
+                    });
+                    // The order changes as the corpus grows, so that short audits do not all mutate the same runs.
+                    let rank = xxh3_64(format!("{:?}{}", path.file_name(), paths.len()).as_bytes());
+                    runs.push(((!is_near_patch, rank), path.clone()));
+                    corpus.features.extend(run.features);
+                }
+                Ok(CorpusFile::Tests { tests }) => {
+                    corpus
+                        .sequences
+                        .extend(tests.into_iter().map(|mut commands| {
+                            commands.retain(|command| {
+                                can_send(&Vec::from_iter(command.words.iter().map(String::as_str)))
+                            });
+                            LearnedSequence {
+                                commands,
+                                lines: BTreeSet::new(),
+                            }
+                        }))
+                }
+                Err(error) => warn(&format!("{error}; the audit skips this file")),
+            }
+        }
+        runs.compact_sort_by_key(|(order, _)| *order);
+        corpus.runs = runs.into_iter().map(|(_, path)| path).collect();
+        Ok(corpus)
+    }
+
+    fn write(&self, kind: &str, identity: &str, file: &CorpusFile) -> Result<(), Error> {
+        let path = self
+            .folder
+            .join(format!("{kind}-{:016x}.json", xxh3_64(identity.as_bytes())));
+        Ok(files::write(
+            &path,
+            &serde_json::to_vec(file).expect("a corpus has only JSON data"),
+        )?)
+    }
+
+    /// Keeps the tests of a suite, in place of those that the same command had before.
+    pub(super) fn add_tests(
+        &self,
+        suite: &[String],
+        sequences: &[LearnedSequence],
+    ) -> Result<(), Error> {
+        let tests = sequences
+            .iter()
+            .map(|sequence| sequence.commands.clone())
+            .collect();
+        self.write("tests", &suite.join(" "), &CorpusFile::Tests { tests })
+    }
+
+    /// Keeps a run if it has reached something new, and returns whether it has.
+    pub(super) fn add_run(&mut self, mut run: CorpusRun) -> Result<bool, Error> {
+        if run.scenario["timeline"].get(MAX_STEPS).is_some() {
+            return Ok(false);
+        }
+        run.features
+            .retain(|feature| self.features.insert(feature.clone()));
+        if run.features.is_empty() {
+            return Ok(false);
+        }
+        let identity = format!("{}{:?}", run.scenario, run.features);
+        self.write("run", &identity, &CorpusFile::Run(run))
+            .map(|()| true)
+    }
+}

@@ -1,0 +1,364 @@
+//! Runs the user's test suite on both builds, and compares them test by test.
+//!
+//! Two builds differ in their addresses and their speed, so many replies differ by chance. Further runs
+//! of each build show which: a command that one build itself answers differently in a test is not listed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use rebound_generate::setup::LearnedSequence;
+use rebound_sim::real::launcher_for;
+use rebound_sim::real::test_suite::{RecordedTest, SuiteRecording, SuiteRun};
+use rebound_sim::results::Cause;
+use rebound_sim::text::shell_word;
+use rebound_sim::valkey::Behaviour;
+use rebound_view::count;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::state::{AuditDirection, AuditTally};
+use super::streams::{StreamDifference, quote};
+use super::symptom::Symptom;
+use super::{AuditEvidence, AuditOptions, SeedComparison};
+use crate::error::{Error, RunError};
+use crate::pool::{Pool, ResultOrder};
+
+/// The further seeds on which a difference is examined.
+const FURTHER_SEEDS: u64 = 2;
+
+/// The extent of an audit of a test suite.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SuiteCoverage {
+    /// The results of tests that were recognized in its output.
+    pub tests: u64,
+    /// The servers that it started.
+    pub servers: u64,
+    /// The replies of the audited build. Repeated polls count once.
+    pub replies: u64,
+    /// Those that the baseline gave after the same inputs.
+    pub compared_replies: u64,
+    /// The commands whose replies differed, but also differ between runs of one build.
+    pub varying_commands: BTreeSet<String>,
+    /// The reason why it failed on the audited build, if it did.
+    pub failure: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SuiteResult {
+    pub(super) coverage: SuiteCoverage,
+    pub(super) tally: AuditTally,
+}
+
+/// The name of a test, and the heading of a command.
+type TestCommand = (String, String);
+/// The name of a test, and a broken invariant or, for `None`, its failure.
+type TestProblem = (String, Option<Cause>);
+
+/// The comparison of two runs.
+#[derive(Default)]
+struct SuiteComparison {
+    replies: u64,
+    replicated: u64,
+    /// The tests and keys of the replies and streams that are equal.
+    equal: BTreeSet<(String, u64)>,
+    /// An example of each difference, after its key.
+    changed: BTreeMap<TestCommand, (u64, String)>,
+}
+
+impl SuiteComparison {
+    fn of(ours: &SuiteRecording, theirs: &SuiteRecording) -> SuiteComparison {
+        let theirs = BTreeMap::from_iter(theirs.tests.iter().map(|test| (&test.name, test)));
+        let mut comparison = SuiteComparison::default();
+        for own in &ours.tests {
+            if let Some(other) = theirs.get(&own.name) {
+                comparison.add_test(own, other);
+            }
+        }
+        comparison
+    }
+
+    fn add_test(&mut self, ours: &RecordedTest, theirs: &RecordedTest) {
+        let mut add = |key: u64, change: Option<(String, String)>| match change {
+            Some((label, text)) => _ = self.changed.insert((ours.name.clone(), label), (key, text)),
+            None => _ = self.equal.insert((ours.name.clone(), key)),
+        };
+        for (key, own) in &ours.replies {
+            let Some(other) = theirs.replies.get(key) else {
+                continue;
+            };
+            self.replies += 1;
+            add(
+                *key,
+                (own.digest != other.digest).then(|| {
+                    let [request, reply, expected] =
+                        [&own.request, &own.text, &other.text].map(|text| quote(text));
+                    let how = if reply == expected {
+                        format!("a reply that differs after {reply}")
+                    } else {
+                        format!("{reply} instead of {expected}")
+                    };
+                    (own.name.clone(), format!("answered {request} with {how}."))
+                }),
+            );
+        }
+        for (key, own) in &ours.streams {
+            let Some(other) = theirs.streams.get(key) else {
+                continue;
+            };
+            let (equal, difference) = StreamDifference::find(own, other);
+            self.replicated += equal as u64;
+            add(
+                *key,
+                difference.map(|difference| (difference.label(), difference.describe())),
+            );
+        }
+    }
+}
+
+fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
+    let mut problems = BTreeMap::new();
+    for test in &run.tests {
+        let violations = test
+            .violations
+            .iter()
+            .map(|(cause, why)| (Some(*cause), why.clone()));
+        let failure = test
+            .has_failed
+            .then(|| (None, "the suite reported a failure.".to_owned()));
+        problems.extend(
+            violations
+                .chain(failure)
+                .map(|(cause, why)| ((test.name.clone(), cause), why)),
+        );
+    }
+    if let Some(why) = run
+        .failure
+        .as_ref()
+        .filter(|_| !run.tests.iter().any(|test| test.has_failed))
+    {
+        problems.insert((String::new(), None), format!("the suite {why}"));
+    }
+    problems
+}
+
+fn place(test: &str) -> String {
+    if test.is_empty() {
+        "Outside any finished test".to_owned()
+    } else {
+        format!("In the test \"{test}\"")
+    }
+}
+
+/// The audit of one suite.
+pub(super) struct SuiteAudit<'a> {
+    pub(super) options: &'a AuditOptions,
+    /// Stops the audit by returning `Break`.
+    pub(super) tick: &'a mut dyn FnMut() -> ControlFlow<()>,
+}
+
+impl SuiteAudit<'_> {
+    /// Runs the suite on each of `builds`, with the seed that is `offset` after the first.
+    fn record(
+        &mut self,
+        builds: &[&'static Behaviour],
+        offset: u64,
+        salt: u64,
+    ) -> Result<Vec<SuiteRecording>, Error> {
+        let (options, cancelled) = (self.options, AtomicBool::new(false));
+        let work = |(): &mut (), build: &&'static Behaviour| -> Result<SuiteRecording, Error> {
+            let run = SuiteRun {
+                command: &options.suite,
+                seed: options.first_seed().wrapping_add(offset),
+                salt,
+                is_cancelled: &|| cancelled.load(Relaxed),
+            };
+            let launcher = launcher_for(build)
+                .map_err(RunError::Process)?
+                .expect("the setups have refused a modelled version");
+            Ok(launcher.record_suite(run).map_err(RunError::Process)?)
+        };
+        let tick = |_: &[SuiteRecording]| {
+            let answer = (self.tick)();
+            cancelled.fetch_or(answer.is_break(), Relaxed);
+            answer
+        };
+        let runs = Pool::new(options.threads, ResultOrder::OfJobs).results_observed(
+            builds,
+            || (),
+            work,
+            tick,
+        )?;
+        if cancelled.into_inner() {
+            Err(Error::Stopped)
+        } else {
+            Ok(runs)
+        }
+    }
+
+    /// Returns the result, and the commands of the suite's tests.
+    ///
+    /// # Errors
+    /// If the suite does not start or runs no server, or [`Error::Stopped`].
+    pub(super) fn run(&mut self) -> Result<(SuiteResult, Vec<LearnedSequence>), Error> {
+        let builds = Vec::from_iter(
+            [self.options.server]
+                .into_iter()
+                .chain(self.options.baseline),
+        );
+        let mut first = self.record(&builds, 0, 0)?;
+        if first
+            .iter()
+            .all(|run| run.tests.iter().all(|test| test.replies.is_empty()))
+        {
+            let ending = first[0].failure.as_deref().unwrap_or("exited with code 0");
+            return Err(Error::Input(format!(
+                "the suite {} got no reply from a program named valkey-server or redis-server; expected a command that starts its own servers, such as `./runtest --single unit/type/list`. It {ending}",
+                self.options.suite[0]
+            )));
+        }
+        let mut result = SuiteResult::default();
+        let mut suspects = Vec::from_iter(
+            problems(&first[0])
+                .into_iter()
+                .map(|(problem, why)| (problem, why, SeedComparison::default())),
+        );
+        if let [ours, theirs] = &first[..] {
+            let shared = problems(theirs);
+            suspects.retain(|(problem, ..)| !shared.contains_key(problem));
+            self.compare(&builds, [ours, theirs], &mut suspects, &mut result)?;
+        }
+        for (problem, why, seeds) in suspects {
+            self.add_symptom(&mut result.tally, &problem, &why, seeds);
+        }
+        let SuiteRecording {
+            tests,
+            servers,
+            failure,
+        } = first.swap_remove(0);
+        result.coverage = SuiteCoverage {
+            tests: tests.len() as u64 - 1,
+            servers: servers as u64,
+            replies: tests.iter().map(|test| test.replies.len() as u64).sum(),
+            failure,
+            ..result.coverage
+        };
+        result
+            .tally
+            .reached_lines
+            .extend(tests.iter().flat_map(|test| &test.lines));
+        let learned = tests.into_iter().filter(|test| !test.commands.is_empty());
+        Ok((
+            result,
+            learned
+                .map(|test| LearnedSequence {
+                    commands: test.commands,
+                    lines: test.lines,
+                })
+                .collect(),
+        ))
+    }
+
+    /// Lists the changed behaviour in `result`, and tries the `suspects` on further seeds.
+    fn compare(
+        &mut self,
+        builds: &[&'static Behaviour],
+        first: [&SuiteRecording; 2],
+        suspects: &mut Vec<(TestProblem, String, SeedComparison)>,
+        result: &mut SuiteResult,
+    ) -> Result<(), Error> {
+        let SuiteComparison {
+            replies,
+            replicated,
+            mut changed,
+            ..
+        } = SuiteComparison::of(first[0], first[1]);
+        (
+            result.tally.compared_replies,
+            result.tally.compared_replicated,
+        ) = (Some(replies), Some(replicated));
+        result.coverage.compared_replies = replies;
+        result
+            .coverage
+            .varying_commands
+            .extend(changed.keys().map(|(_, label)| label.clone()));
+        let mut repeated = BTreeSet::new();
+        // The first rerun keeps the seed, so that tests with random inputs repeat them.
+        for offset in 0..=FURTHER_SEEDS {
+            if changed.is_empty() && (offset == 0 || suspects.is_empty()) {
+                continue;
+            }
+            let skipped = usize::from(offset == 0);
+            let reruns = self.record(&builds[skipped..], offset, offset + 1)?;
+            for (rerun, original) in reruns.iter().zip(&first[skipped..]) {
+                let noise = SuiteComparison::of(rerun, original);
+                changed.retain(|command, _| !noise.changed.contains_key(command));
+                repeated.extend(noise.equal);
+            }
+            if let [ours, theirs] = &Vec::from_iter(reruns.iter().map(problems))[..] {
+                suspects.retain_mut(|(problem, _, seeds)| {
+                    seeds.add(ours.contains_key(problem).then_some(AuditDirection::Worse));
+                    !theirs.contains_key(problem)
+                });
+            }
+        }
+        changed.retain(|(test, _), (key, _)| repeated.contains(&(test.clone(), *key)));
+        // The earliest test is the least likely to differ only because an earlier one has.
+        for test in &first[0].tests {
+            for ((_, label), (_, text)) in
+                changed.iter().filter(|((name, _), _)| *name == test.name)
+            {
+                result.coverage.varying_commands.remove(label);
+                let more =
+                    match changed.keys().filter(|(_, other)| other == label).count() as u64 - 1 {
+                        0 => String::new(),
+                        others => format!(" It also differs in {}.", count(others, "later test")),
+                    };
+                result
+                    .tally
+                    .changed_replies
+                    .entry(label.clone())
+                    .or_insert(format!("{}, a server {text}{more}", place(&test.name)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Tests crash servers and corrupt files on purpose, so only a baseline can confirm a problem.
+    fn add_symptom(
+        &self,
+        tally: &mut AuditTally,
+        (test, cause): &TestProblem,
+        why: &str,
+        seeds: SeedComparison,
+    ) {
+        let symptom = cause.map_or(Symptom::FailedTest, |cause| Symptom::BrokenGuarantee {
+            is_consequence: false,
+            hazard: None,
+            check: cause.check(),
+            cause: cause.name().to_owned(),
+        });
+        let (seed, options) = (self.options.first_seed(), self.options.server.options());
+        let baseline = self.options.baseline.map_or(String::new(), |build| {
+            build.options().replacen("--server", " --baseline", 1)
+        });
+        let suite =
+            Vec::from_iter(self.options.suite.iter().map(|word| shell_word(word))).join(" ");
+        let evidence = AuditEvidence {
+            why: format!("{}, {why}", place(test)),
+            confirmed: seeds.agree == FURTHER_SEEDS,
+            seeds,
+            first_seed: seed.to_string(),
+            run_seed: seed.to_string(),
+            suite_command: Some(format!(
+                "rebound audit {options}{baseline} --seeds {seed}..{} -- {suite}",
+                seed + 1
+            )),
+            options,
+            ..AuditEvidence::default()
+        };
+        tally.add_evidence(AuditDirection::Worse, &symptom, evidence);
+    }
+}
