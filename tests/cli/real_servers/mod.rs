@@ -8,6 +8,7 @@ mod access;
 mod altered;
 mod audit;
 mod audit_inputs;
+mod audit_suite;
 mod conform;
 mod containers;
 mod coverage;

@@ -24,8 +24,7 @@ impl ReplyDifference<'_> {
     /// Returns whether random values could explain the difference.
     pub(super) fn may_be_chance(self) -> bool {
         let is_error = |reply: &RecordedReply| reply.is_server_error || reply.error_code.is_some();
-        !(self.exchange.is_deterministic
-            || is_error(self.other)
+        !(is_error(self.other)
             || matches!(&self.exchange.outcome, ExchangeOutcome::Answered(own) if is_error(own)))
     }
 
@@ -52,14 +51,24 @@ impl ReplyDifference<'_> {
         ) = (plan.names().host(*host), self.other);
         if let ExchangeOutcome::Answered(own) = outcome {
             format!(
-                "{server} answered {text} at {} with {} instead of {other}.",
-                own.at, own.text
+                "{server} answered {text} at {} with {}.",
+                own.at,
+                contrast(&own.text, other)
             )
         } else {
             format!(
                 "{server} never answered {text}, sent at {sent_at}. The other build answered {other} at {at}."
             )
         }
+    }
+}
+
+/// Contrasts the starts of two different replies.
+pub(super) fn contrast(own: &str, other: &str) -> String {
+    if own == other {
+        format!("a reply that differs after {own}")
+    } else {
+        format!("{own} instead of {other}")
     }
 }
 
@@ -238,7 +247,6 @@ pub(super) mod tests {
                 text: name.to_owned(),
                 digest: xxh3_64(name.as_bytes()),
                 may_write: matches!(name, "INCR" | "SPOP"),
-                is_deterministic: !matches!(name, "INFO" | "SPOP"),
                 outcome: match reply {
                     "?" => ExchangeOutcome::Unanswered { role_digest },
                     _ => ExchangeOutcome::Answered(answer),

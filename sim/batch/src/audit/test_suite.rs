@@ -17,6 +17,7 @@ use rebound_view::count;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::replies::contrast;
 use super::state::{AuditDirection, AuditTally};
 use super::streams::{StreamDifference, quote};
 use super::symptom::Symptom;
@@ -95,11 +96,7 @@ impl SuiteComparison {
                 (own.digest != other.digest).then(|| {
                     let [request, reply, expected] =
                         [&own.request, &own.text, &other.text].map(|text| quote(text));
-                    let how = if reply == expected {
-                        format!("a reply that differs after {reply}")
-                    } else {
-                        format!("{reply} instead of {expected}")
-                    };
+                    let how = contrast(&reply, &expected);
                     (own.name.clone(), format!("answered {request} with {how}."))
                 }),
             );
@@ -166,6 +163,7 @@ impl SuiteAudit<'_> {
         builds: &[&'static Behaviour],
         offset: u64,
         salt: u64,
+        last_test: Option<&str>,
     ) -> Result<Vec<SuiteRecording>, Error> {
         let (options, cancelled) = (self.options, AtomicBool::new(false));
         let work = |(): &mut (), build: &&'static Behaviour| -> Result<SuiteRecording, Error> {
@@ -173,6 +171,7 @@ impl SuiteAudit<'_> {
                 command: &options.suite,
                 seed: options.first_seed().wrapping_add(offset),
                 salt,
+                last_test,
                 is_cancelled: &|| cancelled.load(Relaxed),
             };
             let launcher = launcher_for(build)
@@ -208,7 +207,7 @@ impl SuiteAudit<'_> {
                 .into_iter()
                 .chain(self.options.baseline),
         );
-        let mut first = self.record(&builds, 0, 0)?;
+        let mut first = self.record(&builds, 0, 0, None)?;
         if first
             .iter()
             .all(|run| run.tests.iter().all(|test| test.replies.is_empty()))
@@ -291,7 +290,18 @@ impl SuiteAudit<'_> {
                 continue;
             }
             let skipped = usize::from(offset == 0);
-            let reruns = self.record(&builds[skipped..], offset, offset + 1)?;
+            let open = BTreeSet::from_iter(
+                changed
+                    .keys()
+                    .map(|(test, _)| test)
+                    .chain(suspects.iter().map(|((test, _), ..)| test)),
+            );
+            let last_test = first[0]
+                .tests
+                .iter()
+                .rfind(|test| open.contains(&test.name))
+                .map(|test| test.name.as_str());
+            let reruns = self.record(&builds[skipped..], offset, offset + 1, last_test)?;
             for (rerun, original) in reruns.iter().zip(&first[skipped..]) {
                 let noise = SuiteComparison::of(rerun, original);
                 changed.retain(|command, _| !noise.changed.contains_key(command));
@@ -341,9 +351,18 @@ impl SuiteAudit<'_> {
             cause: cause.name().to_owned(),
         });
         let (seed, options) = (self.options.first_seed(), self.options.server.options());
-        let baseline = self.options.baseline.map_or(String::new(), |build| {
-            build.options().replacen("--server", " --baseline", 1)
-        });
+        // Unlike `replay`, `audit` has no option for the hash of a build.
+        let without_hash = |options: &str| {
+            options
+                .rsplit_once(" --build ")
+                .map_or(options, |(path, _)| path)
+                .to_owned()
+        };
+        let baseline = self
+            .options
+            .baseline
+            .map(|build| without_hash(&build.options()).replacen("--server", " --baseline", 1));
+        let builds = without_hash(&options) + &baseline.unwrap_or_default();
         let suite =
             Vec::from_iter(self.options.suite.iter().map(|word| shell_word(word))).join(" ");
         let evidence = AuditEvidence {
@@ -353,7 +372,7 @@ impl SuiteAudit<'_> {
             first_seed: seed.to_string(),
             run_seed: seed.to_string(),
             suite_command: Some(format!(
-                "rebound audit {options}{baseline} --seeds {seed}..{} -- {suite}",
+                "rebound audit {builds} --seeds {seed}..{} -- {suite}",
                 seed + 1
             )),
             options,

@@ -18,8 +18,6 @@ pub struct CommandExchange {
     pub digest: u64,
     /// `true` if it can change data.
     pub may_write: bool,
-    /// `true` if the data and the clock determine its reply.
-    pub is_deterministic: bool,
     /// The result.
     pub outcome: ExchangeOutcome,
 }

@@ -16,6 +16,8 @@ pub struct SuiteRun<'a> {
     pub seed: u64,
     /// Changes the servers' random values, process IDs and addresses, but not the schedule.
     pub salt: u64,
+    /// The name of a test after which the run can end.
+    pub last_test: Option<&'a str>,
     /// Returns whether the run should be abandoned.
     pub is_cancelled: &'a dyn Fn() -> bool,
 }

@@ -25,7 +25,7 @@ pub struct PlanExtensions {
     pub announces_cluster_ip: bool,
     /// The time until which real servers record when each changed line of a patch runs.
     pub times_lines_until: Option<Time>,
-    /// Changes the random bytes and the memory addresses of real servers, and no choice of the scheduler.
+    /// Changes the random bytes, the addresses and the clock of real servers, and no choice of the scheduler.
     pub entropy_salt: u64,
     /// The value of `clock_step`.
     pub clock_step: Duration,

@@ -214,13 +214,8 @@ impl ExchangeRecorder {
         let name = quote(name.map_or("", String::as_str));
         let has = |flag| found.is_some_and(|(_, command)| command.has_flag(flag));
         let runs_others = has("@scripting") || name == "EXEC";
-        // Redis 6.2 has the flags `random` and `sort_for_script` in place of the tips.
-        let is_random = has("nondeterministic_output") || has("random");
+        // Redis 6.2 has the flag `sort_for_script` in place of the tip.
         let is_unordered = has("nondeterministic_output_order") || has("sort_for_script");
-        // `LOLWUT` and `MEMORY USAGE` count as reads, but describe the build.
-        let group = found.and_then(|(_, command)| command.group.as_deref());
-        let is_about_data =
-            (has("write") || has("readonly")) && (group != Some("server") || has("@keyspace"));
         let arguments = Vec::from_iter(words.iter().map(AsRef::as_ref));
         self.blocked[index].on_sent(connection, &name, &arguments, has("write"), &table, now);
         let queue = self.open.entry((index, connection)).or_default();
@@ -237,7 +232,6 @@ impl ExchangeRecorder {
                 text: quote(&String::from_utf8_lossy(&join_start(words.iter()))),
                 digest: digest((connection, words)),
                 may_write: has("write") || runs_others,
-                is_deterministic: is_about_data && !runs_others && !is_random,
                 outcome: ExchangeOutcome::Disconnected,
             });
         }

@@ -129,6 +129,10 @@ impl TestBoundaries {
         self.end_test(name, has_failed, activities);
     }
 
+    pub(super) fn has_just_ended(&self, name: &str) -> bool {
+        self.tests.last().is_some_and(|test| test.name == name)
+    }
+
     fn take_all(&mut self) -> Vec<(u64, SuiteActivity)> {
         self.messages.clear();
         self.open.values_mut().flat_map(std::mem::take).collect()

@@ -76,6 +76,9 @@ pub(super) fn record(
             } else if let TracedOutput::Line { bytes, .. } = output {
                 tests.on_line(&String::from_utf8_lossy(&bytes));
                 machine.restore_breakpoints();
+                if run.last_test.is_some_and(|name| tests.has_just_ended(name)) {
+                    break 'suite None;
+                }
             } else if let TracedOutput::Exited(status) = output {
                 let message = machine.first_test_failure().or(machine.last_message());
                 break 'suite (status != 0).then(|| {

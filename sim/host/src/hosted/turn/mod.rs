@@ -305,10 +305,12 @@ impl Turn<'_> {
             }
             KernelOutput::Wrote { socket, bytes, .. } if self.operator.owns(socket) => {
                 self.kernel().files.acknowledge(socket, bytes.len());
-                deferred
-                    .operator_replies
-                    .extend(self.operator.receive(socket, &bytes)?);
-                self.observer().mark_stale();
+                let replies = self.operator.receive(socket, &bytes)?;
+                // The other connections stand for clients, and a status after each reply would double their cost.
+                if replies.iter().all(|(command, _)| command.connection == 0) {
+                    self.observer().mark_stale();
+                }
+                deferred.operator_replies.extend(replies);
             }
             KernelOutput::Wrote { socket, bytes, .. } if exercise.owns(socket) => {
                 deferred

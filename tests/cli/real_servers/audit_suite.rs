@@ -1,0 +1,174 @@
+//! `rebound audit` with a test suite or a corpus, and the invariants of waiting clients.
+
+use serde_json::{Value, json};
+
+use super::exercise::server_without;
+use super::{Workspace, server};
+
+const PAIR: &str = r#"{"name": "pair", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+    "config": {"repl-diskless-sync-delay": "0s"}, "phases": {"faults_until": "1s", "load_until": "2s"}}"#;
+
+/// Returns a workspace whose scenario sends each list of commands on a connection, 10 ms after the last.
+fn sending(steps: &[(u8, &[&str])]) -> Workspace {
+    let mut scenario: Value = serde_json::from_str(PAIR).unwrap();
+    scenario["timeline"] = (1..).zip(steps).map(|(index, (connection, run))| json!({"at": format!("{index}0ms"), "may_fail": true, "do": {"send": {"node": "a", "connection": connection, "run": run}}})).collect();
+    let workspace = Workspace::new();
+    workspace.write("pair.json", &scenario.to_string());
+    workspace.write("suite.py", include_str!("audit_suite.py"));
+    workspace
+}
+
+fn audit(
+    workspace: &Workspace,
+    settings: &str,
+    options: &str,
+    suite: &[&str],
+) -> (Option<i32>, Value) {
+    let sound = server("9.1.0");
+    let arguments = format!(
+        "audit --baseline {} --format json {options}",
+        sound.display()
+    );
+    let mut command = workspace.command(&arguments, &workspace.server_with(&sound, settings));
+    let output = command.arg("--").args(suite).output().unwrap();
+    (
+        output.status.code(),
+        serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|_| json!(String::from_utf8_lossy(&output.stderr))),
+    )
+}
+
+const SUITE: [&str; 3] = ["python3", "-S", "suite.py"];
+
+#[test]
+#[ignore = "needs real servers"]
+fn a_suite_shows_the_changed_reply_and_the_failed_test_but_no_random_reply() {
+    let workspace = sending(&[]);
+    let (code, report) = audit(
+        &workspace,
+        "--hash-max-listpack-entries 0 --databases 10",
+        "pair.json --seeds 1",
+        &SUITE,
+    );
+    let changed = report["changed_replies"].as_object().unwrap();
+    assert_eq!(
+        Vec::from_iter(changed.keys()),
+        ["OBJECT ENCODING", "SELECT"]
+    );
+    assert_eq!(
+        changed["OBJECT ENCODING"],
+        "In the test \"a small hash\", a server answered OBJECT ENCODING learned with 'hashtable' instead of 'listpack'."
+    );
+    assert_eq!(
+        (code, &report["regressions"][0]["symptom"]),
+        (Some(1), &json!("failed-test"))
+    );
+    assert!(
+        report["coverage"]["suite"]["varying_commands"]
+            .to_string()
+            .contains("INFO")
+    );
+
+    let (code, error) = audit(&workspace, "", "pair.json --seeds 1", &["true"]);
+    assert!(
+        code == Some(2) && error.to_string().contains("starts its own servers"),
+        "{error}"
+    );
+}
+
+#[test]
+#[ignore = "slow: audits generated setups twice"]
+fn a_corpus_carries_learned_commands_and_runs_to_the_next_audit() {
+    let workspace = sending(&[]);
+    let (code, first) = audit(&workspace, "", "--seeds 1..2 --corpus kept", &SUITE);
+    assert_eq!((code, &first["changed_replies"]), (Some(0), &Value::Null));
+    workspace.write("kept/damaged.json", "{");
+    let (_, second) = audit(
+        &workspace,
+        "--hash-max-listpack-entries 0",
+        "--seeds 1 --corpus kept",
+        &[],
+    );
+    // Without a corpus, seed 0 is a standalone setup.
+    assert_eq!(second["coverage"]["deployments"], json!({"cluster": 3}));
+    let mut files = workspace.path().join("kept").read_dir().unwrap();
+    assert!(files.any(|file| {
+        std::fs::read_to_string(file.unwrap().path())
+            .unwrap()
+            .contains("OBJECT ENCODING {f}learned")
+    }));
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn a_changed_replicated_command_is_listed_although_all_replies_are_equal() {
+    let workspace = sending(&[(0, &["SET k v", "PEXPIRE k -1"]), (0, &["INCR n"])]);
+    let (_, report) = audit(
+        &workspace,
+        "--lazyfree-lazy-expire no",
+        "pair.json --seeds 1",
+        &[],
+    );
+    let listed = report["changed_replies"]["UNLINK (replicated)"].to_string();
+    assert!(
+        listed.contains("a replicated DEL k instead of UNLINK k."),
+        "{report}"
+    );
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn a_client_that_stays_blocked_although_its_condition_holds_is_flagged() {
+    let workspace = sending(&[
+        (1, &["SELECT 3", "BLPOP q 0"]),
+        (2, &["BLPOP q 0"]),
+        (3, &["SELECT 3", "RPUSH q x y"]),
+        (4, &["INCR n", "WAIT 1 0"]),
+        (5, &["INCR n", "WAIT 1 20"]),
+    ]);
+    assert!(
+        !workspace
+            .text("run pair.json", &server("9.1.0"))
+            .contains("still-blocked")
+    );
+    for (function, command) in [
+        ("handleClientsBlockedOnKeys", "BLPOP"),
+        ("processClientsWaitingReplicas", "WAIT"),
+    ] {
+        let report = workspace.json("run pair.json", &server_without(function, &workspace));
+        let findings = report["findings"].to_string();
+        assert_eq!(
+            findings
+                .matches(&format!("still blocked in {command} at a"))
+                .count(),
+            1,
+            "{findings}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn a_clock_step_lets_time_pass_within_a_command() {
+    let workspace = sending(&[(
+        0,
+        &[
+            "CONFIG SET slowlog-log-slower-than 5",
+            "SLOWLOG RESET",
+            "SET k v",
+            "SLOWLOG LEN",
+        ],
+    )]);
+    let is_instant = || {
+        workspace
+            .text("replay pair.json --kind log", &server("9.1.0"))
+            .contains("SLOWLOG LEN is \":0\"")
+    };
+    assert!(is_instant());
+    let text = std::fs::read_to_string(workspace.path().join("pair.json")).unwrap();
+    workspace.write(
+        "pair.json",
+        &text.replacen('{', r#"{"clock_step": "1ms","#, 1),
+    );
+    assert!(!is_instant());
+}
