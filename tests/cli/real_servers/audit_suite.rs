@@ -132,7 +132,8 @@ fn a_client_that_stays_blocked_although_its_condition_holds_is_flagged() {
             .contains("still-blocked")
     );
     for (function, command) in [
-        ("handleClientsBlockedOnKeys", "BLPOP"),
+        // The compiler has split this function, and its callers call the second part directly.
+        ("handleClientsBlockedOnKeys.part.0", "BLPOP"),
         ("processClientsWaitingReplicas", "WAIT"),
     ] {
         let report = workspace.json("run pair.json", &server_without(function, &workspace));
