@@ -11,7 +11,7 @@ use super::{ONE_READ, assert_in_order, lab_with, output, report};
 const SAY: &str = r#"say() ( exec 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT" && echo "$1" >&3 && read -r -t 0.2 <&3 )"#;
 
 /// Runs a script of `tests/ground_truth`, which must succeed, and returns its output.
-fn ground_truth(script: &str, cases: &str, server: Option<&Path>) -> String {
+pub fn ground_truth(script: &str, cases: &str, server: Option<&Path>) -> String {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ground_truth");
     let mut command = Command::new("python3");
     command.arg("-B").arg(folder.join(script));

@@ -77,6 +77,13 @@ fn reports_match_the_log_of_a_client() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn a_subscriber_that_reconnects_last_does_not_end_the_outage_of_a_stuck_writer() {
+    let text = crate::programs::observing::ground_truth("owners.py", "399", Some(&server("9.1.0")));
+    assert!(text.contains("keeps-address 1 1 1"), "{text}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn keys_and_flags_come_from_the_servers_command_table() {
     let workspace = Workspace::new();
     let scenario = json!({

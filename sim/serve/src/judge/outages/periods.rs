@@ -142,15 +142,28 @@ impl OutagePeriodFinder<'_> {
                 left = left.max(self.all.present_until(example));
             }
             // A client that reconnects before each failed attempt has not recovered by reconnecting.
-            let quiet = period
-                .retry_interval
-                .times(2 * period.failed_attempts.min(1));
+            let quiet = if period.failed_attempts > 0 || self.has_connected_in_vain(&period) {
+                period.retry_interval.times(2)
+            } else {
+                Duration::ZERO
+            };
             let ended = self.end_if_idle(gap, period, left, quiet);
             period.until = left;
             // A final check of the data on a new connection is no recovery.
             ended.filter(|_| !period.is_still_waiting)
         };
         periods.push(ended.unwrap_or(period));
+    }
+
+    /// Returns true if a period went on after the client had connected to a node that could serve it.
+    /// Such connections belong to other work, such as a subscriber's thread.
+    fn has_connected_in_vain(&self, period: &UnservedPeriod) -> bool {
+        self.dials.established.iter().any(|&(at, number)| {
+            let node = self.all.facts.connection(number).node;
+            at > period.since
+                && period.until.since(at) > MAX_RESEND_DELAY
+                && node.is_some_and(|node| self.can_serve(node, at))
+        })
     }
 
     /// Returns true if a busy client stayed silent after a period, although the load went on.
