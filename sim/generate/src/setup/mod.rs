@@ -108,6 +108,7 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     threads::maybe_add(&mut script, name);
     inputs.add_to(&mut script, number);
     let builds_may_differ = script.builds_may_differ;
+    settings::reconcile_persistence(&mut scenario);
     if steps.is_some() {
         rewrite_aof(&mut scenario, deployment.faults_until);
     }

@@ -115,6 +115,19 @@ pub(super) fn add(scenario: &mut Value, release: ValkeyRelease, draw: &mut Draw)
     }
 }
 
+/// Removes a node's `persistence: everything` if all nodes have `appendonly`, because a scenario
+/// cannot have both. A script may turn `appendonly` on, so this runs last.
+pub(super) fn reconcile_persistence(scenario: &mut Value) {
+    if scenario["config"]["appendonly"] != true {
+        return;
+    }
+    for node in scenario["nodes"].as_array_mut().into_iter().flatten() {
+        if let Some(config) = node.get_mut("config").and_then(Value::as_object_mut) {
+            config.retain(|name, value| name != "persistence" || value != "everything");
+        }
+    }
+}
+
 /// Gives most replicas a slow replication link, each with its own latency, so that their offsets
 /// differ from their primary's and from each other's.
 pub(super) fn delay_replicas(scenario: &mut Value, draw: &mut Draw) {
