@@ -8,6 +8,7 @@ use rebound_batch::audit::{AuditOptions, WatchedSourceFile};
 use rebound_batch::files;
 use rebound_host::ServerBinarySelection;
 use rebound_host::coverage::{ChangedLines, LineSelection, WatchedLines};
+use rebound_sim::scenario::shell_path;
 
 use crate::arguments::stdin;
 use crate::exit::Failure;
@@ -40,6 +41,8 @@ impl BuildArguments {
         let mut server = binary_selection(&self.server);
         server.watched_lines.clone_from(&watched);
         let mut options = AuditOptions::new(server.behaviour().map_err(Failure::usage)?);
+        let word = |path: &Path| shell_path(&path.to_string_lossy());
+        options.build_arguments = format!("--server {}", word(&self.server));
         options.changes_only_code = watched
             .as_ref()
             .is_some_and(|lines| lines.changes_only_code);
@@ -57,6 +60,7 @@ impl BuildArguments {
                 ));
             }
             options.baseline = Some(baseline);
+            options.build_arguments += &format!(" --baseline {}", word(program));
         }
         Ok(options)
     }

@@ -176,6 +176,10 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
             format!("no run met the conditions for {}", list(&unjudged)),
         ));
     }
+    rows.push((
+        "no check",
+        "whether XREADGROUP, or XREAD with an ID or several keys, wakes up in time".to_owned(),
+    ));
     if !report.expected.is_empty() {
         let checks = counts(&report.expected);
         let text = format!("runs with findings that the injected faults can cause: {checks}");
@@ -229,7 +233,7 @@ fn suite_rows(
                 "{} on {}; {} of its {} replies compared",
                 count(suite.tests, "test"),
                 count(suite.servers, "server"),
-                grouped(suite.compared_replies),
+                suite.compared_replies.map_or("none".to_owned(), grouped),
                 grouped(suite.replies)
             ),
         ),
@@ -242,7 +246,7 @@ fn suite_rows(
         rows.push((
             "varying",
             format!(
-                "no change is listed for replies that a build does not repeat: {}",
+                "no change is listed for replies that reruns did not repeat or reach: {}",
                 list(&Vec::from_iter(suite.varying_commands.clone()))
             ),
         ));

@@ -93,6 +93,9 @@ pub struct AuditOptions {
     /// The folder that carries inputs from one audit to the next.
     #[doc(hidden)]
     pub corpus: Option<PathBuf>,
+    /// The shell-quoted options that have selected the builds, for the command that repeats the suite.
+    #[doc(hidden)]
+    pub build_arguments: String,
     /// True if the builds are the same in a run that reaches no changed line.
     #[doc(hidden)]
     pub changes_only_code: bool,
@@ -116,6 +119,7 @@ impl AuditOptions {
             max_time: None,
             suite: Vec::new(),
             corpus: None,
+            build_arguments: String::new(),
             changes_only_code: false,
         }
     }

@@ -38,9 +38,9 @@ pub struct SuiteCoverage {
     pub servers: u64,
     /// The replies of the audited build. Repeated polls count once.
     pub replies: u64,
-    /// Those that the baseline gave after the same inputs.
-    pub compared_replies: u64,
-    /// The commands whose replies differed, but also differ between runs of one build.
+    /// Those that the baseline gave after the same inputs. Null without a baseline.
+    pub compared_replies: Option<u64>,
+    /// The commands whose replies differed, and that further runs of one build did not repeat or did not reach.
     pub varying_commands: BTreeSet<String>,
     /// The reason why it failed on the audited build, if it did.
     pub failure: Option<String>,
@@ -278,7 +278,7 @@ impl SuiteAudit<'_> {
             result.tally.compared_replies,
             result.tally.compared_replicated,
         ) = (Some(replies), Some(replicated));
-        result.coverage.compared_replies = replies;
+        result.coverage.compared_replies = Some(replies);
         result
             .coverage
             .varying_commands
@@ -351,18 +351,7 @@ impl SuiteAudit<'_> {
             cause: cause.name().to_owned(),
         });
         let (seed, options) = (self.options.first_seed(), self.options.server.options());
-        // Unlike `replay`, `audit` has no option for the hash of a build.
-        let without_hash = |options: &str| {
-            options
-                .rsplit_once(" --build ")
-                .map_or(options, |(path, _)| path)
-                .to_owned()
-        };
-        let baseline = self
-            .options
-            .baseline
-            .map(|build| without_hash(&build.options()).replacen("--server", " --baseline", 1));
-        let builds = without_hash(&options) + &baseline.unwrap_or_default();
+        let builds = &self.options.build_arguments;
         let suite =
             Vec::from_iter(self.options.suite.iter().map(|word| shell_word(word))).join(" ");
         let evidence = AuditEvidence {
