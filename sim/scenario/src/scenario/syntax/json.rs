@@ -72,5 +72,9 @@ fn convert(value: JsoncValue<'_>, depth: usize) -> Result<SyntaxNode, ScenarioSy
             SyntaxNodeValue::Object(fields.collect::<Result<_, ScenarioSyntaxError>>()?)
         }
     };
-    Ok(SyntaxNode { offset, content })
+    Ok(SyntaxNode {
+        offset,
+        content,
+        tag: None,
+    })
 }

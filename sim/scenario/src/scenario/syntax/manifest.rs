@@ -8,6 +8,7 @@ use super::{SyntaxNode, SyntaxNodeValue, yaml};
 #[derive(Default)]
 pub struct ManifestNode {
     line: usize,
+    tag: Option<Box<str>>,
     text: Option<String>,
     items: Vec<ManifestNode>,
     fields: Vec<(String, ManifestNode)>,
@@ -33,6 +34,7 @@ impl ManifestNode {
         let convert = |child| ManifestNode::new(child, line_at);
         let mut node = ManifestNode {
             line: line_at(syntax.offset),
+            tag: syntax.tag,
             ..ManifestNode::default()
         };
         match syntax.content {
@@ -49,6 +51,12 @@ impl ManifestNode {
     /// Returns the index of the line on which the value starts.
     pub fn line(&self) -> usize {
         self.line
+    }
+
+    /// Returns its custom tag, without the `!`.
+    #[doc(hidden)]
+    pub fn tag(&self) -> Option<&str> {
+        self.tag.as_deref()
     }
 
     /// Returns a scalar other than null, as it is written.
@@ -78,6 +86,7 @@ impl Index<&str> for ManifestNode {
     fn index(&self, key: &str) -> &ManifestNode {
         static MISSING: ManifestNode = ManifestNode {
             line: 0,
+            tag: None,
             text: None,
             items: Vec::new(),
             fields: Vec::new(),

@@ -32,6 +32,8 @@ pub(super) struct SyntaxNode {
     /// In bytes.
     offset: usize,
     content: SyntaxNodeValue,
+    /// Its custom YAML tag, without the `!`.
+    tag: Option<Box<str>>,
 }
 
 #[derive(Clone, Debug)]

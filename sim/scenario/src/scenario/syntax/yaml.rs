@@ -55,7 +55,7 @@ struct YamlReader<'t> {
     events: Parser<'t, StrInput<'t>>,
     anchors: BTreeMap<usize, SyntaxNode>,
     copied_bytes: usize,
-    /// Whether to ignore tags, and to keep numbers and booleans as they are written.
+    /// Whether to accept tags, and to keep numbers and booleans as they are written.
     is_verbatim: bool,
 }
 
@@ -124,7 +124,15 @@ impl<'t> YamlReader<'t> {
         } else {
             return Err(fail("not JSON or YAML: expected a value"));
         };
-        let node = SyntaxNode { offset, content };
+        let tag = event
+            .tag()
+            .filter(|tag| tag.is_custom())
+            .map(|tag| tag.to_string().trim_start_matches('!').into());
+        let node = SyntaxNode {
+            offset,
+            content,
+            tag,
+        };
         if let Some(id) = event.anchor_id() {
             self.count_copy(&node, offset, depth)?;
             self.anchors.insert(id, node.clone());
