@@ -116,6 +116,25 @@ fn reword(serde: &str, range: Option<[u64; 2]>) -> String {
     truncate(&shorten_quotes(&escape(&text)), MAX_MESSAGE)
 }
 
+/// Words that users write in place of each other. A hint names the one that is valid in its place.
+const SYNONYMS: [&str; 15] = [
+    "nodes servers hosts instances",
+    "node server host target on",
+    "timeline steps events actions",
+    "do action",
+    "at time start",
+    "lasts duration for restart_after load_until phases",
+    "replica_of primary master slaveof follows",
+    "crash kill",
+    "terminate stop shutdown",
+    "pause freeze hang",
+    "partition isolate split netsplit",
+    "latency delay rtt spike extra",
+    "config settings conf",
+    "policy client driver",
+    "run command commands cmd failover",
+];
+
 /// The maximum length of quoted text, in characters.
 const MAX_QUOTE: usize = 100;
 
@@ -141,10 +160,18 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
         // A struct with flattened fields does not list them.
         .or_else(|| rest.rsplit_once('`'))?;
     let names: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
+    let groups = SYNONYMS
+        .iter()
+        .map(|group| group.split(' '))
+        .filter(|group| group.clone().any(|word| word == found));
+    let meant = groups
+        .flatten()
+        .find(|word| names.contains(word))
+        .unwrap_or(found);
     Some(format!(
         "unknown {kind} {}{}",
         rebound_server::text::quoted(found),
-        hint(plural, found, &names)
+        hint(plural, meant, &names)
     ))
 }
 

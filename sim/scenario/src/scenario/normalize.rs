@@ -65,10 +65,12 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
     }
     for (path, expectation) in list_entries(root, "expect") {
         state.rename(&path, expectation, "behaviors", "behaviours");
+        state.rename(&path, expectation, "versions", "behaviours");
         let names = expectation.get_mut("behaviours");
         (names.and_then(Value::as_array_mut).into_iter().flatten()).for_each(version);
     }
-    for (_, group) in list_entries(root, "clients") {
+    for (path, group) in list_entries(root, "clients") {
+        state.rename(&path, group, "library", "policy");
         let preset = match group.get_mut("policy") {
             Some(Value::Object(policy)) => policy.get_mut("preset"),
             policy => policy,
@@ -79,9 +81,8 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
             name.make_ascii_lowercase();
         }
     }
-    for list in ["timeline", "faults"] {
-        (root.get_mut(list).into_iter())
-            .for_each(|steps| state.normalize_step_versions(list, steps));
+    for list in ["timeline", "faults", "network"] {
+        (root.get_mut(list).into_iter()).for_each(|steps| state.normalize_nested(list, steps));
     }
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
         state.normalize_sentinel("sentinel", sentinel);
@@ -144,21 +145,49 @@ impl NormalizationResult {
 
     fn normalize_behaviour(&mut self, path: &str, object: &mut JsonObject) {
         self.rename(path, object, "behavior", "behaviour");
+        self.rename(path, object, "version", "behaviour");
         object.get_mut("behaviour").into_iter().for_each(version);
     }
 
-    /// Normalizes each `behaviour` in steps or faults.
-    fn normalize_step_versions(&mut self, path: &str, value: &mut Value) {
+    /// Normalizes each version and each rate in steps, faults or paths.
+    fn normalize_nested(&mut self, path: &str, value: &mut Value) {
         if let Value::Array(items) = value {
             for (index, item) in items.iter_mut().enumerate() {
-                self.normalize_step_versions(&format!("{path}[{index}]"), item);
+                self.normalize_nested(&format!("{path}[{index}]"), item);
             }
         } else if let Value::Object(fields) = value {
             self.normalize_behaviour(path, fields);
+            for name in ["loss", "chance"] {
+                self.normalize_percentage(path, fields, name);
+            }
             for (key, inner) in fields {
-                self.normalize_step_versions(&join(path, key), inner);
+                self.normalize_nested(&join(path, key), inner);
             }
         }
+    }
+
+    /// Replaces a field such as `loss: 2%` with `loss_ppm: 20000`. An object is the action `loss`.
+    fn normalize_percentage(&mut self, path: &str, object: &mut JsonObject, name: &str) {
+        let Some(text) = object.get(name).and_then(scalar_text) else {
+            return;
+        };
+        let number = text
+            .strip_suffix('%')
+            .or((text == "0").then_some("0"))
+            .and_then(|digits| digits.trim().parse::<f64>().ok());
+        let most = if name == "loss" { 50.0 } else { 100.0 };
+        let percent = number
+            .filter(|percent| (0.0..=most).contains(percent))
+            .unwrap_or_else(|| {
+                let message = format!(
+                    "found {}, expected a percentage from 0% to {most}%, such as 2%",
+                    quoted(&text)
+                );
+                self.errors.push(FieldError::new(join(path, name), message));
+                1.0
+            });
+        object[name] = ((percent * 10_000.0).round() as u64).into();
+        self.rename(path, object, name, &format!("{name}_ppm"));
     }
 
     /// Normalizes the fields that a scenario and a node have in common.

@@ -58,6 +58,8 @@ enum OverrideField {
     Sentinel(String),
     /// A path in a client group.
     Client(Vec<String>),
+    /// A field of `network`.
+    Network,
     /// A key of `server_config`.
     RealServer,
 }
@@ -118,7 +120,7 @@ fn sentinel_field(key: &str) -> Option<OverrideField> {
 }
 
 fn client_field(key: &str) -> Option<OverrideField> {
-    let key = key.replace('-', "_");
+    let key = if key == "library" { "preset" } else { key }.replace('-', "_");
     let mut path: Vec<String> = key.split('.').map(str::to_owned).collect();
     if path[0] == "preset" || field_names::<Policy>().contains(&path[0]) && path[0] != "readonly" {
         path.insert(0, "policy".to_owned());
@@ -155,6 +157,9 @@ impl ScenarioOverride {
         }
         if matches!(key, "behaviour" | "behavior" | "version") {
             return OverrideField::Behaviour;
+        }
+        if self.target.is_none() && matches!(key, "loss" | "loss_ppm" | "latency") {
+            return OverrideField::Network;
         }
         (key.strip_prefix("sentinel.").and_then(sentinel_field))
             .or_else(|| client_field(key))
@@ -219,6 +224,12 @@ impl ScenarioOverride {
         match self.field() {
             OverrideField::Config(key) => self.set_on_nodes(document, &["config", &key], value)?,
             OverrideField::Behaviour => self.set_on_nodes(document, &["behaviour"], value)?,
+            OverrideField::Network => {
+                if self.key == "loss" {
+                    remove(document, &["network", "loss_ppm"]);
+                }
+                set(document, &["network", &self.key], value);
+            }
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
             OverrideField::Sentinel(key) => {
                 let setting = SENTINEL_SETTINGS.iter().find(|it| it.0 == key);
