@@ -95,6 +95,9 @@ impl UntimedScenario {
         if plan.describe_unknowns(plan.behaviour).is_some() {
             return refuse("\"unknowns\"", plain);
         }
+        if !plan.extensions().proxies.is_empty() {
+            return refuse("\"health_check\"", plain);
+        }
         if plan.describe_known_problems().is_some() {
             return refuse("\"known_problems\"", plain);
         }

@@ -301,6 +301,22 @@ impl<M: Copy> Network<M> {
         });
     }
 
+    /// Resets the connections of a path as a proxy beside `from` would, so that no cut hides it from `from`.
+    #[doc(hidden)]
+    pub fn reset_path_at_initiator<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        from: HostId,
+        to: HostId,
+    ) {
+        let inbound = ConnectionSide::Initiator.other().sends().index();
+        self.each_connection(self.paths.index(from, to), |network, index| {
+            let was_cut = std::mem::take(&mut network.connections[index].pipes[inbound].cut);
+            network.cut_connection(sched, sched.now(), network.id(index));
+            network.connections[index].pipes[inbound].cut = was_cut;
+        });
+    }
+
     /// Returns whether a path has a connection, or an attempt at one.
     #[doc(hidden)]
     pub fn is_path_in_use(&self, from: HostId, to: HostId) -> bool {

@@ -39,6 +39,8 @@ pub(super) enum ScheduledEvent {
     Probe(u16),
     /// The grace period of the termination at this index ends.
     GraceOver(u16),
+    /// A proxy checks the backend at this index.
+    HealthCheck(u32),
 }
 
 /// A [`ScheduledEvent`] in two words.
@@ -72,6 +74,7 @@ enum EventTag {
     RealWake,
     Probe,
     GraceOver,
+    HealthCheck,
 }
 
 impl From<NetEvent> for PackedEvent {
@@ -121,6 +124,7 @@ impl From<ScheduledEvent> for PackedEvent {
             ScheduledEvent::Timeline(item) => (EventTag::Timeline, u64::from(item)),
             ScheduledEvent::Probe(item) => (EventTag::Probe, u64::from(item)),
             ScheduledEvent::GraceOver(index) => (EventTag::GraceOver, u64::from(index)),
+            ScheduledEvent::HealthCheck(index) => (EventTag::HealthCheck, u64::from(index)),
             ScheduledEvent::Fault(fault) => (EventTag::Fault, u64::from(fault)),
             ScheduledEvent::FaultOver(fault) => (EventTag::FaultOver, u64::from(fault)),
             ScheduledEvent::RealWake(host) => (EventTag::RealWake, u64::from(host.0)),
@@ -165,6 +169,7 @@ impl PackedEvent {
             EventTag::Timeline => ScheduledEvent::Timeline(small),
             EventTag::Probe => ScheduledEvent::Probe(small),
             EventTag::GraceOver => ScheduledEvent::GraceOver(small),
+            EventTag::HealthCheck => ScheduledEvent::HealthCheck(self.payload as u32),
             EventTag::Fault => ScheduledEvent::Fault(small),
             EventTag::FaultOver => ScheduledEvent::FaultOver(small),
             EventTag::RealWake => ScheduledEvent::RealWake(HostId(self.payload as u32)),

@@ -286,6 +286,11 @@ impl ActiveRun<'_> {
             .any(|active| !active.has_ended)
     }
 
+    /// Returns whether a fault drops or holds the packets of a path.
+    pub(super) fn is_blocked(&self, from: HostId, to: HostId) -> bool {
+        self.state.injected_faults.iter().any(|active| !active.has_ended && matches!(&active.undo, FaultUndo::Paths(paths, PathFault::Cut(_) | PathFault::Clog(_)) if self.state.plan.joins(paths, from, to)))
+    }
+
     fn impair_path(&mut self, from: HostId, to: HostId, fault: PathFault, sched: &mut Scheduler) {
         let net = &mut self.state.net;
         match fault {

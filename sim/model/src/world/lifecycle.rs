@@ -161,11 +161,13 @@ impl ActiveRun<'_> {
         self.send_input(InstanceId::Node(id), Input::Move(to), sched);
     }
 
-    /// Makes a new connection to `address` fail if its node listens elsewhere.
+    /// Makes a new connection to `address` fail if its node listens elsewhere, or its proxy has no healthy node.
     pub(super) fn miss_if_vacated(&mut self, conn: ConnId, address: Addr, sched: &mut Scheduler) {
         let addresses = &self.state.addresses;
         if (addresses.node(address)).is_some_and(|node| addresses.current(node) != address)
             && self.state.plan.dns().record_at(address).is_none()
+            || (self.state.refusing_addresses.contains(&address)
+                && self.state.plan.dns_name_at(address).is_some())
         {
             self.miss_vacated(conn, address, sched);
         }

@@ -36,6 +36,7 @@ mod process_faults;
 mod program_sockets;
 mod programs;
 mod progress;
+mod proxies;
 mod real;
 mod recorder;
 mod request_triggers;
@@ -102,6 +103,7 @@ pub(crate) struct WorldState {
     refusing_addresses: Vec<valkey::Addr>,
     /// The processes that have received `SIGTERM`, each with its generation.
     terminated: Vec<(sentinel_model::InstanceId, u32)>,
+    proxy_backends: Vec<proxies::ProxyBackend>,
     /// The steps that wait for a state, each with the start of its wait.
     waiting_steps: Vec<(u16, Time)>,
     /// The targets of the scenario's DNS names.
@@ -251,6 +253,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             ScheduledEvent::RealWake(host) => self.wake_real_process(host, sched),
             ScheduledEvent::Probe(item) => self.probe_step(item, sched),
             ScheduledEvent::GraceOver(index) => self.end_grace_period(index, sched),
+            ScheduledEvent::HealthCheck(index) => self.check_health(index, sched),
             ScheduledEvent::Boot(node) => self.boot(node, true, sched),
         }
     }

@@ -132,7 +132,7 @@ impl ActiveRun<'_> {
     }
 
     /// Returns the role of a node that answers `PING` with `PONG`.
-    fn ready_role(&self, id: NodeId) -> Option<Role> {
+    pub(super) fn ready_role(&self, id: NodeId) -> Option<Role> {
         let node = &self.state.nodes[usize::from(id.0)];
         let serves = |role: &Role| {
             *role == Role::Primary

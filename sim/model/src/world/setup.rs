@@ -232,6 +232,7 @@ impl WorldState {
             addresses: plan.addresses.clone(),
             refusing_addresses: Vec::new(),
             terminated: Vec::new(),
+            proxy_backends: Vec::new(),
             waiting_steps: Vec::new(),
             resolver: DnsResolver::new(&plan),
             dns_targets: plan
@@ -278,6 +279,7 @@ impl WorldState {
             addresses,
             refusing_addresses,
             terminated,
+            proxy_backends,
             waiting_steps,
             nodes,
             modelled_servers,
@@ -318,6 +320,7 @@ impl WorldState {
         }
         refusing_addresses.clear();
         terminated.clear();
+        proxy_backends.clear();
         waiting_steps.clear();
         *resolver = DnsResolver::new(plan);
         dns_targets.clear();
@@ -367,6 +370,7 @@ impl ActiveRun<'_> {
         self.plan_programs(sched);
         self.plan_timeline(sched);
         self.plan_faults(sched);
+        self.plan_health_checks(sched);
     }
 
     /// Starts a client, unless it has to wait for the replicas to connect.

@@ -44,3 +44,41 @@ pub struct DnsRecordSpec {
     /// Overrides `dns.vanish`.
     pub vanish: Option<bool>,
 }
+
+/// The health check of a proxy. The defaults of its timing are those of HAProxy.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, serde::Serialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ProxyHealthCheck {
+    /// The time from the end of one check to the next.
+    pub every: Duration,
+    /// The time after which the check of a silent node fails. The default is `every`.
+    pub timeout: Option<Duration>,
+    /// The successes in a row after which a node is used.
+    pub rise: u8,
+    /// The failures in a row after which it is no longer used.
+    pub fall: u8,
+    /// If false, a replica passes too.
+    pub only_primary: bool,
+    /// If true, only the first healthy node gets connections.
+    pub only_first: bool,
+    /// Closes a node's connections when it is marked down.
+    pub closes_connections: bool,
+    /// Closes them when the node has been silent for this long.
+    pub idle_timeout: Option<Duration>,
+}
+
+impl Default for ProxyHealthCheck {
+    fn default() -> ProxyHealthCheck {
+        ProxyHealthCheck {
+            every: Duration::secs(2),
+            timeout: None,
+            rise: 2,
+            fall: 3,
+            only_primary: true,
+            only_first: false,
+            closes_connections: false,
+            idle_timeout: None,
+        }
+    }
+}

@@ -11,7 +11,7 @@ use super::identity::SentinelInstancePlan;
 use super::programs::ProgramPlan;
 use super::programs::requests::RequestNames;
 use super::unknowns::ScenarioUnknown;
-use super::{DnsPlan, Plan};
+use super::{DnsPlan, Plan, ProxyHealthCheck};
 
 /// The data of a plan that has no field in [`Plan`], which users can construct.
 #[doc(hidden)]
@@ -29,6 +29,8 @@ pub struct PlanExtensions {
     pub entropy_salt: u64,
     /// The value of `clock_step`.
     pub clock_step: Duration,
+    /// The health checks, each after the index of its name.
+    pub proxies: Vec<(usize, ProxyHealthCheck)>,
     /// The values that the timeline has for names such as `request/node`.
     pub request_names: RequestNames,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.

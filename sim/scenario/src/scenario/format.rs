@@ -11,6 +11,7 @@ use super::action::ActionKind;
 use super::check_id::CheckId;
 use super::check_settings::ChecksSection;
 use super::dns_format::DnsSection;
+use super::dns_format::ProxyHealthCheck;
 use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
 use super::plan::{ExpectedVerdict, TriggerMessage};
@@ -206,6 +207,8 @@ pub struct DnsName {
     pub name: String,
     /// The node that it resolves to, or a list that new connections use in turn.
     pub leads_to: NameList,
+    /// Makes it a proxy, such as HAProxy, that uses only the nodes which pass this check.
+    pub health_check: Option<ProxyHealthCheck>,
 }
 
 /// The network.

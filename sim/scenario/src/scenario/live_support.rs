@@ -53,6 +53,12 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         let why = format!("{setting}, which the model does not simulate");
         refuse("nodes".to_owned(), &why);
     }
+    if let Some((index, _)) = plan.extensions().proxies.first() {
+        refuse(
+            format!("names[{index}].health_check"),
+            "live runs have no such proxy",
+        );
+    }
     if !plan.extensions().known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
     }

@@ -78,6 +78,8 @@ pub use plan::{
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 
+#[doc(hidden)]
+pub use dns_format::ProxyHealthCheck;
 pub use real::{
     DiskFault, RawArgument, RawCommand, RealServerPlan, RealServerTrigger, ServerSetting,
 };

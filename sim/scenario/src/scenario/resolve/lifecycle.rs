@@ -14,6 +14,7 @@ use rebound_engine::Duration;
 use rebound_server::sentinel::{self, InstanceId};
 use rebound_server::text::quoted;
 use rebound_server::valkey::{Addr, AddressBook, split_host_and_port};
+use serde_json::Value;
 
 /// Kubernetes' default `terminationGracePeriodSeconds`.
 const DEFAULT_GRACE: Duration = Duration::secs(30);
@@ -31,6 +32,54 @@ pub(super) fn phases(scenario: &ScenarioFile) -> RunPhasesSection {
         phases.load_until = Some(last + Duration::secs(60));
     }
     phases
+}
+
+/// Returns phases in which every fault ends, if `faults_until` is left out and the `usual` ones are shorter.
+pub(super) fn phases_around_faults(
+    scenario: &ScenarioFile,
+    written: &Value,
+    usual: &RunPhasesSection,
+) -> Option<RunPhasesSection> {
+    let time = |value: &Value| {
+        value
+            .as_str()
+            .and_then(|text| Duration::parse(text).ok())
+            .map_or(0, Duration::as_nanos)
+    };
+    let steps = [&written["timeline"], &written["faults"]["may"]]
+        .into_iter()
+        .filter_map(Value::as_array)
+        .flatten();
+    let ends = steps.map(|step| {
+        let actions = step["do"]
+            .as_object()
+            .into_iter()
+            .flat_map(|action| action.values());
+        let lengths = actions
+            .flat_map(|fields| [&fields["lasts"], &fields["restart_after"]])
+            .chain([&step["lasts"][1]])
+            .map(time);
+        // A fault without an end must still begin before the others heal.
+        let length = lengths.fold(Duration::secs(1).as_nanos(), u64::max);
+        [
+            &step["at"],
+            &step["not_before"],
+            &step["after"],
+            &step["between"][1],
+        ]
+        .map(time)
+        .into_iter()
+        .fold(length, u64::saturating_add)
+    });
+    let load_until = scenario.phases.load_until;
+    let end = Duration(ends.max()?).min(load_until.unwrap_or(super::LONGEST_RUN));
+    let is_longer =
+        end > usual.faults_until.unwrap_or(Duration::secs(5)) && end < super::LONGEST_RUN;
+    (scenario.phases.faults_until.is_none() && is_longer).then(|| RunPhasesSection {
+        faults_until: Some(end),
+        load_until: load_until.or(Some(end + Duration::secs(30))),
+        ..usual.clone()
+    })
 }
 
 /// Resolves the name of a node or of one particular Sentinel.

@@ -60,10 +60,26 @@ type Result<T> = std::result::Result<T, FieldError>;
 
 /// Resolves a scenario. `hash` and `written` are the hash and the JSON document of its file.
 pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
+    let (written, phases) = (Arc::new(written), lifecycle::phases(scenario));
+    // A scenario that fits the default phases keeps them, and with them its traces.
+    plan_with_phases(scenario, path, (hash, Arc::clone(&written)), &phases).or_else(|error| {
+        match lifecycle::phases_around_faults(scenario, &written, &phases) {
+            Some(longer) => plan_with_phases(scenario, path, (hash, written), &longer),
+            None => Err(error),
+        }
+    })
+}
+
+fn plan_with_phases(
+    scenario: &ScenarioFile,
+    path: &str,
+    (hash, written): (u128, Arc<Value>),
+    phases: &RunPhasesSection,
+) -> Result<Plan> {
     check::scenario_name(&scenario.name)?;
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
-    let limits = resolve_limits(&lifecycle::phases(scenario))?;
+    let limits = resolve_limits(phases)?;
     let names = ScenarioNameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
@@ -85,6 +101,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     }
     let service = sentinel::service_name(scenario)?;
     let mut real = real::plan(scenario)?;
+    real.extensions.proxies = nodes::proxies(scenario)?;
     if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
         real.extensions.sentinel_instances = sentinel::instances(written, all, service)?;
     }
@@ -108,7 +125,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
         path: path.to_owned(),
         overrides: Vec::new(),
         hash,
-        written: Arc::new(written),
+        written,
         live: scenario.live,
         behaviour,
         nodes,

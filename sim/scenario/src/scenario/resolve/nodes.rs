@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{FieldError, Result, check, names};
+use crate::scenario::ProxyHealthCheck;
 use crate::scenario::format::{NodeSection, ScenarioFile};
 use crate::scenario::identity::NO_VOLUME;
 use crate::scenario::plan::NodePlan;
@@ -66,6 +67,30 @@ pub fn named(
             names.node_list(&format!("{path}.leads_to"), &named.leads_to)
         })
         .collect()
+}
+
+/// Returns the health checks, each after the index of its name.
+pub(super) fn proxies(scenario: &ScenarioFile) -> Result<Vec<(usize, ProxyHealthCheck)>> {
+    let checks = Vec::from_iter(
+        scenario
+            .names
+            .iter()
+            .enumerate()
+            .filter_map(|(index, name)| Some((index, name.health_check?))),
+    );
+    for (index, health) in &checks {
+        let path = |field| format!("names[{index}].health_check.{field}");
+        for (field, time) in [("every", Some(health.every)), ("timeout", health.timeout)] {
+            if time.is_some_and(|time| !(Duration::millis(10)..=super::LONGEST_RUN).contains(&time))
+            {
+                bail!(path(field), "expected a time from 10ms to an hour");
+            }
+        }
+        for (field, count) in [("rise", health.rise), ("fall", health.fall)] {
+            check::between(path(field), u64::from(count), 1, 100)?;
+        }
+    }
+    Ok(checks)
 }
 
 /// Returns the nodes whose `persistence` is `no-volume`. Their [`Config`] has [`Persistence::None`].
