@@ -89,17 +89,19 @@ impl ActiveRun<'_> {
             .take(1)
             .any(|client| self.is_blocked(self.state.plan.client_host(client), host));
         let is_silent = life.is_down() || life.is_stopped() || is_cut_off;
-        let passes = !is_silent
-            && self.state.net.listening()[host.0 as usize]
-            && self
-                .ready_role(node)
-                .is_some_and(|role| role == Role::Primary || !check.only_primary);
+        let listens = self.state.net.listening()[host.0 as usize];
+        let fits = self
+            .ready_role(node)
+            .is_some_and(|role| role == Role::Primary || !check.only_primary);
         let backend = &mut self.state.proxy_backends[index as usize];
-        backend.is_waiting = is_silent && !backend.is_waiting;
-        let delay = check
-            .timeout
-            .filter(|_| backend.is_waiting)
-            .unwrap_or(check.every);
+        let passes = !is_silent && listens && fits && !backend.is_waiting;
+        // `tcp-check expect` goes on reading after a reply that does not match, until its timeout.
+        backend.is_waiting = (is_silent || listens && !fits) && !backend.is_waiting;
+        let delay = match check.timeout.filter(|_| backend.is_waiting) {
+            // An attempt to connect never gets more than the interval.
+            Some(timeout) if is_silent => timeout.min(check.every),
+            timeout => timeout.unwrap_or(check.every),
+        };
         sched.schedule(now + delay, ScheduledEvent::HealthCheck(index).into());
         let silence = if is_silent {
             now.since(backend.answered_at)

@@ -52,7 +52,7 @@ pub struct DnsRecordSpec {
 pub struct ProxyHealthCheck {
     /// The time from the end of one check to the next.
     pub every: Duration,
-    /// The time after which the check of a silent node fails. The default is `every`.
+    /// The time after which a check without the expected reply fails. The default is `every`.
     pub timeout: Option<Duration>,
     /// The successes in a row after which a node is used.
     pub rise: u8,

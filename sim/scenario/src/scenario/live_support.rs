@@ -33,6 +33,21 @@ pub const LIVE_FALLBACK: ReplayFallback = ReplayFallback::SeededBut(&SCENARIO_CH
 const MAX_CLIENTS: u32 = 200;
 const MAX_NODES: usize = 8;
 
+fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
+    if let Some((index, _)) = plan.extensions().proxies.first() {
+        refuse(
+            format!("names[{index}].health_check"),
+            "live runs have no such proxy",
+        );
+    }
+    if plan.sentinel_service() != MONITORED {
+        refuse(
+            "sentinel.service".to_owned(),
+            "live runs use the name mymaster",
+        );
+    }
+}
+
 /// Returns everything in `plan` that prevents a live run. The scenario's behaviour is ignored,
 /// since real servers have their own.
 pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
@@ -53,20 +68,9 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         let why = format!("{setting}, which the model does not simulate");
         refuse("nodes".to_owned(), &why);
     }
-    if let Some((index, _)) = plan.extensions().proxies.first() {
-        refuse(
-            format!("names[{index}].health_check"),
-            "live runs have no such proxy",
-        );
-    }
+    check_names(plan, &mut refuse);
     if !plan.extensions().known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
-    }
-    if plan.sentinel_service() != MONITORED {
-        refuse(
-            "sentinel.service".to_owned(),
-            "live runs use the name mymaster",
-        );
     }
     if plan.dns().is_configured {
         refuse("dns".to_owned(), "live runs do not support DNS");
