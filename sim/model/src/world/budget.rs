@@ -2,6 +2,7 @@
 
 use super::{ActiveRun, Scheduler, WorldState};
 use rebound_engine::{StopReason, Time};
+use rebound_net::HostId;
 use rebound_scenario::scenario::EventBudgetRates;
 
 /// A leaky bucket that events fill and the load's allowance drains.
@@ -54,6 +55,17 @@ impl WorldState {
 }
 
 impl ActiveRun<'_> {
+    /// Ends the run if a real server has used up `budget.max_reconnects`.
+    pub(super) fn count_server_dial(&mut self, path: (HostId, HostId), sched: &mut Scheduler) {
+        if let Some(limit) = self.state.plan.extensions().max_reconnects {
+            let dials = self.state.server_dials.entry(path).or_default();
+            *dials += 1;
+            if *dials > limit {
+                sched.stop(StopReason::EventBudget);
+            }
+        }
+    }
+
     /// Ends the run if it has taken far more events or work than its load explains.
     pub(super) fn check_load_budget(&mut self, sched: &mut Scheduler) {
         let spent = sched.events().max(self.state.work_done());

@@ -86,8 +86,18 @@ impl WorldState {
     /// Returns the budget that has stopped the run, if one has, with a description.
     fn exhausted_budget(&self, now: Time, stop: StopReason) -> Option<(BudgetExhaustion, String)> {
         let limits = &self.plan.limits;
+        let reconnects = self.plan.extensions().max_reconnects.unwrap_or(u32::MAX);
         let (setting, limit, what) = match stop {
             StopReason::Settled | StopReason::Deadline => return None,
+            StopReason::EventBudget
+                if self.server_dials.values().any(|dials| *dials > reconnects) =>
+            {
+                (
+                    "budget.max_reconnects",
+                    reconnects.into(),
+                    "attempts of one server to connect to another",
+                )
+            }
             StopReason::EventBudget => ("budget.max_events", limits.max_events, "events"),
             StopReason::WorkBudget => (
                 "budget.max_events",

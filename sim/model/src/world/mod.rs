@@ -104,6 +104,8 @@ pub(crate) struct WorldState {
     /// The processes that have received `SIGTERM`, each with its generation.
     terminated: Vec<(sentinel_model::InstanceId, u32)>,
     proxy_backends: Vec<proxies::ProxyBackend>,
+    /// The connection attempts of real servers by path, if the scenario limits them.
+    server_dials: std::collections::BTreeMap<(rebound_net::HostId, rebound_net::HostId), u32>,
     /// The steps that wait for a state, each with the start of its wait.
     waiting_steps: Vec<(u16, Time)>,
     /// The targets of the scenario's DNS names.

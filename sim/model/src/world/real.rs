@@ -498,6 +498,7 @@ impl ActiveRun<'_> {
                     return self.queue_input(process, refused, sched);
                 };
                 let conn = self.state.net.connect(sched, at, from, to, socket.0);
+                self.count_server_dial((from, to), sched);
                 if let Some(address) = vacated {
                     self.miss_vacated(conn, address, sched);
                 }

@@ -233,6 +233,7 @@ impl WorldState {
             refusing_addresses: Vec::new(),
             terminated: Vec::new(),
             proxy_backends: Vec::new(),
+            server_dials: Default::default(),
             waiting_steps: Vec::new(),
             resolver: DnsResolver::new(&plan),
             dns_targets: plan
@@ -280,6 +281,7 @@ impl WorldState {
             refusing_addresses,
             terminated,
             proxy_backends,
+            server_dials,
             waiting_steps,
             nodes,
             modelled_servers,
@@ -321,6 +323,7 @@ impl WorldState {
         refusing_addresses.clear();
         terminated.clear();
         proxy_backends.clear();
+        server_dials.clear();
         waiting_steps.clear();
         *resolver = DnsResolver::new(plan);
         dns_targets.clear();

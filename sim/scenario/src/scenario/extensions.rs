@@ -29,6 +29,8 @@ pub struct PlanExtensions {
     pub entropy_salt: u64,
     /// The value of `clock_step`.
     pub clock_step: Duration,
+    /// The value of `budget.max_reconnects`.
+    pub max_reconnects: Option<u32>,
     /// The health checks, each after the index of its name.
     pub proxies: Vec<(usize, ProxyHealthCheck)>,
     /// The values that the timeline has for names such as `request/node`.

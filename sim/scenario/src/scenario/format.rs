@@ -864,6 +864,8 @@ pub struct RunBudgetSection {
     pub max_backlog: Option<u64>,
     /// Bytes of memory, as Rebound counts them. Default 900,000,000, and more for a large cluster.
     pub max_memory: Option<u64>,
+    /// Connection attempts of one real server to one other. Default: no limit.
+    pub max_reconnects: Option<u32>,
 }
 
 /// The order of events at the same nanosecond.

@@ -102,6 +102,7 @@ fn plan_with_phases(
     let service = sentinel::service_name(scenario)?;
     let mut real = real::plan(scenario)?;
     real.extensions.proxies = nodes::proxies(scenario)?;
+    real.extensions.max_reconnects = scenario.budget.max_reconnects;
     if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
         real.extensions.sentinel_instances = sentinel::instances(written, all, service)?;
     }
