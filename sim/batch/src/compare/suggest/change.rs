@@ -9,7 +9,8 @@ use crate::compare::variants::{ScenarioVariant, SuggestedScenarioChange, Timelin
 
 /// A change that may help, with its short name.
 #[derive(Clone, Debug)]
-pub(super) struct CandidateChange {
+#[doc(hidden)]
+pub struct CandidateChange {
     pub label: String,
     pub change: SuggestedScenarioChange,
 }

@@ -29,7 +29,7 @@ use super::variants::{
 use crate::error::{Error, RunError};
 use crate::pool::Pool;
 use crate::seeds::Seeds;
-use change::CandidateChange;
+pub use change::CandidateChange;
 use score::{HarmReductions, MIN_GAIN, harm_reductions, is_improvement, score};
 
 /// The number of events that the default seeds of the baseline add up to.
@@ -90,15 +90,7 @@ pub fn suggest(
         discarded: Vec::new(),
     };
     let screening = search.screening_seeds(baseline, &seeds)?;
-    let mut candidates = steps::candidate_changes(baseline);
-    candidates.extend(settings::candidate_changes(
-        baseline,
-        &first_row.0.behaviours[0],
-    ));
-    let reports = search.baseline.values().map(|(report, _)| report);
-    candidates.extend(settings::persistence_change(&baseline.plan, reports));
-    let following_phases = phases::candidate_changes(baseline, screening[0], &candidates)?;
-    candidates.extend(following_phases);
+    let candidates = all_candidates(baseline, &first_row.0, &search.baseline, screening[0])?;
     let trials = candidates.into_iter();
     let trials = trials.filter_map(|candidate| SuggestionTrial::new(candidate, baseline));
 
@@ -132,6 +124,42 @@ pub fn suggest(
     };
     let rows = std::iter::once(first_row).chain(rows);
     Ok(assemble(&seeds, rows, Some(search)))
+}
+
+fn all_candidates(
+    baseline: &ScenarioVariant,
+    results: &ScenarioComparison,
+    runs: &RunsBySeed,
+    seed: u64,
+) -> Result<Vec<CandidateChange>, Error> {
+    let mut candidates = steps::candidate_changes(baseline);
+    candidates.extend(settings::candidate_changes(
+        baseline,
+        &results.behaviours[0],
+    ));
+    let reports = runs.values().map(|(report, _)| report);
+    candidates.extend(settings::persistence_change(&baseline.plan, reports));
+    let following_phases = phases::candidate_changes(baseline, seed, &candidates)?;
+    candidates.extend(following_phases);
+    Ok(candidates)
+}
+
+/// Returns the changes that [`suggest`] would try after seeing only the run of `seed`.
+///
+/// # Errors
+/// If that run fails.
+#[doc(hidden)]
+pub fn candidate_changes(
+    baseline: &ScenarioVariant,
+    seed: u64,
+) -> Result<Vec<CandidateChange>, Error> {
+    let runs = RunsBySeed::from([(seed, baseline.run(seed, false)?)]);
+    all_candidates(
+        baseline,
+        &tally_variant(baseline, &runs).report(None, 0).0,
+        &runs,
+        seed,
+    )
 }
 
 /// Runs the unchanged scenario, and returns the seeds that it chose or was given.
