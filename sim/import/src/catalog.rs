@@ -30,6 +30,7 @@ const RELEVANT: &[(&str, &str)] = &[
     ("aof-use-rdb-preamble", "yes"),
     ("auto-aof-rewrite-min-size", "64mb"),
     ("auto-aof-rewrite-percentage", "100"),
+    ("bgsave-default-method", "fork"),
     ("busy-reply-threshold", "5000"),
     ("client-query-buffer-limit", "1gb"),
     ("cluster-allow-pubsubshard-when-down", "yes"),
@@ -38,6 +39,7 @@ const RELEVANT: &[(&str, &str)] = &[
     ("cluster-link-sendbuf-limit", "0"),
     ("cluster-message-gossip-perc", "10"),
     ("cluster-ping-interval", "0"),
+    ("cluster-replica-priority", "0"),
     ("dynamic-hz", "yes"),
     ("import-mode", "no"),
     ("io-threads", "1"),
@@ -52,8 +54,10 @@ const RELEVANT: &[(&str, &str)] = &[
     ("rdb-del-sync-files", "no"),
     ("rdb-version-check", "strict"),
     ("repl-backlog-ttl", "3600"),
+    ("repl-compression", "no"),
     ("repl-disable-tcp-nodelay", "no"),
     ("repl-rdb-channel", "yes"),
+    ("repl-throttling-enabled", "no"),
     ("replica-announced", "yes"),
     ("replica-full-sync-buffer-limit", "0"),
     ("replica-ignore-disk-write-errors", "no"),
@@ -80,6 +84,10 @@ const UNSUPPORTED: &[(&str, &str)] = &[
         "cluster-announce-hostname",
         "is replaced by the node's name",
     ),
+    (
+        "sentinel notification-script",
+        "runs a program, which may move the clients",
+    ),
     ("close-on-replica-write", OF_ELASTICACHE),
     ("replica-allow-chaining", OF_ELASTICACHE),
     ("reserved-memory", OF_ELASTICACHE),
@@ -102,11 +110,11 @@ const IRRELEVANT: &str = "
     min-string-size-* *mptcp notify-keyspace-events oom-score-* pidfile prefetch-* proc-title-template
     protected-mode proto-max-bulk-len rdbchecksum rdbcompression rdma-* replica-lazy-flush
     req-res-logfile sanitize-dump-payload search-* set-* slowlog-* socket-mark-id stream-* supervised
-    syslog-* tls-* tracking-table-max-keys ts-* unixsocket* use-exit-on-panic vset-* watchdog-period zset-*";
+    syslog-* tls-* tracking-table-max-keys ts-* unixsocket* use-exit-on-panic vset-* watchdog-period zset-*
+    array-* key-memory-histograms lookahead";
 
 /// The same for the words that follow `sentinel`.
-const IRRELEVANT_TO_SENTINEL: &str =
-    "*-epoch announce-* deny-scripts-reconfig myid notification-script";
+const IRRELEVANT_TO_SENTINEL: &str = "*-epoch announce-* deny-scripts-reconfig myid";
 
 /// Returns whether the model has the setting with this current name.
 pub fn is_modelled(name: &str) -> bool {
@@ -167,6 +175,8 @@ pub fn check_value(name: &str, value: &str) -> Result<(), String> {
         .find(|it| it.0 == name)
         .map_or("", |it| it.1);
     let words: &[&str] = match default {
+        // It also takes the name of an algorithm.
+        _ if name == "repl-compression" => return Ok(()),
         "yes" | "no" => &["yes", "no"],
         "noeviction" => &[
             "noeviction",

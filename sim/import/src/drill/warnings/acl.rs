@@ -1,5 +1,7 @@
 //! Evaluates an ACL user's rules for the commands that a failover needs.
 
+use crate::files::containers::compile_glob;
+
 /// A command, or a subcommand such as `config|rewrite`, with its ACL categories.
 pub type CategorisedCommand = (&'static str, &'static str);
 
@@ -25,13 +27,39 @@ pub const SENTINEL_COMMANDS: &[CategorisedCommand] = &[
 pub struct AclUser(pub Vec<String>);
 
 impl AclUser {
+    /// Returns the root permissions, and then each selector. A command needs the consent of only one.
+    fn selectors(&self) -> Vec<AclUser> {
+        let (mut all, mut is_inside) = (vec![AclUser(Vec::new())], false);
+        for rule in &self.0 {
+            if rule.starts_with('(') {
+                all.push(AclUser(Vec::new()));
+                is_inside = true;
+            }
+            if is_inside {
+                is_inside = !rule.ends_with(')');
+                let last = all.len() - 1;
+                all[last]
+                    .0
+                    .extend(rule.trim_matches(['(', ')']).split(' ').map(str::to_owned));
+            } else {
+                if matches!(&*rule.to_ascii_lowercase(), "reset" | "clearselectors") {
+                    all.truncate(1);
+                }
+                all[0].0.push(rule.clone());
+            }
+        }
+        all
+    }
+
     /// Returns the decision of the last rule that makes one.
     fn decide(&self, decision: impl Fn(&str) -> Option<bool>) -> bool {
-        let mut rules = self
-            .0
-            .iter()
-            .rev()
-            .map(|it| it.trim_matches(['(', ')']).to_ascii_lowercase());
+        let mut rules = self.0.iter().rev().map(|rule| {
+            if rule.starts_with('&') {
+                rule.clone()
+            } else {
+                rule.to_ascii_lowercase()
+            }
+        });
         rules
             .find_map(|rule| {
                 if rule == "reset" {
@@ -61,7 +89,13 @@ impl AclUser {
         })
     }
 
-    pub fn may_run(&self, (command, categories): CategorisedCommand) -> bool {
+    pub fn may_run(&self, command: CategorisedCommand) -> bool {
+        self.selectors()
+            .iter()
+            .any(|selector| selector.grants(command))
+    }
+
+    fn grants(&self, (command, categories): CategorisedCommand) -> bool {
         self.decide(|rule| {
             let Some(subject) = rule.strip_prefix(['+', '-']) else {
                 return matches!(rule, "allcommands" | "nocommands")
@@ -79,8 +113,13 @@ impl AclUser {
 
     /// Returns whether a rule grants the channel through which Sentinels find each other.
     pub fn may_use_hello_channel(&self) -> bool {
+        let matches = |glob: &str| {
+            compile_glob(glob).is_some_and(|pattern| pattern.is_match("__sentinel__:hello"))
+        };
         let grants =
-            |rule: &str| rule == "allchannels" || rule == "&*" || rule.starts_with("&__sentinel");
-        self.decide(|rule| (grants(rule) || rule == "resetchannels").then(|| grants(rule)))
+            |rule: &str| rule == "allchannels" || rule.strip_prefix('&').is_some_and(matches);
+        self.selectors().iter().any(|selector| {
+            selector.decide(|rule| (grants(rule) || rule == "resetchannels").then(|| grants(rule)))
+        })
     }
 }

@@ -13,7 +13,7 @@ mod conditions;
 mod file_commands;
 mod filters;
 mod flow;
-mod patterns;
+pub(super) mod patterns;
 mod programs;
 mod sed;
 mod syntax;
