@@ -1,5 +1,6 @@
 //! The errors, warnings and assumptions that `init` collects while it reads a deployment.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use itertools::Itertools;
@@ -8,8 +9,9 @@ use rebound_sim::scenario::{shell_word, truncate};
 use crate::directive::ConfigDirective;
 use crate::process::ProcessConfig;
 use crate::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
-use crate::source::InputPlace;
+use crate::source::{InputPlace, matches_glob};
 use crate::template::is_unknown;
+use crate::variation::{AssumedRange, Variation};
 
 /// The advice for an unknown that the deployment's own scripts answer.
 pub(crate) const RUN_SCRIPTS: &str = "Run the scripts with --export-scripts DIR";
@@ -46,6 +48,9 @@ pub struct ImportUnknown {
     /// The kind of script that has the answer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub script: Option<&'static str>,
+    /// If it concerns only settings, whether each of their processes is a Sentinel. Replies then answer it.
+    #[serde(skip)]
+    pub settings_of: BTreeSet<bool>,
 }
 
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
@@ -53,6 +58,14 @@ pub struct ImportUnknown {
 pub struct ImportNotes {
     /// The names that `--ignore` declares harmless.
     ignored: Vec<String>,
+    /// The value of [`ImportUnknown::settings_of`] for new unknowns.
+    settings_of: BTreeSet<bool>,
+    /// The messages of the unknowns so far, without their places.
+    reported: BTreeSet<(String, BTreeSet<bool>)>,
+    /// The name and the message of each unread service or object.
+    bystanders: Vec<(String, String)>,
+    /// The assumptions that can be varied.
+    pub ranges: Vec<AssumedRange>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.
     pub unknowns: Vec<ImportUnknown>,
     /// Mistakes that prevent a scenario.
@@ -76,11 +89,14 @@ impl ImportNotes {
 
     /// Returns whether the user has declared `name` harmless, and states that as an assumption.
     pub fn is_ignored(&mut self, name: &str) -> bool {
-        let is_ignored = self.ignored.iter().any(|own| own == name);
-        if is_ignored {
-            self.assume(format!("{name} cannot affect a failover (--ignore)."));
-        }
-        is_ignored
+        let pattern = self
+            .ignored
+            .iter()
+            .find(|pattern| matches_glob(name, pattern));
+        self.assumptions.extend(
+            pattern.map(|pattern| format!("{pattern} cannot affect a failover (--ignore).")),
+        );
+        pattern.is_some()
     }
 
     /// Notes an unknown that `--ignore` can answer. Only the first place of each name is kept.
@@ -91,18 +107,52 @@ impl ImportNotes {
         } else {
             "cannot affect a failover"
         };
+        let hint = if kind == UnreadKind::Image {
+            " If the deployment runs, add --cli."
+        } else {
+            ""
+        };
         let text = format!(
-            "the {kind} {name} is not simulated. If it {condition}, pass --ignore {}.",
+            "the {kind} {name} is not simulated. If it {condition}, pass --ignore {}.{hint}",
             shell_word(&name)
         );
-        if !self.is_ignored(&name)
-            && !self
-                .unknowns
-                .iter()
-                .any(|unknown| unknown.text.ends_with(&text))
+        if self.is_ignored(&name)
+            || !self
+                .reported
+                .insert((text.clone(), self.settings_of.clone()))
         {
+            return;
+        }
+        if matches!(kind, UnreadKind::Service | UnreadKind::Object) {
+            self.bystanders.push((name, format!("{place}: {text}")));
+        } else {
             self.unknown(format!("{place}: {text}"));
         }
+    }
+
+    /// Turns the unread services and objects into unknowns. Those of a whole namespace make one.
+    pub fn report_bystanders(&mut self) {
+        const MAX_NAMED: usize = 8;
+        let (names, texts): (Vec<_>, Vec<_>) = self.bystanders.drain(..).unzip();
+        if names.len() <= MAX_NAMED {
+            return texts.into_iter().for_each(|text| self.unknown(text));
+        }
+        self.unknown(format!(
+            "{} other services and objects, such as {}, are not simulated (--ignore 'NAME*').",
+            names.len(),
+            names[0]
+        ));
+    }
+
+    /// Marks the unknowns that `report` adds as concerning only the settings of some processes.
+    pub fn about_settings(
+        &mut self,
+        are_sentinels: impl IntoIterator<Item = bool>,
+        report: impl FnOnce(&mut Self),
+    ) {
+        self.settings_of.extend(are_sentinels);
+        report(self);
+        self.settings_of.clear();
     }
 
     /// Notes that a directive of `process` is invalid. That is an error only if its value is known.
@@ -165,6 +215,7 @@ impl ImportNotes {
         self.unknowns.push(ImportUnknown {
             text: text.into(),
             script: None,
+            settings_of: self.settings_of.clone(),
         });
     }
 
@@ -172,16 +223,16 @@ impl ImportNotes {
     /// only in their place, the first is kept.
     pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
         let message = text.split_once(": ").map_or(&*text, |(_, message)| message);
-        if self
-            .unknowns
-            .iter()
-            .any(|unknown| unknown.text.ends_with(message))
+        if !self
+            .reported
+            .insert((message.to_owned(), self.settings_of.clone()))
         {
             return;
         }
         self.unknowns.push(ImportUnknown {
             text,
             script: Some(script),
+            settings_of: self.settings_of.clone(),
         });
     }
 
@@ -191,6 +242,22 @@ impl ImportNotes {
 
     pub fn assume(&mut self, text: impl Into<String>) {
         self.assumptions.push(text.into());
+    }
+
+    /// Notes an assumption about `subject`, and its plausible extremes.
+    pub fn assume_within(
+        &mut self,
+        subject: &'static str,
+        extremes: impl Into<Vec<Variation>>,
+        text: impl Into<String>,
+    ) {
+        let text = text.into();
+        self.assume(&text);
+        self.ranges.push(AssumedRange {
+            subject,
+            text,
+            extremes: extremes.into(),
+        });
     }
 
     /// Returns the value of `result`, or keeps its error.
@@ -220,7 +287,7 @@ impl ImportNotes {
     ) {
         let runs_code = matches!(
             &*directive.name,
-            "loadmodule" | "sentinel client-reconfig-script"
+            "loadmodule" | "sentinel client-reconfig-script" | "sentinel notification-script"
         );
         if treatment == SettingTreatment::Unknown
             || treatment == SettingTreatment::Unsupported && runs_code

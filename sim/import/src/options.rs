@@ -5,7 +5,7 @@ use rebound_sim::client::ClientLibraryPreset;
 use rebound_sim::scenario::ScenarioOverride;
 
 /// The options of `rebound init` with the same names.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct ImportOptions {
     /// The scenario's name, if it is not that of the drill.
     pub name: Option<String>,
@@ -16,10 +16,33 @@ pub struct ImportOptions {
     pub mode: Option<DeploymentMode>,
     pub replicas: Option<u8>,
     pub service: Option<String>,
+    pub placement: Option<HostPlacement>,
+    /// Only a variation sets this and the next field.
+    pub pace: Option<RolloutPace>,
+    pub shares_password: bool,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.
     pub has_scripts: bool,
     /// The values of `--set`.
     pub overrides: Vec<ScenarioOverride>,
+}
+
+/// The distribution of pods, containers and plain processes over hosts.
+#[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
+#[strum(serialize_all = "kebab-case")]
+pub enum HostPlacement {
+    OneHost,
+    SeparateHosts,
+}
+
+/// An alternative to the time at which a rolling restart proceeds.
+#[derive(Copy, Clone, PartialEq, Eq, strum::Display)]
+pub enum RolloutPace {
+    #[strum(to_string = "no wait for replication")]
+    Immediate,
+    #[strum(to_string = "each probe a whole period later")]
+    LateProbes,
+    #[strum(to_string = "a wait for replication")]
+    InSync,
 }
 
 /// The most clients that a scenario can have.

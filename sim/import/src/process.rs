@@ -1,6 +1,7 @@
 //! The configuration of one server or Sentinel, whichever format it came from.
 
 use crate::directive::ConfigDirective;
+use crate::options::HostPlacement;
 use crate::source::InputPlace;
 
 /// The directives with which a process starts, with included files in their places.
@@ -46,6 +47,11 @@ pub struct ContainerFacts {
     pub grace: u64,
     pub sigterm: SigtermReceiver,
     pub restart: RestartPolicy,
+    /// The placement that the manifest prescribes.
+    pub placement: Option<HostPlacement>,
+    pub readiness: PodReadiness,
+    /// Whether it is in a native sidecar, which the kubelet stops after the other containers.
+    pub stops_last: bool,
     pub second_start: SecondStart,
     /// The place of a hook that runs before it gets SIGTERM.
     pub pre_stop_hook: Option<InputPlace>,
@@ -72,6 +78,32 @@ impl ContainerFacts {
     pub fn network_namespace(&self) -> &str {
         self.shared_network.as_ref().unwrap_or(&self.host)
     }
+}
+
+/// The conditions under which a rollout proceeds to the next pod. Times are in seconds.
+#[derive(Clone, Default)]
+pub struct PodReadiness {
+    pub state: ProbedState,
+    /// The longest initial delay of a probe.
+    pub delay: u16,
+    /// The longest period of a probe.
+    pub period: u16,
+    /// The time for the further successes that `successThreshold` requires.
+    pub confirmation: u16,
+    /// `minReadySeconds`
+    pub min_ready: u16,
+    /// The place of a probe that is not understood.
+    pub opaque_probe: Option<InputPlace>,
+}
+
+/// The state of a server that a probe requires, from the weakest to the strongest.
+#[derive(Copy, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ProbedState {
+    #[default]
+    Listening,
+    Loaded,
+    ClusterHealthy,
+    InSync,
 }
 
 /// The platform's reaction to a crash.
@@ -106,6 +138,8 @@ pub enum SecondStart {
     Same,
     Differs,
     Exits,
+    /// Only replies show the result of the first start.
+    Unknown,
 }
 
 /// The lifetime of a container's data directory.

@@ -72,7 +72,7 @@ impl<'d> DrillPod<'d> {
             name: spec.host_name.clone(),
             dns_name: spec.dns_name.clone(),
             starts_after: predecessor.map(|pod| pod.host_name.clone()),
-            ready_after_seconds: spec.ready_after_seconds,
+            ready_after_seconds: spec.facts.readiness.delay,
             reuses_containers: !facts.is_pod,
             restarts_servers: matches!(facts.restart, RestartPolicy::AfterSeconds(_)),
             data: match facts.storage {

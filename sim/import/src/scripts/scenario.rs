@@ -19,7 +19,7 @@ pub(super) fn adapt(plan: &Plan, pods: &[DrillPod<'_>]) -> Result<Plan, String> 
     document["dns"]["records"] = dns_records(plan, pods).into();
     let ready = pods
         .iter()
-        .map(|pod| pod.spec.ready_after_seconds)
+        .map(|pod| pod.spec.facts.readiness.delay)
         .max()
         .unwrap_or(0);
     let written = plan.written["timeline"]

@@ -30,6 +30,10 @@ impl<'m> ManifestField<'m> {
         Self::new(self.manifest, &self.node[key])
     }
 
+    pub fn tag(self) -> Option<&'m str> {
+        self.node.tag()
+    }
+
     pub fn has(self, key: &str) -> bool {
         self.node.has(key)
     }

@@ -39,7 +39,27 @@ impl ContainerLaunch<'_> {
         if processes.is_empty() {
             processes.extend(self.read_image(files, notes));
         }
-        if !processes.is_empty() && !self.spec.command().is_empty() {
+        if !processes.is_empty() {
+            notes.about_settings(
+                processes.iter().map(|process| process.is_sentinel),
+                |notes| self.check_hidden_settings(notes),
+            );
+        }
+        if self.is_uncertain {
+            // A malformed line may be the result of a wrong guess, which is reported anyway.
+            notes.errors.truncate(earlier_errors);
+        }
+        for process in &mut processes {
+            self.store_state(process, files, notes);
+            if let Some(facts) = process.container.as_mut().filter(|facts| facts.is_pod) {
+                facts.readiness.add_commands(self.spec, files);
+            }
+        }
+        processes
+    }
+
+    fn check_hidden_settings(&self, notes: &mut ImportNotes) {
+        if !self.spec.command().is_empty() {
             self.check_image(notes);
         }
         let reads_variables = self.spec.image.is_bitnami
@@ -49,21 +69,13 @@ impl ContainerLaunch<'_> {
             .variables
             .missing_source
             .as_ref()
-            .filter(|_| reads_variables && !processes.is_empty())
+            .filter(|_| reads_variables)
         {
             notes.unknown(format!(
                 "{place}: the variables of {text} may configure the image. Pass it to init as \
                  well."
             ));
         }
-        if self.is_uncertain {
-            // A malformed line may be the result of a wrong guess, which is reported anyway.
-            notes.errors.truncate(earlier_errors);
-        }
-        for process in &mut processes {
-            self.store_state(process, files, notes);
-        }
-        processes
     }
 
     fn facts(&self, notes: &mut ImportNotes) -> ContainerFacts {
@@ -73,6 +85,7 @@ impl ContainerLaunch<'_> {
             version: self.spec.image.version(notes),
             is_uncertain: self.is_uncertain,
             has_script_doubt: self.is_uncertain,
+            stops_last: self.spec.is_native_sidecar,
             ..self.pod.facts.clone()
         }
     }
@@ -210,7 +223,7 @@ impl ContainerLaunch<'_> {
             missing_file: self.outcome.doubt.is_none().then(|| {
                 format!(
                     "{place}: the settings come from the image {reference}. Pass {file} as \
-                    well{build}."
+                    well{build}. If the deployment runs, add --cli."
                 )
             }),
             ..self.facts(notes)

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use rebound_sim::scenario::ManifestNode;
 
 use crate::report::InitInputFormat;
-use crate::source::{InputLine, InputPlace, join_lines};
+use crate::source::{InputLine, InputPlace, is_listed, join_lines};
 
 /// The documents of an input.
 pub struct Manifest {
@@ -65,20 +65,8 @@ impl Manifest {
         let has_image =
             |(_, it): &(String, ManifestNode)| it["image"].text().is_some() || it.has("build");
         let services = root["services"].fields();
-        let is_override = |(_, it): &(String, ManifestNode)| {
-            [
-                "command",
-                "deploy",
-                "entrypoint",
-                "environment",
-                "extends",
-                "networks",
-                "ports",
-                "restart",
-                "volumes",
-            ]
-            .iter()
-            .any(|key| it.has(key))
+        let is_override = |(_, service): &(String, ManifestNode)| {
+            service.tag().is_some() || service.fields().iter().any(|(key, field)| field.tag().is_some() || is_listed(key, "command deploy entrypoint environment extends networks ports restart volumes"))
         };
         if services.iter().any(|it| has_image(it) || is_override(it)) {
             services
@@ -129,6 +117,8 @@ impl Manifest {
             "if an operator, Helm or Kustomize creates them, run `kubectl get \
              statefulsets,deployments,services,configmaps -o yaml | rebound init -`"
         };
-        format!("{file} has no container or configuration file of Valkey or Redis: {fix}")
+        format!(
+            "{file} has no container or configuration file of Valkey or Redis: {fix}. To ask the running servers, pass --cli"
+        )
     }
 }

@@ -14,6 +14,7 @@ mod image;
 mod kubernetes;
 mod launch;
 mod manifest;
+mod readiness;
 mod requests;
 mod shell;
 mod spec;
@@ -21,6 +22,7 @@ mod startup;
 
 use itertools::Itertools;
 
+use crate::files::ImportedProxy;
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::source::InputText;
@@ -28,12 +30,14 @@ pub use files::{ContainerEntry, ContainerMount, path_below};
 pub use kubernetes::{DEFAULT_GRACE, embedded_files};
 pub use manifest::Manifest;
 pub use requests::ClusterCreation;
+pub use shell::patterns::compile_glob;
 pub use spec::{ContainerSpec, PodSpec};
 
 /// The pods that run a server or a Sentinel.
 #[derive(Default)]
 pub struct ServerPods {
     pub pods: Vec<PodSpec>,
+    pub proxy: Option<ImportedProxy>,
     pub processes: Vec<ProcessConfig>,
     pub cluster_creation: Option<ClusterCreation>,
 }
@@ -48,6 +52,7 @@ impl ServerPods {
         let mut found = ServerPods::default();
         kubernetes::read(manifests, texts, &mut found, notes);
         compose::read(manifests, texts, &mut found, notes);
+        notes.report_bystanders();
         for pod in found.pods.iter().duplicates_by(|pod| &pod.facts.host) {
             notes.unknown(format!(
                 "{}: {} is defined twice. Pass the objects of one namespace.",

@@ -19,8 +19,6 @@ pub struct PodSpec {
     /// The other names that lead to it, each with whether the pod must be ready.
     pub service_names: Vec<(String, bool)>,
     pub starts_in_order: bool,
-    /// The longest initial delay of a probe that readiness depends on.
-    pub ready_after_seconds: u16,
     /// The init containers come first.
     pub containers: Vec<ContainerSpec>,
     /// The contents of its mounts before the first start.
@@ -35,6 +33,7 @@ pub struct ContainerSpec {
     pub place: InputPlace,
     pub name: String,
     pub is_init: bool,
+    pub is_native_sidecar: bool,
     pub image: ContainerImage,
     /// The files that a Dockerfile adds to the image.
     pub image_files: ContainerEntries,

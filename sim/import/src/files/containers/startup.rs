@@ -11,6 +11,7 @@ use super::launch::ContainerLaunch;
 use super::requests::CliRequest;
 use super::shell::{self, ScriptOutcome};
 use super::spec::{ContainerSpec, PodSpec};
+use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
 use crate::process::{DataStorage, ProcessConfig, SecondStart};
 use crate::source::InputLine;
@@ -72,8 +73,10 @@ impl ServerPods {
         let has_servers = first.iter().any(|start| !start.processes.is_empty());
         for (spec, start) in pod.containers.iter().zip(&first) {
             let change = self.note_requests(&start.outcome, &pod);
-            if has_servers {
-                report_scripts(&pod, spec, start, change, notes);
+            if let Some(proxy) = read_proxy(spec, &start.files, notes) {
+                self.proxy = Some(proxy);
+            } else if has_servers {
+                report_scripts(&pod, spec, start, &first, change, notes);
             } else if change.is_some() || !is_understood(spec, &start.outcome) {
                 notes.unread(UnreadKind::Service, &spec.place, &pod.facts.workload);
             }
@@ -179,6 +182,33 @@ fn start_pod<'t>(
     starts
 }
 
+/// Reads the configuration of a container that runs HAProxy.
+fn read_proxy(
+    spec: &ContainerSpec,
+    files: &ContainerFiles<'_>,
+    notes: &mut ImportNotes,
+) -> Option<ImportedProxy> {
+    let command = spec
+        .image
+        .name
+        .contains("haproxy")
+        .then(|| spec.command())?;
+    let named = command
+        .iter()
+        .flat_map(|word| word.text.split(' '))
+        .skip_while(|word| *word != "-f")
+        .nth(1);
+    let mut paths = named.into_iter().chain([
+        "/usr/local/etc/haproxy/haproxy.cfg",
+        "/etc/haproxy/haproxy.cfg",
+        "/bitnami/haproxy/conf/haproxy.cfg",
+    ]);
+    ImportedProxy::parse(
+        &paths.find_map(|path| files.read_or_find(path))?.lines(),
+        notes,
+    )
+}
+
 /// Returns whether a container without a server is known to do nothing beyond `outcome`.
 fn is_understood(spec: &ContainerSpec, outcome: &ScriptOutcome<'_>) -> bool {
     let has_known_program = !spec.entrypoint.is_empty() || spec.image.has_known_entry_point();
@@ -190,6 +220,7 @@ fn report_scripts(
     pod: &PodSpec,
     spec: &ContainerSpec,
     start: &ContainerStart<'_>,
+    all: &[ContainerStart<'_>],
     change: Option<InputLine>,
     notes: &mut ImportNotes,
 ) {
@@ -216,20 +247,34 @@ fn report_scripts(
         }
         return;
     }
-    if let Some(InputLine { place, text }) = &spec.build_doubt {
-        notes.unknown(format!(
-            "{place}: {name} {text}, so the settings are a guess. Pass its configuration files, \
-             or the output of CONFIG GET * and SENTINEL MASTERS, instead."
-        ));
-    } else if let Some(InputLine { place, text }) = start.outcome.doubt.clone().or(change) {
-        notes.unknown_in_script(
-            "start",
-            format!(
-                "{place}: the start script of {name} {text}, so the settings are a guess. \
-                {RUN_SCRIPTS}, or pass the output of CONFIG GET * and SENTINEL MASTERS instead."
-            ),
-        );
-    }
+    // An init container prepares the settings of the whole pod.
+    let configured = if spec.is_init {
+        all
+    } else {
+        std::slice::from_ref(start)
+    };
+    notes.about_settings(
+        configured
+            .iter()
+            .flat_map(|start| &start.processes)
+            .map(|process| process.is_sentinel),
+        |notes| {
+            if let Some(InputLine { place, text }) = &spec.build_doubt {
+                notes.unknown(format!(
+                    "{place}: {name} {text}, so the settings are a guess. Pass its configuration \
+                     files, or ask the servers with --cli."
+                ));
+            } else if let Some(InputLine { place, text }) = start.outcome.doubt.clone().or(change) {
+                notes.unknown_in_script(
+                    "start",
+                    format!(
+                        "{place}: the start script of {name} {text}, so the settings are a guess. \
+                         {RUN_SCRIPTS}, or ask the servers with --cli."
+                    ),
+                );
+            }
+        },
+    );
     if let Some(word) = spec.post_start.first() {
         notes.unknown_in_script(
             "start",

@@ -29,6 +29,7 @@ struct ComposeProject<'m> {
     definitions: Vec<(&'m str, ManifestField<'m>)>,
     environment: ComposeEnvironment,
     external: ExternalFiles<'m>,
+    has_one_host: bool,
 }
 
 /// Adds the services that run a server or a Sentinel to `found`.
@@ -89,7 +90,19 @@ impl<'m> ComposeProject<'m> {
         environment.values.insert("PWD".to_owned(), ".".to_owned());
         let entries = environment.parse_file(&external.read(".env").unwrap_or_default());
         environment.values.extend(entries);
+        // Swarm spreads services over hosts, and its files scale or place them. Files in several
+        // directories are often one for each host.
+        let is_stack = definitions.iter().any(|(_, layer)| {
+            ["replicas", "placement", "mode"]
+                .iter()
+                .any(|key| layer.at("deploy").has(key))
+        });
         Some(ComposeProject {
+            has_one_host: !is_stack
+                && roots
+                    .iter()
+                    .map(|root| Path::new(&*root.place().file).parent())
+                    .all_equal(),
             roots,
             definitions,
             environment,

@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use rebound_engine::Duration;
+use rebound_sim::scenario::quoted;
 
 use super::interpolation::ComposeEnvironment;
 use super::{ComposeProject, RESOLVE, dockerfile};
@@ -11,6 +12,7 @@ use crate::files::containers::files::{MountKind, path_below};
 use crate::files::containers::shell::split_words;
 use crate::files::containers::spec::{ContainerProbe, ContainerSpec, PodSpec};
 use crate::notes::{ImportNotes, UnreadKind};
+use crate::options::HostPlacement;
 use crate::process::{ContainerFacts, RestartPolicy};
 use crate::source::{InputLine, InputPlace, is_listed};
 
@@ -40,17 +42,43 @@ impl<'m> ComposeService<'m> {
         self.layers[0].place()
     }
 
+    /// Returns the definitions of a field that no `!reset` or `!override` has discarded.
+    fn definitions(&self, path: &str) -> Vec<ManifestField<'m>> {
+        let mut kept: Vec<ManifestField<'m>> = Vec::new();
+        for &layer in &self.layers {
+            let ancestors = path
+                .match_indices('.')
+                .map(|(end, _)| layer.at(&path[..end]));
+            let tags = ancestors
+                .chain([layer, layer.at(path)])
+                .filter_map(ManifestField::tag)
+                .collect_vec();
+            // Unlike other lists, commands are not merged, so an empty one clears the earlier ones.
+            if tags.contains(&"override")
+                || matches!(path, "command" | "entrypoint") && layer.has(path)
+            {
+                kept.drain(..).for_each(ManifestField::mark_read);
+            }
+            kept.push(layer.at(path));
+            if tags.contains(&"reset") {
+                kept.drain(..).for_each(ManifestField::mark_read);
+            }
+        }
+        kept
+    }
+
     /// Returns the last definition of a scalar or a command. It overrides the others.
     fn field(&self, path: &str) -> ManifestField<'m> {
-        let fields = self.layers.iter().map(|layer| layer.at(path));
-        let defined =
-            fields.filter(|field| field.text().is_some() || field.items().next().is_some());
+        let defined = self
+            .definitions(path)
+            .into_iter()
+            .filter(|field| field.text().is_some() || field.items().next().is_some());
         defined
             .reduce(|earlier, later| {
                 earlier.mark_read();
                 later
             })
-            .unwrap_or(self.layers[0].at(path))
+            .unwrap_or(self.layers[0].child(""))
     }
 
     pub fn text(&self, field: ManifestField<'_>) -> Option<String> {
@@ -63,7 +91,7 @@ impl<'m> ComposeService<'m> {
 
     /// Returns the items of a list in all definitions. A scalar counts as one item.
     pub fn items(&self, path: &str) -> Vec<ManifestField<'m>> {
-        let lists = self.layers.iter().map(|layer| layer.at(path));
+        let lists = self.definitions(path).into_iter();
         lists
             .flat_map(|list| list.items().chain(list.text().map(|_| list)))
             .collect()
@@ -77,10 +105,16 @@ impl<'m> ComposeService<'m> {
     }
 
     fn fields(&self, path: &str) -> Vec<(&'m str, ManifestField<'m>)> {
-        self.layers
-            .iter()
-            .flat_map(|layer| layer.at(path).fields())
-            .collect()
+        let mut fields = Vec::new();
+        for (key, field) in self
+            .definitions(path)
+            .into_iter()
+            .flat_map(ManifestField::fields)
+        {
+            fields.retain(|(earlier, _)| *earlier != key || field.tag().is_none());
+            fields.extend((field.tag() != Some("reset")).then_some((key, field)));
+        }
+        fields
     }
 
     /// Returns a mapping, which may also be written as a list of `NAME=VALUE`.
@@ -92,12 +126,13 @@ impl<'m> ComposeService<'m> {
             )
         };
         let mut entries = Vec::new();
-        for mapping in self.layers.iter().map(|layer| layer.at(path)) {
+        for mapping in self.definitions(path) {
             entries.extend(
                 mapping
                     .fields()
                     .map(|(name, value)| entry(name, self.text(value))),
             );
+            entries.retain(|(name, _)| mapping.child(name).tag() != Some("reset"));
             for item in mapping.items().filter_map(|item| self.text(item)) {
                 let (name, value) = item.split_once('=').unzip();
                 entries.push(entry(name.unwrap_or(&item), value.map(str::to_owned)));
@@ -136,6 +171,13 @@ impl<'m> ComposeService<'m> {
 
     /// Adds its instances to `found`, and returns whether they run a server or a Sentinel.
     pub fn add_instances(&self, found: &mut ServerPods, notes: &mut ImportNotes) -> bool {
+        if self
+            .layers
+            .last()
+            .is_some_and(|layer| layer.tag() == Some("reset"))
+        {
+            return false;
+        }
         let count = self.scalar("deploy.replicas").or(self.scalar("scale"));
         let count = count.map_or(Ok(1), |text| parse_count(self.place(), "replicas", &text));
         let template = self.pod(notes);
@@ -183,6 +225,7 @@ impl<'m> ComposeService<'m> {
                 .flat_map(|(entry, _)| entry.split(':').map(str::to_owned).collect_vec())
                 .collect(),
             restart: self.restart_policy(notes),
+            placement: self.project.has_one_host.then_some(HostPlacement::OneHost),
             pre_stop_hook: container.pre_stop.first().map(|word| word.place.clone()),
             workload: self.name.to_owned(),
             grace: self
@@ -220,6 +263,22 @@ impl<'m> ComposeService<'m> {
             Some(policy) if is_listed(&policy, "no none false") => RestartPolicy::Never,
             Some(policy) if is_listed(&policy, "always any unless-stopped on-failure*") => {
                 delay.map_or(RestartPolicy::AT_ONCE, RestartPolicy::AfterSeconds)
+            }
+            Some(policy) if !policy.is_empty() => {
+                let field = self.field(
+                    if self.scalar("deploy.restart_policy.condition").is_some() {
+                        "deploy.restart_policy.condition"
+                    } else {
+                        "restart"
+                    },
+                );
+                notes.unknown(format!(
+                    "{}: Docker refuses the restart policy {}, and the drill has none. Write no, \
+                     always, on-failure or unless-stopped.",
+                    field.place(),
+                    quoted(&policy)
+                ));
+                RestartPolicy::Unstated
             }
             Some(_) | None => RestartPolicy::Unstated,
         }
@@ -391,6 +450,10 @@ impl<'m> ComposeService<'m> {
 
     /// Reports what [`Self::add_instances`] has not read of the service and of its resources.
     pub fn report_unread(&self, notes: &mut ImportNotes) {
+        // A field that is not simulated no longer matters once it is discarded.
+        for (key, _) in self.layers.iter().flat_map(|layer| layer.fields()) {
+            self.definitions(key);
+        }
         if !self.texts("profiles").is_empty() {
             notes.warn(format!(
                 "{} starts only with a profile, which the drill takes to be active. To leave it \

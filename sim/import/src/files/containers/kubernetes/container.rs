@@ -46,6 +46,7 @@ impl<'m> ContainerReader<'_, 'm> {
             place: container.place().clone(),
             name: container.text_at("name").to_owned(),
             is_init,
+            is_native_sidecar: container.text_at("restartPolicy") == "Always",
             entrypoint,
             arguments,
             mounts: container
@@ -68,9 +69,21 @@ impl<'m> ContainerReader<'_, 'm> {
         for field in ["livenessProbe", "readinessProbe", "startupProbe"] {
             let probe = container.at(field);
             probe.ignore(HARMLESS_PROBE_FIELDS);
-            let delay = probe.text_at("initialDelaySeconds").parse().unwrap_or(0);
-            if field != "livenessProbe" {
-                self.pod.ready_after_seconds = self.pod.ready_after_seconds.max(delay);
+            let number = |key, default: u16| probe.text_at(key).parse().unwrap_or(default);
+            let (delay, period) = (
+                number("initialDelaySeconds", 0),
+                number("periodSeconds", 10),
+            );
+            if field != "livenessProbe" && container.has(field) {
+                let readiness = &mut self.pod.facts.readiness;
+                readiness.delay = readiness.delay.max(delay);
+                readiness.period = readiness.period.max(period);
+                readiness.confirmation = readiness
+                    .confirmation
+                    .max(period.saturating_mul(number("successThreshold", 1).saturating_sub(1)));
+                if (probe.has("httpGet") || probe.has("grpc")) && !spec.image.is_harmless() {
+                    readiness.opaque_probe = Some(probe.place().clone());
+                }
             }
             spec.probes.push(ContainerProbe {
                 field,
@@ -104,11 +117,7 @@ impl<'m> ContainerReader<'_, 'm> {
             .at("name")
             .text()
             .unwrap_or(reference.text_at("secretName"));
-        let object = self
-            .workload
-            .neighbours(kind)
-            .filter(|object| object.text_at("metadata.name") == name)
-            .last();
+        let object = self.workload.find([kind, "", name]).last();
         let entries = object.map(|object| BTreeMap::from_iter(entries_of(object)));
         for (key, text) in entries.iter().flatten() {
             if kind == "Secret"

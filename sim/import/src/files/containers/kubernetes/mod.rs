@@ -5,6 +5,7 @@ mod network_policy;
 mod workload;
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -37,6 +38,33 @@ fn objects(manifests: &[Manifest]) -> Vec<ManifestField<'_>> {
                 .map(move |node| ManifestField::new(manifest, node))
         })
         .collect()
+}
+
+/// The objects by `[kind, "", ""]` and `[kind, "", name]`, and Services by `[kind, label, value]` of one
+/// label that they select. A namespace can have thousands of workloads, each of which looks some up.
+type ObjectIndex<'m> = BTreeMap<[String; 3], Vec<ManifestField<'m>>>;
+
+fn index_objects<'m>(objects: &[ManifestField<'m>]) -> ObjectIndex<'m> {
+    let mut index = ObjectIndex::new();
+    for &object in objects {
+        let kind = object.text_at("kind");
+        let labels = object
+            .at("spec.selector")
+            .fields()
+            .filter(|_| kind == "Service")
+            .filter_map(|(label, value)| Some([kind, label, value.text()?]));
+        let rarest = labels.min_by_key(|key| index.get(&key.map(str::to_owned)).map(Vec::len));
+        for key in [[kind, "", ""], [kind, "", object.text_at("metadata.name")]]
+            .into_iter()
+            .chain(rarest)
+        {
+            index
+                .entry(key.map(str::to_owned))
+                .or_default()
+                .push(object);
+        }
+    }
+    index
 }
 
 /// Returns the entries of a ConfigMap or a Secret.
@@ -93,7 +121,7 @@ pub fn read(
     let has_controller = objects
         .iter()
         .any(|object| is_listed(object.text_at("kind"), "StatefulSet Deployment"));
-    let mut servers = Vec::new();
+    let (index, mut servers) = (index_objects(&objects), Vec::new());
     for &object in &objects {
         let template = match object.text_at("kind") {
             // Only `helm test` creates these.
@@ -128,7 +156,7 @@ pub fn read(
         let workload = KubernetesWorkload {
             object,
             template,
-            objects: &objects,
+            objects: &index,
         };
         if workload.add_pods(&external, found, notes) {
             workload.report_unread(notes);

@@ -1,18 +1,21 @@
 //! The pods of a StatefulSet, or of another object that creates pods.
 
+use itertools::Itertools;
+
 use super::container::ContainerReader;
-use super::{DEFAULT_GRACE, report_object};
+use super::{DEFAULT_GRACE, ObjectIndex, report_object};
 use crate::files::containers::ServerPods;
 use crate::files::containers::external::ExternalFiles;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::image::ContainerImage;
 use crate::files::containers::spec::PodSpec;
 use crate::notes::{ImportNotes, UnreadKind};
-use crate::process::{ContainerFacts, DataStorage, RestartPolicy};
+use crate::options::HostPlacement;
+use crate::process::{ContainerFacts, DataStorage, PodReadiness, RestartPolicy};
 use crate::source::is_listed;
 
-/// The fields that cannot change a drill, which sets the pace of an update itself.
-const HARMLESS_WORKLOAD_FIELDS: &str = "minReadySeconds persistentVolumeClaimRetentionPolicy \
+/// The fields that cannot change a drill.
+const HARMLESS_WORKLOAD_FIELDS: &str = "persistentVolumeClaimRetentionPolicy \
     progressDeadlineSeconds revisionHistoryLimit selector strategy template.metadata \
     updateStrategy.type updateStrategy.rollingUpdate.partition=0 \
     updateStrategy.rollingUpdate.maxUnavailable=1 volumeClaimTemplates";
@@ -30,7 +33,7 @@ pub struct KubernetesWorkload<'m> {
     /// The `metadata` and `spec` of its pods.
     pub template: ManifestField<'m>,
     /// All objects of the inputs.
-    pub objects: &'m [ManifestField<'m>],
+    pub objects: &'m ObjectIndex<'m>,
 }
 
 impl<'m> KubernetesWorkload<'m> {
@@ -44,14 +47,23 @@ impl<'m> KubernetesWorkload<'m> {
 
     /// Returns the objects of one kind that may be in its namespace.
     pub fn neighbours(&self, kind: &str) -> impl Iterator<Item = ManifestField<'m>> {
-        self.objects.iter().copied().filter(move |object| {
-            object.text_at("kind") == kind
-                && object
+        self.find([kind, "", ""])
+    }
+
+    /// Returns those with a key of the [`ObjectIndex`].
+    pub fn find(&self, key: [&str; 3]) -> impl Iterator<Item = ManifestField<'m>> + use<'_, 'm> {
+        self.objects
+            .get(&key.map(str::to_owned))
+            .into_iter()
+            .flatten()
+            .copied()
+            .filter(move |object| {
+                object
                     .at("metadata.namespace")
                     .text()
                     .zip(self.namespace())
                     .is_none_or(|(theirs, own)| theirs == own)
-        })
+            })
     }
 
     pub fn label<'a>(&'a self, key: &str, pod: &'a str) -> Option<&'a str> {
@@ -69,10 +81,21 @@ impl<'m> KubernetesWorkload<'m> {
     }
 
     fn services(&self, pod: &str) -> impl Iterator<Item = ManifestField<'m>> {
-        self.neighbours("Service").filter(move |service| {
-            let selector = service.at("spec.selector");
-            selector.fields().next().is_some() && self.has_labels(selector, pod)
-        })
+        let keys = self
+            .template
+            .at("metadata.labels")
+            .fields()
+            .map(|(key, _)| key)
+            .chain([
+                "statefulset.kubernetes.io/pod-name",
+                "apps.kubernetes.io/pod-index",
+            ])
+            .unique();
+        let candidates = keys
+            .flat_map(|key| self.find(["Service", key, self.label(key, pod).unwrap_or_default()]));
+        candidates
+            .filter(|service| self.has_labels(service.at("spec.selector"), pod))
+            .sorted_by_key(|service| service.place().line)
     }
 
     /// Returns the declared ports, except those of exporters.
@@ -163,6 +186,18 @@ impl<'m> KubernetesWorkload<'m> {
                 aliases,
                 workload: self.name().to_owned(),
                 storage: DataStorage::Container,
+                readiness: PodReadiness {
+                    min_ready: self
+                        .object
+                        .text_at("spec.minReadySeconds")
+                        .parse()
+                        .unwrap_or(0),
+                    ..PodReadiness::default()
+                },
+                placement: spec
+                    .at("affinity.podAntiAffinity")
+                    .has("requiredDuringSchedulingIgnoredDuringExecution")
+                    .then_some(HostPlacement::SeparateHosts),
                 grace,
                 ..ContainerFacts::default()
             },
@@ -231,8 +266,7 @@ impl<'m> KubernetesWorkload<'m> {
             );
         }
         notes.assume(
-            "Each pod has its own machine, keeps its address, and passes its probes \
-            while its server runs.",
+            "Each pod keeps its address, and passes its liveness probe while its server runs.",
         );
     }
 }

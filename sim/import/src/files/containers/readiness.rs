@@ -1,0 +1,58 @@
+//! Recognizes the state for which the command of a readiness probe waits.
+
+use super::files::ContainerFiles;
+use super::spec::ContainerSpec;
+use crate::process::{PodReadiness, ProbedState};
+use crate::source::join_lines;
+
+/// The texts that a probe looks for, the strongest first. `valkey-cli ping` alone succeeds even if the
+/// reply is an error such as `LOADING`.
+const EVIDENCE: [(&str, ProbedState); 7] = [
+    ("master_link_status", ProbedState::InSync),
+    ("connected", ProbedState::InSync),
+    ("cluster_state", ProbedState::ClusterHealthy),
+    ("pong", ProbedState::Loaded),
+    ("loading", ProbedState::Loaded),
+    ("ping", ProbedState::Listening),
+    ("nc -z", ProbedState::Listening),
+];
+
+impl PodReadiness {
+    /// Adds the probes of a server's container, and the scripts in `files` that they name.
+    pub(super) fn add_commands(&mut self, spec: &ContainerSpec, files: &ContainerFiles<'_>) {
+        for probe in spec
+            .probes
+            .iter()
+            .filter(|probe| !probe.is_fatal && !probe.command.is_empty())
+        {
+            let mut lines = probe.command.clone();
+            // Charts have a script that calls the others in its directory.
+            let (mut next, mut directory) = (0, String::new());
+            while let Some(line) = lines.get(next).filter(|_| lines.len() < 1_000).cloned() {
+                for path in line
+                    .text
+                    .split([' ', '\n', '"', ';'])
+                    .filter(|word| word.ends_with(".sh"))
+                {
+                    let (parent, name) = path.rsplit_once('/').unwrap_or((".", path));
+                    if !parent.contains('$') {
+                        parent.clone_into(&mut directory);
+                    }
+                    match files.read(&format!("{directory}/{name}")) {
+                        Some(script) => lines
+                            .extend(script.lines().into_iter().filter(|line| line.has_content())),
+                        None => self.opaque_probe = Some(line.place.clone()),
+                    }
+                }
+                next += 1;
+            }
+            let text = join_lines(&lines)
+                .to_ascii_lowercase()
+                .replace("connected_", "");
+            match EVIDENCE.iter().find(|(word, _)| text.contains(word)) {
+                Some((_, state)) => self.state = self.state.max(*state),
+                None => self.opaque_probe = Some(lines[0].place.clone()),
+            }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Changes to a drill's deployment: the extremes of an assumption, and remedies.
+
+use std::fmt;
+
+use itertools::Itertools;
+
+use crate::options::{DeploymentMode, HostPlacement, ImportOptions, RolloutPace};
+
+/// An assumption with its plausible extremes.
+#[derive(Clone)]
+pub struct AssumedRange {
+    /// A noun phrase, such as "the boot time".
+    pub subject: &'static str,
+    /// Its entry among the assumptions.
+    pub text: String,
+    pub extremes: Vec<Variation>,
+}
+
+/// A change to the options. It displays as a phrase that follows "with".
+#[derive(Clone)]
+pub enum Variation {
+    /// Values of `--set`, which spaces separate.
+    Set(String),
+    Replicas(u8),
+    Version(&'static str),
+    Library(&'static str),
+    Placement(HostPlacement),
+    Pace(RolloutPace),
+    Mode(DeploymentMode),
+    SharedPassword,
+}
+
+impl Variation {
+    pub fn set(overrides: &str) -> Variation {
+        Variation::Set(overrides.to_owned())
+    }
+
+    pub fn apply(&self, options: &mut ImportOptions) {
+        match self {
+            Variation::Set(texts) => options.overrides.extend(
+                texts
+                    .split(' ')
+                    .map(|text| text.parse().expect("it has the form KEY=VALUE")),
+            ),
+            Variation::Replicas(count) => options.replicas = Some(*count),
+            Variation::Version(version) => options.from = Some((*version).to_owned()),
+            Variation::Library(name) => options.client = Some((*name).to_owned()),
+            Variation::Placement(placement) => options.placement = Some(*placement),
+            Variation::Pace(pace) => options.pace = Some(*pace),
+            Variation::Mode(mode) => options.mode = Some(*mode),
+            Variation::SharedPassword => options.shares_password = true,
+        }
+    }
+}
+
+impl fmt::Display for Variation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Variation::Set(texts) => write!(f, "--set {}", texts.split(' ').join(" --set ")),
+            Variation::Replicas(count) => write!(f, "--replicas {count}"),
+            Variation::Version(version) => write!(f, "--from {version}"),
+            Variation::Library(name) => write!(f, "--client {name}"),
+            Variation::Placement(placement) => write!(f, "--placement {placement}"),
+            Variation::Pace(pace) => pace.fmt(f),
+            Variation::Mode(mode) => write!(f, "--mode {mode}"),
+            Variation::SharedPassword => f.write_str("one password for all"),
+        }
+    }
+}
