@@ -48,6 +48,15 @@ pub enum InitInputFormat {
     /// An ElastiCache parameter group.
     #[strum(to_string = "ElastiCache parameter group")]
     Elasticache,
+    /// The output of `CLIENT LIST`.
+    #[strum(to_string = "CLIENT LIST")]
+    ClientList,
+    /// `haproxy.cfg`.
+    #[strum(to_string = "HAProxy configuration")]
+    Haproxy,
+    /// The replies that `--cli` has collected.
+    #[strum(to_string = "replies of the servers")]
+    Collected,
 }
 
 /// A line of an input. The value is left out, because it may be a password.

@@ -18,6 +18,8 @@ pub const MAX_BYTES: usize = 4 << 20;
 pub struct InputPlace {
     pub file: Rc<str>,
     pub line: usize,
+    /// The name of the server that gave this line, if the prompts of a session tell servers apart.
+    pub server: Option<Rc<str>>,
 }
 
 impl InputPlace {
@@ -80,6 +82,7 @@ fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
         place: InputPlace {
             file: Rc::clone(&file),
             line,
+            server: None,
         },
         // Web pages indent with no-break spaces.
         text: text.trim_start_matches('\u{feff}').replace('\u{a0}', " "),

@@ -11,7 +11,7 @@ pub(crate) mod topology;
 use rebound_sim::client::preset;
 
 use crate::files::containers::{ClusterCreation, PodSpec};
-use crate::files::{ClusterNodesEntry, InfoOutput, InitInputs};
+use crate::files::{ClientList, ClusterNodesEntry, ImportedProxy, InfoOutput, InitInputs};
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions};
 use crate::process::ProcessConfig;
@@ -34,8 +34,10 @@ pub struct ImportedDeployment {
     pub cluster_members: Vec<ImportedSettings>,
     /// The settings of each server that a manifest starts. If there are any, there are no files.
     pub containers: Vec<ImportedSettings>,
-    /// The settings that `INFO` shows. Those of files take precedence.
-    pub observed: ImportedSettings,
+    /// The settings that each of `server_infos` shows.
+    pub observed: Vec<ImportedSettings>,
+    pub client_lists: Vec<ClientList>,
+    pub proxy: Option<ImportedProxy>,
     pub server_infos: Vec<InfoOutput>,
     pub sentinel_infos: Vec<InfoOutput>,
     pub service: MonitoredPrimary,
@@ -71,12 +73,15 @@ impl ImportedDeployment {
             };
             deployment
                 .observed
-                .overlay(&ImportedSettings::read(&process, notes));
+                .push(ImportedSettings::read(&process, notes));
         }
         deployment.has_sentinels = inputs.processes.iter().any(|it| it.is_sentinel)
             || !inputs.sentinel_replies.is_empty()
+            || inputs.client_lists.iter().any(|list| list.has_sentinels)
             || !deployment.sentinel_infos.is_empty();
         deployment.pods = inputs.pods;
+        deployment.client_lists = inputs.client_lists;
+        deployment.proxy = inputs.proxy;
         deployment.cluster_creation = inputs.cluster_creation;
         deployment.cluster_nodes = inputs.cluster_nodes;
         deployment.cluster_replicas = inputs.cluster_replicas;
@@ -96,6 +101,7 @@ impl ImportedDeployment {
             for earlier in self
                 .cluster_members
                 .iter_mut()
+                .filter(|member| settings.is_observed || !member.is_observed)
                 .chain([self.primary.get_or_insert_default()])
             {
                 let names = earlier.overlay(&settings).join(", ");
@@ -122,6 +128,20 @@ impl ImportedDeployment {
     pub fn shows_replication(&self) -> bool {
         let mut replicas = self.server_infos.iter().flat_map(|it| it.list("slave"));
         replicas.next().is_some() || !self.service.replica_settings.is_empty()
+    }
+
+    /// Returns the number of the primary's replicas, if a reply shows it.
+    pub fn observed_replicas(&self) -> Option<usize> {
+        let primaries = self
+            .server_infos
+            .iter()
+            .filter(|info| info.get("role") == Some("master"));
+        let connected = primaries
+            .filter_map(|info| info.number("connected_slaves"))
+            .max();
+        connected
+            .map(|count| count as usize)
+            .or(self.service.replica_count)
     }
 
     /// Returns the mode that the inputs show, or else the one that the options ask for.

@@ -48,7 +48,14 @@ impl MonitoredPrimary {
             name,
             ..MonitoredPrimary::default()
         };
-        service.add_files(&files, notes);
+        service.add_files(
+            &files,
+            inputs
+                .sentinel_replies
+                .iter()
+                .any(SentinelReplyEntry::is_primary),
+            notes,
+        );
         service.add_replies(&inputs.sentinel_replies, notes);
         service.address = service
             .sentinels
@@ -59,7 +66,7 @@ impl MonitoredPrimary {
         service
     }
 
-    fn add_files(&mut self, files: &[ProcessConfig], notes: &mut ImportNotes) {
+    fn add_files(&mut self, files: &[ProcessConfig], has_reply: bool, notes: &mut ImportNotes) {
         let name = quoted(&self.name);
         for file in files {
             let sentinel = ImportedSentinel::read(file, &self.name, notes);
@@ -73,6 +80,8 @@ impl MonitoredPrimary {
                      an operator adds one, with a majority as quorum (--set quorum=N)."
                 );
                 match &file.container {
+                    _ if has_reply => {}
+
                     Some(facts) if facts.is_uncertain => notes.assume(text),
                     Some(_) => notes.unknown_in_script("start", format!("{}: {text}", file.place)),
                     None => notes.warn(text),
@@ -96,14 +105,15 @@ impl MonitoredPrimary {
     }
 
     fn add_replies(&mut self, entries: &[SentinelReplyEntry], notes: &mut ImportNotes) {
-        let has_files = !self.sentinels.is_empty();
+        let (declared, mut observed_count) = (self.sentinels.len(), None);
         let (ours, others): (Vec<_>, Vec<_>) = entries
             .iter()
             .filter(|it| it.is_primary())
             .partition(|it| it.get("name") == self.name);
-        for entry in ours {
+        for (index, entry) in ours.into_iter().enumerate() {
             let peers = entry.get("num-other-sentinels").parse::<u16>().ok();
-            self.sentinel_count = self.sentinel_count.max(peers.map(|it| usize::from(it) + 1));
+            observed_count = observed_count.max(peers.map(|count| usize::from(count) + 1));
+            self.sentinel_count = observed_count.or(self.sentinel_count);
             self.replica_count = entry
                 .get("num-replicas")
                 .parse()
@@ -115,16 +125,27 @@ impl MonitoredPrimary {
                      address, bind and `sentinel auth-pass`.",
                 );
             }
-            if has_files {
-                notes.assume(
-                    "The Sentinels have the settings of their files, not those of SENTINEL \
-                     MASTER.",
-                );
-            } else if entry.field("quorum").is_none() {
+            if entry.field("quorum").is_none() {
                 notes.error(
                     entry.place(),
                     "the reply ends before its quorum: pass all of it",
                 );
+            } else if index < declared {
+                let observed = ImportedSentinel::read(&entry.to_config(), &self.name, notes);
+                // The first reply also stands for the Sentinels without one.
+                for sentinel in
+                    &mut self.sentinels[index..if index == 0 { declared } else { index + 1 }]
+                {
+                    sentinel
+                        .settings
+                        .config
+                        .extend(observed.settings.config.clone());
+                    // A Sentinel that reaches the primary can log in, whatever its file seems to say.
+                    sentinel.shows_credentials &= sentinel
+                        .settings
+                        .server_config
+                        .contains_key("sentinel auth-user");
+                }
             } else if self
                 .sentinel_count
                 .is_none_or(|count| self.sentinels.len() < count)
@@ -136,6 +157,8 @@ impl MonitoredPrimary {
                 ));
             }
         }
+        self.sentinels
+            .truncate(observed_count.unwrap_or(usize::MAX));
         let mut peers = Vec::new();
         for entry in entries.iter().filter(|it| !it.is_primary()) {
             let is_its_primary = |it: &&SentinelReplyEntry| {
@@ -246,13 +269,15 @@ fn choose_service(
     notes: &mut ImportNotes,
 ) -> Result<String, String> {
     let mut names: Vec<&str> = files.iter().flat_map(services).collect();
-    names.extend(
-        inputs
-            .sentinel_replies
-            .iter()
-            .filter(|it| it.is_primary())
-            .map(|it| it.get("name")),
-    );
+    let observed = inputs
+        .sentinel_replies
+        .iter()
+        .filter(|entry| entry.is_primary())
+        .map(|entry| entry.get("name"))
+        .collect_vec();
+    names
+        .retain(|name| observed.is_empty() || observed.contains(name) || options.service.is_some());
+    names.extend(observed);
     names.extend(
         inputs
             .infos

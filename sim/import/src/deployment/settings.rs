@@ -27,6 +27,8 @@ pub struct ImportedSettings {
     pub has_include: bool,
     /// Whether it may have ACL users that the inputs do not show.
     pub has_hidden_users: bool,
+    /// Whether a reply shows them.
+    pub is_observed: bool,
     pub network: NetworkSettings,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
@@ -79,6 +81,7 @@ impl ImportedSettings {
     pub fn empty(process: &ProcessConfig) -> ImportedSettings {
         ImportedSettings {
             has_hidden_users: process.is_reply,
+            is_observed: process.is_reply,
             network: NetworkSettings::of(process),
             place: process.place.clone(),
             container: process.container.clone(),
@@ -108,6 +111,7 @@ impl ImportedSettings {
         self.topology.extend(later.topology.clone());
         self.has_hidden_users |= later.has_hidden_users;
         self.has_include |= later.has_include;
+        self.is_observed |= later.is_observed;
         self.network.overlay(&later.network);
         self.place = later.place.clone();
         self.container.clone_from(&later.container);
@@ -151,6 +155,9 @@ impl ImportedSettings {
 
     /// Returns the name that this node announces.
     pub fn own_name(&self) -> Option<String> {
+        if let Some(name) = &self.place.server {
+            return Some(name.to_string());
+        }
         let port = self
             .topology_setting("replica-announce-port")
             .or(self.topology_setting("port"));

@@ -27,7 +27,7 @@ impl ClusterNodesEntry {
     }
 }
 
-fn is_node_id(word: &str) -> bool {
+pub fn is_node_id(word: &str) -> bool {
     word.len() == 40 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 

@@ -2,7 +2,9 @@
 
 use rebound_sim::scenario::shell_path;
 
-use super::{ClusterNodesEntry, InfoOutput, cluster_nodes, elasticache, reply};
+use super::{
+    ClientList, ClusterNodesEntry, ImportedProxy, InfoOutput, cluster_nodes, elasticache, reply,
+};
 use crate::catalog::is_known;
 use crate::directive::{self, ConfigDirective, is_name};
 use crate::files::containers::Manifest;
@@ -12,8 +14,8 @@ use crate::template::find_placeholder;
 
 /// The end of a message about an input in no known format.
 pub const EXPECTED: &str = "expected valkey.conf, sentinel.conf, nodes.conf, Kubernetes manifests, a \
-    Compose file, an ElastiCache parameter group, or the output of CLUSTER NODES, INFO, CONFIG GET * \
-    or SENTINEL MASTERS";
+    Compose file, haproxy.cfg with a backend of servers, an ElastiCache parameter group, or the \
+    output of CLUSTER NODES, INFO, CONFIG GET *, CLIENT LIST or SENTINEL MASTERS";
 
 /// Top-level keys that are common in the values of Helm charts.
 const HELM_KEYS: &str = "architecture auth commonConfiguration fullnameOverride global image master \
@@ -22,8 +24,10 @@ const HELM_KEYS: &str = "architecture auth commonConfiguration fullnameOverride 
 /// The parsed content of an input that is not a manifest of containers.
 pub enum InitInputContent {
     ConfigFile(Vec<ConfigDirective>),
-    ConfigReply(Vec<ConfigDirective>),
-    SentinelReply(Vec<ConfigDirective>),
+    /// Replies to `CONFIG GET` or `SENTINEL`.
+    Pairs(Vec<ConfigDirective>),
+    Clients(ClientList),
+    Proxy(ImportedProxy),
     ParameterGroup(Vec<ConfigDirective>),
     ClusterNodes(Vec<ClusterNodesEntry>),
     Info(InfoOutput),
@@ -35,6 +39,12 @@ pub enum InitInputContent {
 /// If they have no known format.
 pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputContent, String> {
     let file = &lines[0].place.file;
+    if let Some(clients) = ClientList::parse(lines) {
+        return Ok(InitInputContent::Clients(clients));
+    }
+    if let Some(proxy) = ImportedProxy::parse(lines, notes) {
+        return Ok(InitInputContent::Proxy(proxy));
+    }
     let manifest = resembles_yaml(lines).then(|| Manifest::parse(lines));
     let parameters = match &manifest {
         Some(Ok(manifest)) => elasticache::from_manifest(manifest),
@@ -59,12 +69,8 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
     if let Some(nodes) = cluster_nodes::parse(lines, notes) {
         return Ok(InitInputContent::ClusterNodes(nodes));
     }
-    match reply::parse(lines, notes) {
-        Some(pairs) if reply::is_from_sentinel(&pairs) => {
-            return Ok(InitInputContent::SentinelReply(pairs));
-        }
-        Some(pairs) => return Ok(InitInputContent::ConfigReply(pairs)),
-        None => {}
+    if let Some(pairs) = reply::parse(lines, notes) {
+        return Ok(InitInputContent::Pairs(pairs));
     }
     if let Some(info) = InfoOutput::parse(lines) {
         return Ok(InitInputContent::Info(info));

@@ -33,15 +33,25 @@ impl InfoOutput {
     /// Parses the reply. Returns `None` if the text is something else.
     pub fn parse(lines: &[InputLine]) -> Option<InfoOutput> {
         let fields = lines.iter().filter_map(|line| {
-            let (name, value) = info::field(line.text.trim())?;
-            // YAML has a space after the colon.
-            let is_field = is_name(name) && !value.is_empty() && !value.starts_with(' ');
-            is_field.then(|| ConfigDirective::new(&line.place, name, &[value]))
+            let (name, value) = InfoOutput::field(line).filter(|(_, value)| !value.is_empty())?;
+            Some(ConfigDirective::new(&line.place, name, &[value]))
         });
         let info = InfoOutput(fields.collect());
         let is_info = LANDMARKS.iter().any(|name| info.get(name).is_some())
             && 2 * info.0.len() >= lines.iter().filter(|it| it.has_content()).count();
         is_info.then_some(info)
+    }
+
+    /// Returns the name and the value in a line that has the form of a field.
+    pub fn field(line: &InputLine) -> Option<(&str, &str)> {
+        // YAML has a space after the colon.
+        info::field(line.text.trim())
+            .filter(|(name, value)| is_name(&name.replace('|', "-")) && !value.starts_with(' '))
+    }
+
+    /// Returns the name of its server, if a prompt shows it.
+    pub fn server(&self) -> Option<&str> {
+        self.0[0].place.server.as_deref()
     }
 
     pub fn get(&self, name: &str) -> Option<&str> {

@@ -1,26 +1,36 @@
 //! Stage 1: parses all inputs, and resolves their references to each other.
 
+mod client_list;
 mod cluster_nodes;
+mod concatenation;
 pub(crate) mod containers;
 mod detect;
 mod elasticache;
+mod haproxy;
 mod include;
 mod info;
+mod observed;
 mod reply;
 mod sentinel_reply;
 mod terminal;
 
 use std::cell::Cell;
 
+use rebound_sim::scenario::truncate;
+
 use crate::directive::{self, ConfigDirective};
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::report::InitInputFormat;
 use crate::source::{self, InputPlace, InputText, find_by_path};
+pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
+pub use concatenation::is_error_reply;
 use containers::{ClusterCreation, Manifest, PodSpec, ServerPods};
 use detect::{EXPECTED, InitInputContent};
+pub use haproxy::ImportedProxy;
 pub use info::InfoOutput;
+pub use reply::parse_pairs;
 pub use sentinel_reply::SentinelReplyEntry;
 
 /// The content of all inputs.
@@ -30,6 +40,8 @@ pub struct InitInputs {
     pub cluster_creation: Option<ClusterCreation>,
     pub processes: Vec<ProcessConfig>,
     pub infos: Vec<InfoOutput>,
+    pub client_lists: Vec<ClientList>,
+    pub proxy: Option<ImportedProxy>,
     pub sentinel_replies: Vec<SentinelReplyEntry>,
     pub cluster_nodes: Vec<ClusterNodesEntry>,
     /// The replicas per shard with which a manifest creates its cluster.
@@ -43,12 +55,14 @@ impl InitInputs {
         texts.extend(containers::embedded_files(&manifests));
         let ServerPods {
             pods,
+            proxy,
             processes,
             cluster_creation,
         } = ServerPods::read(&manifests, &texts, notes);
         let created = cluster_creation.as_ref().map(|creation| creation.replicas);
         let mut inputs = InitInputs {
             pods,
+            proxy,
             processes,
             cluster_creation,
             cluster_replicas: created
@@ -57,28 +71,33 @@ impl InitInputs {
         };
         let mut files = Vec::new();
         for text in texts.iter().filter(|it| !it.is_used.get()) {
-            let file = if text.is_embedded {
-                inputs.read_embedded(text, notes)
+            let read = if text.is_embedded {
+                inputs.proxy = inputs
+                    .proxy
+                    .or_else(|| ImportedProxy::parse(&text.lines, notes));
+                Vec::from_iter(inputs.read_embedded(text, notes))
             } else {
                 inputs.add(text, notes)
             };
-            files.extend(file.map(|file| (text, file)));
+            files.extend(read.into_iter().map(|file| (text, file)));
         }
         for (text, file) in &mut files {
             expand_includes(text, file, &texts, notes);
         }
         let has_embedded_file = files.iter().any(|(text, _)| text.is_embedded);
         files.retain(|(text, _)| !text.is_used.get());
-        if inputs.processes.is_empty() && !has_embedded_file {
+        if inputs.processes.is_empty() && !has_embedded_file && inputs.infos.is_empty() {
             notes
                 .errors
                 .extend(manifests.iter().map(Manifest::explain_no_server));
         }
         let mut files = join_replies(files.into_iter().map(|(_, file)| file));
+        let replies = files.extract_if(.., |file| file.is_reply).collect();
         for is_sentinel in [false, true] {
             inputs.give_files_to_containers(is_sentinel, &mut files, notes);
         }
         inputs.processes.extend(files);
+        inputs.apply_observations(replies, notes);
 
         inputs
     }
@@ -125,8 +144,8 @@ impl InitInputs {
         Some(file)
     }
 
-    /// Adds the content of `text`, but returns the configuration of a process.
-    fn add(&mut self, text: &InputText, notes: &mut ImportNotes) -> Option<ProcessConfig> {
+    /// Adds the content of `text`, but returns the configurations of processes.
+    fn add(&mut self, text: &InputText, notes: &mut ImportNotes) -> Vec<ProcessConfig> {
         let place: &InputPlace = &text.lines[0].place;
         let reply = |directives: Vec<ConfigDirective>| {
             Some(ProcessConfig {
@@ -135,13 +154,32 @@ impl InitInputs {
             })
         };
         let content = detect::parse(&text.lines, notes);
-        let (format, process) = match notes.accept(content)? {
+        let Some(content) = notes.accept(content) else {
+            return Vec::new();
+        };
+        let (format, process) = match content {
             InitInputContent::ConfigFile(directives) => (
                 InitInputFormat::ValkeyConf,
                 Some(ProcessConfig::of_file(place, directives)),
             ),
-            InitInputContent::ConfigReply(directives) => {
-                (InitInputFormat::ConfigGet, reply(directives))
+            InitInputContent::Pairs(pairs) => {
+                let (instances, settings): (Vec<_>, Vec<_>) = concatenation::split_pairs(pairs)
+                    .into_iter()
+                    .partition(|part| reply::is_from_sentinel(part));
+                self.sentinel_replies.extend(
+                    instances
+                        .iter()
+                        .flat_map(|fields| SentinelReplyEntry::split(fields)),
+                );
+                notes.input(
+                    &place.file,
+                    if settings.is_empty() {
+                        InitInputFormat::SentinelReply
+                    } else {
+                        InitInputFormat::ConfigGet
+                    },
+                );
+                return settings.into_iter().filter_map(reply).collect();
             }
             InitInputContent::ParameterGroup(directives) => {
                 notes.warn(
@@ -152,10 +190,13 @@ impl InitInputs {
                 );
                 (InitInputFormat::Elasticache, reply(directives))
             }
-            InitInputContent::SentinelReply(pairs) => {
-                self.sentinel_replies
-                    .extend(SentinelReplyEntry::split(&pairs));
-                (InitInputFormat::SentinelReply, None)
+            InitInputContent::Clients(list) => {
+                self.client_lists.push(list);
+                (InitInputFormat::ClientList, None)
+            }
+            InitInputContent::Proxy(proxy) => {
+                self.proxy = Some(proxy);
+                (InitInputFormat::Haproxy, None)
             }
             InitInputContent::ClusterNodes(nodes) => {
                 if !self.cluster_nodes.is_empty() {
@@ -173,7 +214,7 @@ impl InitInputs {
             }
         };
         notes.input(&place.file, format);
-        process
+        Vec::from_iter(process)
     }
 
     /// Puts the `files` that no container names before the containers' own settings.
@@ -199,7 +240,9 @@ impl InitInputs {
                 continue;
             };
             if let Some(text) = facts.missing_file.clone().filter(|_| files.is_empty()) {
-                notes.unknown_in_script("start", text);
+                notes.about_settings([is_sentinel], |notes| {
+                    notes.unknown_in_script("start", text)
+                });
             }
             // The user has supplied the settings that an image hides.
             facts.is_uncertain &=
@@ -217,7 +260,6 @@ impl InitInputs {
                 };
                 notes.assume(format!("{name} has the settings of {}.", file.place.file));
                 process.directives.splice(..0, file.directives.clone());
-                process.is_reply |= file.is_reply;
             }
         }
     }
@@ -228,7 +270,7 @@ fn separate_manifests(
     given: Vec<InputText>,
     notes: &mut ImportNotes,
 ) -> (Vec<Manifest>, Vec<InputText>) {
-    let (mut manifests, mut texts) = (Vec::new(), Vec::new());
+    let (mut manifests, mut texts, mut refusals) = (Vec::new(), Vec::new(), Vec::new());
     for InputText { path, lines, .. } in given {
         let file = source::display_name(&path);
         let outputs = terminal::split_outputs(&lines);
@@ -242,7 +284,16 @@ fn separate_manifests(
             notes.errors.push(format!("{file} {problem}: {EXPECTED}"));
         }
         for lines in outputs {
-            if detect::resembles_yaml(&lines)
+            if is_error_reply(&lines[0].text) {
+                let error = truncate(
+                    lines[0]
+                        .text
+                        .trim_start_matches("(error) ")
+                        .trim_end_matches([' ', '.', ':']),
+                    300,
+                );
+                refusals.push(format!("{file} lacks a reply ({error})"));
+            } else if detect::resembles_yaml(&lines)
                 && let Ok(manifest) = Manifest::parse(&lines)
                 && let Some(format) = manifest.format()
             {
@@ -256,6 +307,15 @@ fn separate_manifests(
                     is_used: Cell::new(false),
                 });
             }
+        }
+    }
+    for refusal in refusals {
+        if manifests.is_empty() && texts.is_empty() {
+            notes.errors.push(format!("{refusal}: {EXPECTED}"));
+        } else {
+            notes.unknown(format!(
+                "{refusal}, so the drill has defaults, or the values of other inputs."
+            ));
         }
     }
     (manifests, texts)
@@ -313,6 +373,7 @@ fn join_replies(files: impl Iterator<Item = ProcessConfig>) -> Vec<ProcessConfig
                 if last.is_reply
                     && file.is_reply
                     && last.place.file == file.place.file
+                    && last.place.server == file.place.server
                     && !file
                         .directives
                         .iter()

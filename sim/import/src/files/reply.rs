@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::catalog::is_known;
 use crate::directive::{self, ConfigDirective, is_name};
 use crate::notes::ImportNotes;
-use crate::source::{InputLine, join_lines};
+use crate::source::{InputLine, InputPlace, join_lines};
 
 /// Returns the pairs of a reply to `CONFIG GET` or `SENTINEL`, without their nesting, or the users
 /// of `ACL LIST`. Returns `None` if the text is something else.
@@ -42,10 +42,23 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
         pair_items(&items, &mut errors)
     };
     let known = pairs.iter().filter(|it| is_known(&it.name)).count();
-    (is_from_sentinel(&pairs) || 2 * known >= pairs.len().max(1)).then(|| {
+    ((0..pairs.len())
+        .find(|index| pairs[*index].name == "name")
+        .is_some_and(|start| is_from_sentinel(&pairs[start..]))
+        || 2 * known >= pairs.len().max(1))
+    .then(|| {
         notes.errors.extend(errors);
         pairs
     })
+}
+
+/// Returns the pairs in the whole output of one command, unless it is malformed.
+pub fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
+    let mut notes = ImportNotes::default();
+    match super::terminal::trim(&InputPlace::default().with_lines(output)) {
+        Some(lines) => parse(&lines, &mut notes).filter(|_| notes.errors.is_empty()),
+        None => Some(Vec::new()),
+    }
 }
 
 /// Returns whether the pairs describe instances (`addReplySentinelValkeyInstance`, sentinel.c).

@@ -59,7 +59,10 @@ impl SentinelReplyEntry {
             "sentinel",
             &["monitor", name, ip, port, quorum],
         );
-        let settings = self.0.iter().filter(|it| is_sentinel_setting(&it.name));
+        let settings = self
+            .0
+            .iter()
+            .filter(|field| is_sentinel_setting(&field.name) || field.name.ends_with("-script"));
         let settings = settings
             .map(|it| ConfigDirective::new(&it.place, "sentinel", &[&it.name, name, &it.value()]));
         let directives = [monitor].into_iter().chain(settings).collect();

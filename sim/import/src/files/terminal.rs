@@ -1,6 +1,13 @@
 //! Removes the prompts, notices and indentation of text that was copied from a terminal.
 
+use std::rc::Rc;
+
+use itertools::Itertools;
+
+use super::concatenation::split_lines;
+use super::detect::resembles_yaml;
 use crate::catalog::is_known;
+use crate::deployment::settings::node_name;
 use crate::source::InputLine;
 
 /// The beginnings of lines that `valkey-cli`, `kubectl` and `helm` print besides their output.
@@ -29,7 +36,7 @@ const PROGRAMS: [&str; 9] = [
 pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
     let margin = margin_of(lines);
     let mut outputs = Vec::new();
-    let mut start = 0;
+    let (mut start, mut server) = (0, None);
     for (index, line) in lines.iter().enumerate() {
         // A pipe has each value of `CONFIG GET` on its own line, and a password can be anything.
         let is_value = (1..lines.len() - 1).contains(&index)
@@ -41,15 +48,40 @@ pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
         let program = line.text.trim().split_once(' ').map(|(first, _)| first);
         let is_command = index == 0 && program.is_some_and(|it| PROGRAMS.contains(&it));
         if is_outermost && (is_command || is_prompt(line.text.trim())) && !is_value {
-            outputs.push(&lines[start.min(index)..index]);
+            outputs.push((
+                std::mem::replace(&mut server, server_of(&line.text)),
+                &lines[start.min(index)..index],
+            ));
             let continued = lines[index..]
                 .iter()
                 .take_while(|it| it.text.ends_with('\\'));
             start = (index + 1 + continued.take(20).count()).min(lines.len());
         }
     }
-    outputs.push(&lines[start..]);
-    outputs.into_iter().filter_map(trim).collect()
+    outputs.push((server, &lines[start..]));
+    // Inside their containers, all servers have the same loopback address.
+    let are_distinct = !outputs.iter().flat_map(|(server, _)| server).all_equal();
+    let mut replies = Vec::new();
+    for (server, output) in outputs {
+        let Some(mut lines) = trim(output) else {
+            continue;
+        };
+        for line in lines.iter_mut().filter(|_| are_distinct) {
+            line.place.server.clone_from(&server);
+        }
+        if resembles_yaml(&lines) {
+            replies.push(lines);
+        } else {
+            replies.extend(split_lines(&lines).into_iter().filter_map(trim));
+        }
+    }
+    replies
+}
+
+/// Returns the name of the server in a prompt of `valkey-cli`.
+fn server_of(prompt: &str) -> Option<Rc<str>> {
+    let (host, port) = prompt.trim().split_once('>')?.0.rsplit_once(':')?;
+    node_name(host.trim_matches(['[', ']']), port).map(Rc::from)
 }
 
 fn indentation(line: &InputLine) -> usize {
@@ -65,7 +97,7 @@ fn margin_of(lines: &[InputLine]) -> usize {
         .unwrap_or(0)
 }
 
-fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
+pub fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
     let is_output = |line: &InputLine| {
         let text = line.text.trim();
         line.has_content() && text != "OK" && !NOTICES.iter().any(|it| text.starts_with(it))
@@ -88,6 +120,9 @@ fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
 
 fn is_prompt(text: &str) -> bool {
     const SIGNS: [char; 6] = ['$', '#', '%', '>', '❯', '➜'];
+    if text.starts_with("(error)") {
+        return false;
+    }
     // A virtual environment puts its name in front.
     let after_name = text.strip_prefix('(').and_then(|it| it.split_once(") "));
     let text = after_name.map_or(text, |(_, rest)| rest);

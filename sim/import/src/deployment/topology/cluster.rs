@@ -128,6 +128,7 @@ fn assign_files(
         let mismatch = |index: &usize| {
             let node = &free[*index];
             (
+                file.place.server.as_deref() != Some(&node.name),
                 node.name.rsplit(':').next() != Some(file.port()),
                 node.replica_of.is_some() != file.is_replica(),
             )
@@ -135,7 +136,7 @@ fn assign_files(
         let Some(index) = (0..free.len()).min_by_key(mismatch) else {
             break;
         };
-        if files.len() > 1 && file.container.is_none() {
+        if files.len() > 1 && file.container.is_none() && file.place.server.is_none() {
             notes.assume(format!(
                 "{} describes {}.",
                 file.place.file, free[index].name

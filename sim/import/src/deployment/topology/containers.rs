@@ -8,7 +8,7 @@ use crate::deployment::ImportedDeployment;
 use crate::deployment::network::{is_host_name, is_loopback};
 use crate::deployment::settings::{ImportedSettings, node_name};
 use crate::notes::ImportNotes;
-use crate::process::ContainerFacts;
+use crate::process::{ContainerFacts, SecondStart};
 use crate::template::{UNKNOWN_OUTPUT, find_placeholder, host_of, is_unknown};
 
 /// Returns the name of the server at `index`: that of its container, if that is valid and unique.
@@ -26,7 +26,7 @@ pub fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
 }
 
 /// Returns the index of the server that `host` names, and whether a Service lies in between.
-fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize, bool)> {
+pub fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize, bool)> {
     let label = host.split('.').next().unwrap_or(host);
     let is_meant =
         |name: &String| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(label);
@@ -215,20 +215,22 @@ pub fn nodes(
         .map(|index| container_name(&servers, index))
         .collect();
     let mut resolve = |address: (&str, &str)| resolve_address(deployment, &servers, address, notes);
-    let addresses = deployment
+    // A reply has the address of a running container, which no manifest shows.
+    let declared = deployment
         .service
         .sentinels
         .iter()
-        .flat_map(|it| &it.primary);
-    let targets = addresses
+        .filter(|sentinel| !sentinel.settings.is_observed)
+        .flat_map(|sentinel| &sentinel.primary);
+    let resolved = declared
         .filter_map(|(host, port)| resolve((host, port)))
         .unique()
-        .count();
-    let monitored = deployment
-        .service
-        .address
-        .as_ref()
-        .and_then(|(host, port)| resolve((host, port)));
+        .collect_vec();
+    let shown = || {
+        Some(find_by_name(&servers, &deployment.service.address.as_ref()?.0)?.0)
+            .filter(|index| !servers[*index].is_replica())
+    };
+    let (targets, monitored) = (resolved.len(), resolved.first().copied().or_else(shown));
     let mut parents: Vec<Option<usize>> = servers
         .iter()
         .map(|it| resolve(it.primary_address()?))
@@ -271,7 +273,7 @@ pub fn nodes(
             *parent = None;
         } else if servers[index].is_replica() || known.contains(&index) {
             *parent = parent.filter(|it| *it != index).or(Some(primary));
-        } else if servers[index].is_uncertain() {
+        } else if has_hidden_role(servers[index]) {
             *parent = Some(primary);
             notes.assume(format!(
                 "The servers whose settings are a guess replicate {}.",
@@ -304,6 +306,14 @@ pub fn nodes(
         resize(&mut nodes, replicas + 1);
     }
     nodes
+}
+
+/// Returns whether an image or a script that is not understood gives a server its role.
+fn has_hidden_role(server: &ImportedSettings) -> bool {
+    server
+        .container
+        .as_ref()
+        .is_some_and(|facts| facts.is_uncertain || facts.second_start == SecondStart::Unknown)
 }
 
 /// Returns the servers in `known-replica` lines, which Sentinel turns into replicas.

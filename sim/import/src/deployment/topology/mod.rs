@@ -4,11 +4,14 @@ mod cluster;
 mod containers;
 mod replicated;
 
+use rebound_sim::scenario::MAX_NODES;
+
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 pub use cluster::leaves_slots_uncovered;
+pub use containers::find_by_name;
 
 /// A node of the scenario.
 pub struct ImportedNode {
@@ -26,16 +29,54 @@ pub fn nodes(
     replicas: Option<usize>,
     notes: &mut ImportNotes,
 ) -> Result<Vec<ImportedNode>, String> {
+    let observed = deployment
+        .observed_replicas()
+        .filter(|_| replicas.is_none() && mode != DeploymentMode::Cluster);
+    if observed == Some(0) {
+        notes.warn(
+            "No replica is connected to the primary, so nothing can replace it. Add one, or check \
+             its replicaof and masterauth.",
+        );
+    }
     let mut nodes = if mode == DeploymentMode::Cluster {
         cluster::nodes(deployment, replicas, notes)?
     } else if deployment.containers.is_empty() {
         replicated::nodes(deployment, replicas, notes)
     } else {
-        containers::nodes(deployment, replicas, notes)
+        containers::nodes(
+            deployment,
+            replicas.or(observed.map(|count| count.min(MAX_NODES - 1))),
+            notes,
+        )
     };
     for node in &mut nodes {
-        let own = std::mem::replace(&mut node.settings, deployment.observed.clone());
-        node.settings.overlay(&own);
+        let role = node.replica_of.as_ref().map_or("master", |_| "slave");
+        let (own, others): (Vec<_>, Vec<_>) = deployment
+            .server_infos
+            .iter()
+            .zip(&deployment.observed)
+            .partition(|(info, _)| match info.server() {
+                Some(name) => name == node.name,
+                None => {
+                    !node.settings.is_observed && info.get("role").is_none_or(|shown| shown == role)
+                }
+            });
+        // The `INFO` of another server only fills the gaps.
+        let declared = std::mem::take(&mut node.settings);
+        for settings in others
+            .iter()
+            .filter(|(info, _)| info.server().is_none() || own.is_empty())
+            .map(|(_, settings)| *settings)
+            .chain([&declared])
+        {
+            node.settings.overlay(settings);
+        }
+        for (_, shown) in own {
+            node.settings.config.extend(shown.config.clone());
+            node.settings
+                .server_config
+                .extend(shown.server_config.clone());
+        }
     }
     Ok(nodes)
 }

@@ -7,6 +7,7 @@ use super::ImportedNode;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::{ImportedSettings, node_name};
 use crate::notes::ImportNotes;
+use crate::variation::Variation;
 
 /// Returns a primary, followed by its replicas.
 pub fn nodes(
@@ -68,10 +69,15 @@ pub fn nodes(
         });
     }
     for file in unmatched {
-        notes.assume(format!(
-            "{} is left out, because there are fewer replicas than files (--replicas).",
-            file.place.file
-        ));
+        notes.assume(match &file.place.server {
+            Some(name) => {
+                format!("{name} is left out, because it is not a connected replica of the primary.")
+            }
+            None => format!(
+                "{} is left out, because there are fewer replicas than files (--replicas).",
+                file.place.file
+            ),
+        });
     }
     nodes
 }
@@ -117,6 +123,14 @@ fn primary_name(deployment: &ImportedDeployment) -> String {
         .or_else(|| infos.find_map(|it| node_name(it.get("master_host")?, it.get("master_port")?)))
         .or_else(|| (deployment.replicas.iter()).find_map(ImportedSettings::primary_name))
         .or_else(|| deployment.primary.as_ref()?.own_name())
+        .or_else(|| {
+            deployment
+                .proxy
+                .as_ref()?
+                .servers
+                .first()
+                .and_then(|(host, port)| node_name(host, port))
+        })
         .unwrap_or_else(|| "valkey-0".to_owned())
 }
 
@@ -135,6 +149,18 @@ fn replica_names(
         listed.extend(infos.flat_map(|info| info.list("slave")).filter_map(name));
     }
     let files = &deployment.replicas;
+    let proxied = deployment
+        .proxy
+        .iter()
+        .flat_map(|proxy| &proxy.servers)
+        .filter_map(|(host, port)| node_name(host, port));
+    if listed.is_empty()
+        && files.is_empty()
+        && deployment.observed_replicas().is_none()
+        && proxied.clone().any(|name| name == primary)
+    {
+        listed.extend(proxied);
+    }
     let is_listed = !listed.is_empty();
     if !is_listed {
         listed.extend(files.iter().filter_map(ImportedSettings::own_name));
@@ -148,10 +174,14 @@ fn replica_names(
     };
     listed.into_iter().for_each(|name| add(&mut names, name));
     let shown = is_listed.then_some(names.len());
-    let known = wanted.or(shown).or(deployment.service.replica_count);
+    let known = wanted.or(shown).or(deployment.observed_replicas());
     let total = known.unwrap_or(files.len().max(2));
     if known.is_none() {
-        notes.assume(format!("The primary has {total} replicas (--replicas)."));
+        notes.assume_within(
+            "the number of replicas",
+            [Variation::Replicas(1)],
+            format!("The primary has {total} replicas (--replicas)."),
+        );
     }
     let kept = total.min(MAX_NODES - 1);
     if kept < total {

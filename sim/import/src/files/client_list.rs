@@ -1,0 +1,65 @@
+//! The applications' connections in the output of `CLIENT LIST`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::directive::is_name;
+use crate::source::{InputLine, is_listed};
+
+#[derive(Default)]
+pub struct ClientList {
+    /// The number of connections by library. The name is empty for a client that gives none.
+    pub libraries: BTreeMap<String, u32>,
+    pub has_sentinels: bool,
+}
+
+impl ClientList {
+    pub fn is_entry(line: &str) -> bool {
+        line.starts_with("id=") && line.contains(" addr=")
+    }
+
+    /// Parses the reply. Returns `None` if the text is something else.
+    pub fn parse(lines: &[InputLine]) -> Option<ClientList> {
+        let mut list = None::<ClientList>;
+        for line in lines.iter().filter(|line| ClientList::is_entry(&line.text)) {
+            let list = list.get_or_insert_default();
+            let field = |name| {
+                line.text
+                    .split_whitespace()
+                    .find_map(|word| word.strip_prefix(name))
+                    .unwrap_or_default()
+            };
+            if is_listed(field("name="), "sentinel-*-cmd sentinel-*-pubsub") {
+                list.has_sentinels = true;
+            } else if !field("flags=").contains(['S', 'M', 'O'])
+                && !is_listed(field("cmd="), "client client|list")
+            {
+                // Frameworks add their own name in parentheses.
+                let library = field("lib-name=")
+                    .split('(')
+                    .next()
+                    .filter(|name| is_name(name))
+                    .unwrap_or_default();
+                let count = list
+                    .libraries
+                    .entry(library.to_ascii_lowercase())
+                    .or_default();
+                *count = count.saturating_add(field("count=").parse().unwrap_or(1).max(1));
+            }
+        }
+        list
+    }
+}
+
+/// A list without addresses and names. The field `count` stands for that many equal lines.
+impl fmt::Display for ClientList {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("id=0 addr= cmd=client|list")?;
+        if self.has_sentinels {
+            f.write_str("\nid=0 addr= name=sentinel-0-cmd")?;
+        }
+        self.libraries.iter().try_for_each(|(library, count)| {
+            write!(f, "\nid=0 addr= lib-name={library} count={count}")
+        })
+    }
+}

@@ -1,0 +1,102 @@
+//! Separates replies that follow each other without a prompt, as after `cat info.txt config.txt`.
+
+use std::collections::BTreeSet;
+
+use super::cluster_nodes::is_node_id;
+use super::{ClientList, InfoOutput};
+use crate::catalog::is_known;
+use crate::directive::ConfigDirective;
+use crate::source::{InputLine, is_listed};
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum LineKind {
+    Info,
+    Client,
+    Node,
+    Error,
+    Other,
+}
+
+/// Returns whether `valkey-cli` has printed this line in place of a reply.
+pub fn is_error_reply(line: &str) -> bool {
+    line.starts_with("Could not connect to ")
+        || line.split_once(' ').is_some_and(|(code, _)| {
+            is_listed(
+                code,
+                "(error) ERR NOAUTH NOPERM WRONGPASS DENIED LOADING BUSY MASTERDOWN",
+            )
+        })
+}
+
+/// Splits `lines` where their syntax changes, and where a field of `INFO` repeats.
+pub fn split_lines(lines: &[InputLine]) -> Vec<&[InputLine]> {
+    let mut kinds = Vec::new();
+    let may_be_info = |line: &InputLine| !line.has_content() || InfoOutput::field(line).is_some();
+    for run in lines.chunk_by(|one, next| may_be_info(one) == may_be_info(next)) {
+        // A value of another reply, such as `db:6379`, can look like one field.
+        let is_info = may_be_info(&run[0])
+            && (run.len() > 3 && run.iter().filter_map(InfoOutput::field).count() > 1
+                || InfoOutput::parse(run).is_some());
+        for line in run {
+            let previous = kinds.last().copied().unwrap_or(LineKind::Other);
+            let is_value = lines[..kinds.len()]
+                .last()
+                .is_some_and(|name| is_known(name.text.trim()));
+            let first_word = line.text.split_once(' ').map_or("", |(word, _)| word);
+            kinds.push(match line.text.as_str() {
+                _ if is_value || !line.has_content() || first_word == "vars" => previous,
+                _ if is_info => LineKind::Info,
+                text if ClientList::is_entry(text) => LineKind::Client,
+                text if is_error_reply(text) => LineKind::Error,
+                _ if is_node_id(first_word) => LineKind::Node,
+                text if text == "name"
+                    || is_listed(text.trim(), "1)* 1#* {* [*")
+                    || is_known(text.split(' ').next().unwrap_or_default())
+                    || is_listed(first_word, "name sentinel") =>
+                {
+                    LineKind::Other
+                }
+                // A damaged line stays with its reply, whose parser reports it.
+                _ => previous,
+            });
+        }
+    }
+    let (mut parts, mut start, mut names) = (Vec::new(), 0, BTreeSet::new());
+    for (index, line) in lines.iter().enumerate() {
+        let name = match kinds[index] {
+            LineKind::Info => InfoOutput::field(line)
+                .map(|(name, _)| name)
+                .filter(|name| *name != "module"),
+            LineKind::Node => line.text.get(..40),
+            LineKind::Client | LineKind::Error | LineKind::Other => None,
+        };
+        if kinds[index] != kinds[start] || name.is_some_and(|name| names.contains(name)) {
+            parts.push(&lines[std::mem::replace(&mut start, index)..index]);
+            names.clear();
+        }
+        names.extend(name);
+    }
+    parts.push(&lines[start..]);
+    parts
+}
+
+/// Splits names and values into replies to `CONFIG GET`, and instances of a Sentinel's replies.
+pub fn split_pairs(pairs: Vec<ConfigDirective>) -> Vec<Vec<ConfigDirective>> {
+    let (mut parts, mut names) = (Vec::<Vec<ConfigDirective>>::new(), BTreeSet::new());
+    for pair in pairs {
+        let leaves_instance = names.contains("name")
+            && is_known(&pair.name)
+            && !is_listed(&pair.name, "port *-priority replica-announced");
+        if parts.is_empty()
+            || pair.name == "name"
+            || leaves_instance
+            || pair.name != "user" && names.contains(&pair.name)
+        {
+            parts.push(Vec::new());
+            names.clear();
+        }
+        names.insert(pair.name.clone());
+        parts.last_mut().expect("a part has begun").push(pair);
+    }
+    parts
+}

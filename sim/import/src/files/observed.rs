@@ -1,0 +1,196 @@
+//! Lets the settings that servers report outrank those that files declare.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::scenario::setting_name;
+
+use super::{InitInputs, SentinelReplyEntry};
+use crate::collect::redact::MASK;
+use crate::directive::ConfigDirective;
+use crate::notes::ImportNotes;
+use crate::process::{ProcessConfig, SecondStart};
+use crate::source::is_listed;
+
+/// A reply may be from another container, or from after a failover, so these stay as a manifest has them.
+const IDENTITY: &str = "port replicaof bind dir *-announce-*";
+/// A reply with all of these is that to `CONFIG GET *`, or as good.
+const ESSENTIAL: [&str; 4] = [
+    "appendonly",
+    "save",
+    "min-replicas-to-write",
+    "repl-timeout",
+];
+
+impl ProcessConfig {
+    fn value(&self, name: &str) -> Option<String> {
+        self.directives
+            .iter()
+            .rfind(|directive| directive.is(name))
+            .map(ConfigDirective::value)
+            .filter(|value| !value.is_empty())
+    }
+
+    fn is_replica(&self) -> bool {
+        self.value("replicaof").is_some()
+    }
+
+    /// Returns whether the prompt of `reply` has a name of this container.
+    fn gave(&self, reply: &ProcessConfig) -> bool {
+        let Some((facts, server)) = self.container.as_ref().zip(reply.place.server.as_deref())
+        else {
+            return false;
+        };
+        let aliases = facts.aliases.iter().filter(|_| !facts.is_pod);
+        aliases.chain([&facts.host]).any(|name| {
+            server
+                .strip_prefix(name)
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', ':']))
+        })
+    }
+}
+
+impl InitInputs {
+    /// Adds the `replies` to `CONFIG GET`, and drops the unknowns that replies have answered.
+    pub(super) fn apply_observations(
+        &mut self,
+        mut replies: Vec<ProcessConfig>,
+        notes: &mut ImportNotes,
+    ) {
+        self.restore_passwords(&mut replies);
+        let knows_servers = ESSENTIAL
+            .iter()
+            .all(|name| replies.iter().any(|reply| reply.sets(name)));
+        let knows_sentinels = self
+            .sentinel_replies
+            .iter()
+            .any(SentinelReplyEntry::is_primary);
+        let is_observed = |is_sentinel| {
+            if is_sentinel {
+                knows_sentinels
+            } else {
+                knows_servers
+            }
+        };
+        notes.unknowns.retain(|unknown| {
+            unknown.settings_of.is_empty() || !unknown.settings_of.iter().copied().all(is_observed)
+        });
+        for process in self
+            .processes
+            .iter_mut()
+            .filter(|process| is_observed(process.is_sentinel))
+        {
+            process
+                .directives
+                .retain(|directive| !directive.is("include"));
+            if let Some(facts) = process
+                .container
+                .as_mut()
+                .filter(|facts| facts.is_uncertain)
+            {
+                (facts.is_uncertain, facts.second_start) = (false, SecondStart::Unknown);
+            }
+        }
+        let containers = Vec::from_iter(
+            self.processes
+                .iter_mut()
+                .filter(|process| !process.is_sentinel && process.container.is_some()),
+        );
+        if !containers.is_empty() {
+            return override_containers(containers, &replies, notes);
+        }
+        // The first file of a node is its own, whereas the last of the shared files wins.
+        let of_nodes = replies.extract_if(.., |reply| {
+            reply.is_replica() || reply.value("cluster-enabled").as_deref() == Some("yes")
+        });
+        self.processes.splice(..0, of_nodes);
+        self.processes.extend(replies);
+    }
+
+    /// Replaces each masked password with a declared one of its setting, which other files must match.
+    fn restore_passwords(&self, replies: &mut [ProcessConfig]) {
+        let mut restored = BTreeMap::<String, String>::new();
+        for name in ["requirepass", "primaryauth"] {
+            for mask in replies
+                .iter()
+                .filter_map(|reply| reply.value(name))
+                .filter(|value| value.starts_with(MASK))
+            {
+                let mut declared = self
+                    .processes
+                    .iter()
+                    .filter(|process| !process.is_sentinel)
+                    .filter_map(|process| process.value(name));
+                if let Some(password) =
+                    declared.find(|password| restored.values().all(|used| used != password))
+                {
+                    restored.entry(mask).or_insert(password);
+                }
+            }
+        }
+        for directive in replies
+            .iter_mut()
+            .flat_map(|reply| &mut reply.directives)
+            .filter(|directive| directive.is("requirepass") || directive.is("primaryauth"))
+        {
+            if let Some(password) = restored.get(&directive.value()) {
+                directive.arguments = vec![password.clone()];
+            }
+        }
+    }
+}
+
+/// Gives each container the reply with its name, or else the next one with its role.
+fn override_containers(
+    containers: Vec<&mut ProcessConfig>,
+    replies: &[ProcessConfig],
+    notes: &mut ImportNotes,
+) {
+    let (of_nodes, shared): (Vec<_>, Vec<_>) =
+        replies.iter().partition(|reply| reply.sets("replicaof"));
+    let declares_roles = containers.iter().any(|process| process.is_replica());
+    let mut uses = vec![0; of_nodes.len()];
+    for (position, process) in containers.into_iter().enumerate() {
+        let is_replica = if declares_roles {
+            process.is_replica()
+        } else {
+            position > 0
+        };
+        let own = (0..of_nodes.len()).min_by_key(|&index| {
+            (
+                !process.gave(of_nodes[index]),
+                uses[index],
+                of_nodes[index].is_replica() != is_replica,
+            )
+        });
+        for reply in shared.iter().chain(
+            own.inspect(|index| uses[*index] += 1)
+                .map(|index| &of_nodes[index]),
+        ) {
+            // The reply of a server in another role only fills the gaps.
+            let is_of_other = reply.sets("replicaof")
+                && declares_roles
+                && reply.is_replica() != is_replica
+                && !process.gave(reply);
+            let declared = Vec::from_iter(
+                process
+                    .directives
+                    .iter()
+                    .map(|directive| setting_name(&directive.name)),
+            );
+            for observed in &reply.directives {
+                let name = setting_name(&observed.name);
+                if !(is_listed(&name, IDENTITY) || is_of_other && declared.contains(&name)) {
+                    process
+                        .directives
+                        .retain(|directive| name == "user" || !directive.is(&name));
+                    process.directives.push(observed.clone());
+                }
+            }
+            process.is_reply = true;
+            notes.assume(format!(
+                "The containers keep the settings of {} when they restart.",
+                reply.place.file
+            ));
+        }
+    }
+}
