@@ -1,7 +1,7 @@
 //! The readers behind `rebound init`, which turn a deployment's files into a failover scenario.
 //! This crate is internal to Rebound, and has no stable API.
 //!
-//! There are three stages:
+//! `collect` can ask a running deployment for further inputs. Then there are three stages:
 //!
 //! 1. `files` recognises and parses each input, and follows containers to their processes.
 //! 2. `deployment` merges those into servers, Sentinels and a topology.
@@ -11,6 +11,8 @@
 //! be harmless or it is masked, and an error about a line never quotes the line.
 
 mod catalog;
+#[doc(hidden)]
+pub mod collect;
 #[doc(hidden)]
 pub mod deployment;
 mod directive;
@@ -31,3 +33,5 @@ pub mod scripts;
 #[doc(hidden)]
 pub mod source;
 mod template;
+#[doc(hidden)]
+pub mod variation;

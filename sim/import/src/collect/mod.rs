@@ -1,0 +1,411 @@
+//! `init --cli`: asks a running deployment for its state.
+//!
+//! The result has the form of a pasted session, so saved and pasted replies take the same path.
+
+#![expect(
+    clippy::disallowed_types,
+    reason = "real servers time out in real time"
+)]
+
+mod cli;
+pub(crate) mod redact;
+
+use std::collections::{BTreeSet, VecDeque};
+use std::fmt;
+use std::time::{Duration, Instant};
+
+use rebound_host::cluster_nodes::ClusterNodesLine;
+use rebound_host::info::member;
+use rebound_sim::scenario::MAX_NODES;
+
+use crate::directive::ConfigDirective;
+use crate::files::{ClientList, InfoOutput, SentinelReplyEntry, parse_pairs};
+use crate::source::InputPlace;
+pub use cli::{CliCommand, is_url};
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// After this many timeouts in a row, the remaining addresses are probably behind the same firewall.
+const MAX_TIMEOUTS: usize = 3;
+/// Each Sentinel announces itself every 2 s (`SENTINEL_PUBLISH_PERIOD`, 8.0.1, sentinel.c).
+const HELLO_PERIOD: Duration = Duration::from_millis(2_500);
+
+/// The reason why there is no reply.
+#[derive(Debug, strum::Display)]
+pub enum CollectError {
+    #[strum(to_string = "a URL needs valkey-cli or redis-cli in PATH")]
+    NoCli,
+    #[strum(
+        to_string = "expected a program and its arguments, with balanced quotes and no variable in front"
+    )]
+    Malformed,
+    #[strum(to_string = "cannot run {0}: {1}")]
+    Start(String, std::io::ErrorKind),
+    #[strum(to_string = "no reply within {0} s")]
+    Timeout(u64),
+    #[strum(to_string = "{0}")]
+    Refused(String),
+    #[strum(to_string = "the command's output is not the reply of a server")]
+    Unrecognized,
+    #[strum(
+        to_string = "a reply has a name or an address with special characters, which is not passed on"
+    )]
+    UnsafeWord,
+    #[strum(to_string = "the command ignores -h and -p, or the address leads to another server")]
+    WrongServer,
+    #[strum(to_string = "not asked, because there were too many timeouts or too many servers")]
+    GaveUp,
+    #[strum(to_string = "Sentinels are connected, but none announced its address")]
+    SilentSentinels,
+}
+
+impl std::error::Error for CollectError {}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct InstanceAddress {
+    host: String,
+    port: String,
+}
+
+impl InstanceAddress {
+    fn new(host: &str, port: &str) -> Option<InstanceAddress> {
+        (is_plain_word(host) && port.parse::<u16>().is_ok()).then(|| InstanceAddress {
+            host: host.to_owned(),
+            port: port.to_owned(),
+        })
+    }
+}
+
+impl fmt::Display for InstanceAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.host, self.port)
+    }
+}
+
+/// Returns whether a word of a reply is safe as an argument, even if the user's command has a shell.
+fn is_plain_word(word: &str) -> bool {
+    (1..256).contains(&word.len())
+        && !word.starts_with('-')
+        && word
+            .chars()
+            .all(|char| char.is_alphanumeric() || "-_.:/@%+=".contains(char))
+}
+
+/// A server or Sentinel, and its replies.
+struct AskedInstance<'c> {
+    cli: &'c CliCommand,
+    /// `None` for the command's own server.
+    target: Option<InstanceAddress>,
+    /// The address by which the others know it.
+    name: Option<InstanceAddress>,
+    run_id: Option<String>,
+    /// The addresses in its replies.
+    neighbours: Vec<InstanceAddress>,
+    /// Each request with its redacted reply.
+    replies: Vec<(String, String)>,
+}
+
+impl<'c> AskedInstance<'c> {
+    fn new(cli: &'c CliCommand, target: Option<InstanceAddress>) -> Self {
+        AskedInstance {
+            cli,
+            name: target.clone(),
+            target,
+            run_id: None,
+            neighbours: Vec::new(),
+            replies: Vec::new(),
+        }
+    }
+
+    /// Sends a request. `read` returns the text to keep, and the result.
+    fn ask<T>(
+        &mut self,
+        request: &[&str],
+        read: impl FnOnce(&str) -> Option<(String, T)>,
+    ) -> Result<T, CollectError> {
+        let reply = self.cli.ask(self.target.as_ref(), request, TIMEOUT);
+        let (kept, result) = reply
+            .and_then(|text| read(&text).ok_or(CollectError::Unrecognized))
+            .inspect_err(|error| self.fail(&request.join(" "), error))?;
+        self.replies.push((request.join(" "), kept));
+        Ok(result)
+    }
+
+    fn fail(&mut self, request: &str, error: &CollectError) {
+        let name = self
+            .target
+            .as_ref()
+            .map_or(String::new(), |address| format!(" at {address}"));
+        self.replies.push((
+            request.to_owned(),
+            format!("(error) {request}{name}: {error}"),
+        ));
+    }
+
+    fn info(&mut self) -> Result<InfoOutput, CollectError> {
+        let info = self.ask(&["INFO"], |text| {
+            Some((
+                redact::info(text),
+                InfoOutput::parse(&InputPlace::default().with_lines(text))?,
+            ))
+        })?;
+        self.run_id = info.get("run_id").map(str::to_owned);
+        Ok(info)
+    }
+
+    fn sentinel(&mut self, words: &[&str]) -> Vec<SentinelReplyEntry> {
+        let read = |text: &str| {
+            let pairs: Vec<ConfigDirective> = parse_pairs(text)?;
+            Some((
+                redact::pairs(&pairs),
+                SentinelReplyEntry::split(&pairs).collect(),
+            ))
+        };
+        self.ask(&[&["SENTINEL"], words].concat(), read)
+            .unwrap_or_default()
+    }
+
+    fn learn(&mut self, request: &str, host: &str, port: &str) {
+        match InstanceAddress::new(host, port) {
+            Some(address) => self.neighbours.push(address),
+            None => self.fail(request, &CollectError::UnsafeWord),
+        }
+    }
+}
+
+/// A breadth-first search of a deployment.
+#[derive(Default)]
+struct Collector<'c> {
+    instances: Vec<AskedInstance<'c>>,
+    queue: VecDeque<InstanceAddress>,
+    seen: BTreeSet<InstanceAddress>,
+    passwords: Vec<String>,
+    /// The name of the monitored primary.
+    service: Option<String>,
+    /// Whether a Sentinel or a cluster node has listed the members.
+    has_topology: bool,
+    has_subscribed: bool,
+    timeouts: usize,
+}
+
+/// Returns the replies of the commands' servers and of all that they know, without secrets.
+/// `announce` is told of each server before it is asked.
+///
+/// # Errors
+/// If the own server of a command does not answer `INFO`.
+pub fn collect(
+    commands: &[CliCommand],
+    service: Option<&str>,
+    announce: &dyn Fn(&str),
+) -> Result<String, CollectError> {
+    let mut collector = Collector {
+        service: service.map(str::to_owned),
+        ..Collector::default()
+    };
+    for cli in commands {
+        announce("the server of your command");
+        let mut instance = AskedInstance::new(cli, None);
+        let info = instance.info()?;
+        collector.add(instance, &info);
+    }
+    while let Some(address) = collector.queue.pop_front() {
+        collector.visit(&address, commands, announce);
+    }
+    let mut text = String::new();
+    for instance in &collector.instances {
+        let prompt = instance
+            .name
+            .as_ref()
+            .map_or("server".to_owned(), InstanceAddress::to_string);
+        text.extend(
+            instance
+                .replies
+                .iter()
+                .map(|(request, reply)| format!("{prompt}> {request}\n{reply}\n")),
+        );
+    }
+    Ok(text)
+}
+
+impl<'c> Collector<'c> {
+    /// Tries the commands in turn, because Sentinels often have a password of their own.
+    fn visit(
+        &mut self,
+        address: &InstanceAddress,
+        commands: &'c [CliCommand],
+        announce: &dyn Fn(&str),
+    ) {
+        let mut failed = None;
+        for cli in commands {
+            let mut instance = AskedInstance::new(cli, Some(address.clone()));
+            if self.timeouts >= MAX_TIMEOUTS * commands.len() || self.instances.len() > MAX_NODES {
+                instance.fail("INFO", &CollectError::GaveUp);
+            } else {
+                announce(&address.to_string());
+                match instance.info() {
+                    Ok(info) => return self.add(instance, &info),
+                    Err(error) => {
+                        self.timeouts += usize::from(matches!(error, CollectError::Timeout(_)))
+                    }
+                }
+            }
+            failed.get_or_insert(instance);
+        }
+        self.instances.extend(failed);
+    }
+
+    fn add(&mut self, mut instance: AskedInstance<'c>, info: &InfoOutput) {
+        self.timeouts = 0;
+        match self
+            .instances
+            .iter_mut()
+            .find(|known| known.run_id.is_some() && known.run_id == instance.run_id)
+        {
+            Some(known)
+                if instance
+                    .target
+                    .as_ref()
+                    .is_some_and(|address| known.neighbours.contains(address)) =>
+            {
+                instance.replies.clear();
+                instance.fail("INFO", &CollectError::WrongServer);
+            }
+            Some(known) => return known.name = known.name.take().or(instance.name),
+            None if info.is_sentinel() => self.read_sentinel(&mut instance),
+            None => self.read_server(&mut instance, info),
+        }
+        self.queue.extend(
+            instance
+                .neighbours
+                .iter()
+                .filter(|address| self.seen.insert((*address).clone()))
+                .cloned(),
+        );
+        self.instances.push(instance);
+    }
+
+    fn read_server(&mut self, instance: &mut AskedInstance<'_>, info: &InfoOutput) {
+        // A failure is among the replies, where it becomes an unknown.
+        let _ = instance.ask(&["CONFIG", "GET", "*"], |text| {
+            Some((
+                redact::settings(
+                    parse_pairs(text).filter(|pairs| !pairs.is_empty())?,
+                    &mut self.passwords,
+                ),
+                (),
+            ))
+        });
+        let began = Instant::now();
+        let clients = instance.ask(&["CLIENT", "LIST"], |text| {
+            ClientList::parse(&InputPlace::default().with_lines(text))
+                .map(|list| (list.to_string(), list))
+        });
+        if info.is_cluster() {
+            return self.read_cluster(instance);
+        }
+        let replicas = info
+            .list("slave")
+            .filter_map(|entry| member(entry, "ip").zip(member(entry, "port")));
+        for (host, port) in info
+            .get("master_host")
+            .zip(info.get("master_port"))
+            .into_iter()
+            .chain(replicas)
+        {
+            instance.learn("INFO", host, port);
+        }
+        let has_sentinels = clients.ok().map(|list| list.has_sentinels);
+        if has_sentinels != Some(false)
+            && !self.has_topology
+            && !std::mem::replace(&mut self.has_subscribed, true)
+        {
+            // The command itself may take seconds to start.
+            match self.find_sentinels(instance, HELLO_PERIOD + 2 * began.elapsed()) {
+                Ok(0) if has_sentinels.is_some() => {
+                    instance.fail("SUBSCRIBE", &CollectError::SilentSentinels)
+                }
+                Ok(_) => {}
+                Err(error) => instance.fail("SUBSCRIBE", &error),
+            }
+        }
+    }
+
+    /// Listens for the Sentinels' announcements, which alone have their ports, and counts them.
+    fn find_sentinels(
+        &mut self,
+        instance: &mut AskedInstance<'_>,
+        time: Duration,
+    ) -> Result<usize, CollectError> {
+        let messages = instance.cli.ask(
+            instance.target.as_ref(),
+            &["SUBSCRIBE", "__sentinel__:hello"],
+            time,
+        )?;
+        let mut count = 0;
+        for text in BTreeSet::from_iter(messages.split(['"', '\n'])) {
+            if let [host, port, _, _, service, _, _, _] = Vec::from_iter(text.split(','))[..] {
+                self.service.get_or_insert(service.to_owned());
+                instance.learn("SUBSCRIBE", host, port);
+                count += 1;
+            }
+        }
+        Ok(count)
+    }
+
+    fn read_cluster(&mut self, instance: &mut AskedInstance<'_>) {
+        if self.has_topology {
+            return;
+        }
+        let Ok(table) = instance.ask(&["CLUSTER", "NODES"], |text| {
+            Some((text.trim().to_owned(), text.to_owned()))
+        }) else {
+            return;
+        };
+        self.has_topology = true;
+        for line in table
+            .lines()
+            .filter_map(|line| ClusterNodesLine::parse(line.trim()))
+        {
+            let Some((host, port)) = line.address() else {
+                continue;
+            };
+            if line.flags().any(|flag| flag == "myself") {
+                instance.name = InstanceAddress::new(host, &port.to_string());
+            } else if !line
+                .flags()
+                .any(|flag| matches!(flag, "noaddr" | "handshake"))
+            {
+                instance.learn("CLUSTER NODES", host, &port.to_string());
+            }
+        }
+    }
+
+    fn read_sentinel(&mut self, instance: &mut AskedInstance<'_>) {
+        let mut entries = match &self.service {
+            Some(name) if is_plain_word(name) => instance.sentinel(&["MASTER", name]),
+            Some(_) | None => instance.sentinel(&["MASTERS"]),
+        };
+        entries.retain(|entry| {
+            self.service.get_or_insert(entry.get("name").to_owned()) == entry.get("name")
+        });
+        let Some(name) = self
+            .service
+            .as_ref()
+            .filter(|_| !entries.is_empty() && !self.has_topology)
+        else {
+            return;
+        };
+        self.has_topology = true;
+        if is_plain_word(name) {
+            entries.extend(
+                ["REPLICAS", "SENTINELS"]
+                    .into_iter()
+                    .flat_map(|list| instance.sentinel(&[list, name])),
+            );
+        } else {
+            instance.fail("SENTINEL", &CollectError::UnsafeWord);
+        }
+        for entry in entries {
+            instance.learn("SENTINEL", entry.get("ip"), entry.get("port"));
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! Reduces replies to the parts that a drill needs, so that a saved state holds no secret.
+
+use itertools::Itertools;
+use rebound_sim::scenario::{is_access_setting, quote_config_word, setting_name};
+
+use crate::catalog::{self, TOPOLOGY};
+use crate::directive::ConfigDirective;
+use crate::report::SettingTreatment;
+use crate::source::is_listed;
+
+const INFO_FIELDS: &str = "*_version *_mode tcp_port configured_hz connected_clients maxclients used_memory \
+    maxmemory maxmemory_policy aof_enabled instantaneous_ops_per_sec role connected_slaves slave* master* \
+    repl_backlog_size cluster_enabled sentinel_masters";
+/// The settings that no run uses, but that decide whether processes can connect.
+const NETWORK_SETTINGS: &str = "bind protected-mode cluster-announce-ip";
+/// The beginning of a password's replacement.
+pub const MASK: &str = "password-";
+
+pub fn info(reply: &str) -> String {
+    reply
+        .lines()
+        .map(str::trim)
+        .filter(|line| {
+            line.split_once(':')
+                .is_some_and(|(name, _)| is_listed(name, INFO_FIELDS))
+        })
+        .join("\n")
+}
+
+/// Returns names and values as `valkey-cli` prints a map.
+pub fn pairs(pairs: &[ConfigDirective]) -> String {
+    (1..)
+        .zip(pairs)
+        .map(|(index, pair)| {
+            format!(
+                "{index}# {} => {}",
+                pair.name,
+                quote_config_word(&pair.value())
+            )
+        })
+        .join("\n")
+}
+
+/// Returns the settings that matter. Equal `passwords` get equal replacements on all servers.
+pub fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>) -> String {
+    settings.retain_mut(|setting| {
+        let (name, value) = (setting_name(&setting.name), setting.value());
+        if is_listed(&name, "requirepass primaryauth") && !value.is_empty() {
+            let index = passwords
+                .iter()
+                .position(|known| *known == value)
+                .unwrap_or(passwords.len());
+            passwords.resize(passwords.len().max(index + 1), value);
+            setting.arguments = vec![format!("{MASK}{}", index + 1)];
+        }
+        if catalog::is_modelled(&name)
+            || is_access_setting(&name)
+            || TOPOLOGY.contains(&&*name)
+            || is_listed(&name, NETWORK_SETTINGS)
+        {
+            return true;
+        }
+        let (treatment, _) = catalog::classify(&name, &setting.value());
+        if treatment == SettingTreatment::Unknown {
+            // The setting of a module can be a password too.
+            setting.arguments = vec!["hidden".to_owned()];
+        }
+        treatment != SettingTreatment::Irrelevant
+    });
+    // A server lists its settings in the order of a hash table.
+    settings.sort_by(|one, other| one.name.cmp(&other.name));
+    pairs(&settings)
+}
