@@ -1,5 +1,10 @@
 //! The clients of the scenario that `init` writes: their library, number and request rate.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use rebound_engine::Duration;
 use rebound_sim::client::{PRESETS, preset};
 use rebound_sim::scenario::{hint, quoted};
 use serde_json::{Value, json};
@@ -7,6 +12,8 @@ use serde_json::{Value, json};
 use crate::deployment::ImportedDeployment;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions, MAX_CLIENTS};
+use crate::source::matches_glob;
+use crate::variation::Variation;
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
 const DEFAULT_CLIENTS: u32 = 50;
@@ -15,28 +22,186 @@ const DEFAULT_CLIENTS: u32 = 50;
 /// and a comparison of many variants under a minute.
 const MAX_COMMANDS: u64 = 250_000;
 
-/// Returns the group of clients, without its pace.
-pub fn group(
+/// The think time of the clients that measure outages, and so the resolution of those.
+pub const PROBE_THINK: Duration = Duration::millis(50);
+/// Sentinels, replicas and exporters alone cause a few commands per second.
+const IDLE_RATE: u64 = 20;
+/// The names that libraries report, where those of their presets differ.
+const REPORTED_NAMES: [(&str, &str); 4] = [
+    ("glide*", "valkey-glide"),
+    ("glide*", "glide"),
+    ("se.redis", "stackexchange-redis"),
+    ("valkey", "valkey-go"),
+];
+
+/// Returns a group of clients for each library, the largest first, without their pace.
+pub fn groups(
     deployment: &ImportedDeployment,
     mode: DeploymentMode,
     options: &ImportOptions,
     notes: &mut ImportNotes,
-) -> Result<Value, String> {
-    let library = options.client.as_deref().unwrap_or_else(|| {
-        notes.assume(format!("The clients use {DEFAULT_LIBRARY} (--client)."));
-        DEFAULT_LIBRARY
-    });
-    let count = options.clients.unwrap_or_else(|| {
-        let infos = deployment.server_infos.iter();
-        let connected = infos.filter_map(|it| it.number("connected_clients")).max();
+) -> Result<Vec<Value>, String> {
+    let mut counts = BTreeMap::<&str, u32>::new();
+    for (reported, count) in connections(deployment, options, notes) {
+        let renamed = REPORTED_NAMES
+            .iter()
+            .filter(|(pattern, _)| matches_glob(reported, pattern))
+            .map(|(_, name)| *name);
+        let policy = match (
+            &options.client,
+            renamed
+                .chain([reported])
+                .find_map(|name| preset_for(name, mode).ok()),
+        ) {
+            (Some(library), _) => preset_for(library, mode)?,
+            (None, Some(observed)) => observed,
+            (None, None) => {
+                // A library that follows redirects would bypass a proxy.
+                let library = if deployment.proxy.is_some() {
+                    "go-redis"
+                } else {
+                    DEFAULT_LIBRARY
+                };
+                let text = if reported.is_empty() {
+                    format!("The clients use {library} (--client).")
+                } else {
+                    format!("{reported} has no preset, and behaves like {library} (--client).")
+                };
+                notes.assume_within(
+                    "the client library",
+                    ["jedis", "ioredis"].map(Variation::Library),
+                    text,
+                );
+                preset_for(library, mode)?
+            }
+        };
+        *counts.entry(policy).or_default() += count;
+    }
+    let total: u64 = counts.values().copied().map(u64::from).sum();
+    // Each library also gets two probes.
+    let mut left = options
+        .clients
+        .map_or(total, u64::from)
+        .min(u64::from(MAX_CLIENTS) - 2 * counts.len() as u64);
+    let (wanted, mut groups) = (left, Vec::new());
+    for (policy, count) in counts
+        .into_iter()
+        .sorted_by_key(|(_, count)| Reverse(*count))
+    {
+        let count = (u64::from(count) * wanted).div_ceil(total).min(left);
+        let name = if groups.is_empty() {
+            "app".to_owned()
+        } else {
+            format!("app-{}", groups.len() + 1)
+        };
+        groups.extend((count > 0).then(|| json!({"name": name, "count": count, "policy": policy})));
+        left -= count;
+    }
+    Ok(groups)
+}
+
+/// Returns the number of clients by the library that they report.
+fn connections<'d>(
+    deployment: &'d ImportedDeployment,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) -> BTreeMap<&'d str, u32> {
+    let mut counts = BTreeMap::<&str, u32>::new();
+    // A client connects to many nodes, so the lists do not add up.
+    for (library, count) in deployment
+        .client_lists
+        .iter()
+        .flat_map(|list| &list.libraries)
+    {
+        let most = counts.entry(library).or_default();
+        *most = (*most).max(*count).min(MAX_CLIENTS);
+    }
+    if counts.is_empty() {
+        let connected = deployment
+            .server_infos
+            .iter()
+            .filter_map(|info| info.number("connected_clients"))
+            .max();
         // One connection is that of the `INFO` command itself.
-        let connected = connected.filter(|connected| *connected > 1);
-        let count = connected.map_or(DEFAULT_CLIENTS, |it| it.min(MAX_CLIENTS.into()) as u32);
+        let connected =
+            connected.filter(|connected| *connected > 1 && deployment.client_lists.is_empty());
+        let count = connected.map_or(DEFAULT_CLIENTS, |count| {
+            count.min(MAX_CLIENTS.into()) as u32
+        });
         let origin = connected.map_or("", |_| ", as INFO reports");
-        notes.assume(format!("There are {count} clients{origin} (--clients)."));
-        count
-    });
-    Ok(json!({"name": "app", "count": count, "policy": preset_for(library, mode)?}))
+        if options.clients.is_none() {
+            notes.assume(format!("There are {count} clients{origin} (--clients)."));
+        }
+        counts.insert("", count);
+    }
+    counts
+}
+
+/// Gives the groups the observed rate, as far as a run of `seconds` stays short.
+pub fn add_pace(
+    groups: &mut [Value],
+    deployment: &ImportedDeployment,
+    seconds: u64,
+    notes: &mut ImportNotes,
+) {
+    let clients: u64 = groups
+        .iter()
+        .filter_map(|group| group["count"].as_u64())
+        .sum();
+    // A replica also counts the commands of its primary.
+    let primaries = deployment
+        .server_infos
+        .iter()
+        .filter(|info| info.get("role") != Some("slave"));
+    let rate = primaries
+        .filter_map(|info| info.number("instantaneous_ops_per_sec"))
+        .filter(|rate| *rate > IDLE_RATE)
+        .reduce(u64::saturating_add);
+    let (think, text) = if let Some(rate) = rate {
+        let kept = rate.min(MAX_COMMANDS / seconds);
+        let text = if kept < rate {
+            format!(
+                "The clients send {kept} of the {rate} commands per second that INFO reports, which \
+                 keeps a run short. Your counts of errors and lost writes are that much higher"
+            )
+        } else {
+            format!("Half of the {rate} commands per second that INFO reports are writes")
+        };
+        (
+            format!(
+                "{}us",
+                (clients * 1_000_000 / kept).min(seconds * 1_000_000)
+            ),
+            text,
+        )
+    } else {
+        let think = format!("{}ms", think_millis(clients, seconds));
+        let text = format!(
+            "Each client waits about {think} between commands, which keeps a run short. Counts of \
+             errors and lost writes grow with your real rate"
+        );
+        (think, text)
+    };
+    for group in groups
+        .iter_mut()
+        .filter(|group| group["workload"]["pace"].is_null())
+    {
+        group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": think}});
+        notes.assume(format!("{text} (--set pace.closed.think=DURATION)."));
+    }
+}
+
+/// Returns a writer and a reader with the library of `group`. A client that hangs in a read sends no
+/// write, so only these two show each outage.
+pub fn probes(group: &Value) -> [Value; 2] {
+    [("writer", "set"), ("reader", "get")].map(|(role, command)| {
+        let mut probe = group.clone();
+        probe["name"] = format!("{}-{role}", group["name"].as_str().unwrap_or_default()).into();
+        probe["count"] = 1.into();
+        probe["workload"] =
+            json!({"mix": {command: 1}, "pace": {"closed": {"workers": 1, "think": PROBE_THINK}}});
+        probe
+    })
 }
 
 /// Returns the name of the preset that `library` has in `mode`.
@@ -66,7 +231,7 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static str, Strin
 
 /// Returns the shortest round think time, in milliseconds, with which `clients` issue at most
 /// [`MAX_COMMANDS`] in `seconds`.
-pub fn think_millis(clients: u64, seconds: u64) -> u64 {
+fn think_millis(clients: u64, seconds: u64) -> u64 {
     let least = clients * seconds * 1_000 / MAX_COMMANDS;
     let mut round = (1..9).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
     round.find(|millis| *millis >= least).unwrap_or(least)

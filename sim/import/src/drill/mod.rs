@@ -4,12 +4,14 @@
 //! then follow from that plan, with all defaults and overrides applied.
 
 mod clients;
+mod rollout;
 mod servers;
 mod steps;
 mod versions;
 mod warnings;
 
 use itertools::Itertools;
+use rebound_sim::client::preset;
 use rebound_sim::scenario::{Plan, escape, mask_passwords, parse, truncate};
 use serde_json::{Value, json};
 
@@ -17,6 +19,8 @@ use crate::deployment::ImportedDeployment;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
 use crate::process::ContainerFacts;
+use crate::variation::Variation;
+pub use clients::PROBE_THINK;
 use servers::DrillServers;
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -27,10 +31,14 @@ const DISK_RATE: u64 = 100_000;
 const POD_START: &str = "10s";
 /// The longest run that a scenario allows, in seconds.
 const LONGEST_RUN: u64 = 3_600;
+/// The name of a proxy in the scenario.
+const PROXY: &str = "load-balancer";
 
 /// A drill for a deployment.
 pub struct ImportedDrill {
     pub plan: Plan,
+    /// The second at which the drill repairs its own fault, if no restart policy gives that time.
+    pub repairs_at: Option<u64>,
     /// The container of each server and Sentinel that has one, with its name in the scenario.
     pub containers: Vec<(String, ContainerFacts)>,
 }
@@ -52,6 +60,25 @@ pub fn build(
     );
     servers.check_restarts(drill, options, notes);
     servers.assign_machines(&mut document, notes);
+    if matches!(drill, FailoverDrill::HostLoss | FailoverDrill::ZoneLoss) {
+        servers.assign_hosts(&mut document, notes);
+    }
+    // The clients of a cluster, and those that ask Sentinel, connect to the nodes themselves.
+    let asks_sentinel = options
+        .client
+        .as_deref()
+        .and_then(preset)
+        .is_some_and(|preset| DeploymentMode::of_preset(preset) == DeploymentMode::Sentinel);
+    let proxy = deployment
+        .proxy
+        .as_ref()
+        .filter(|_| mode != DeploymentMode::Cluster && !asks_sentinel);
+    if let Some(proxy) = proxy {
+        document["names"] = json!([servers.proxy_json(proxy, notes)]);
+    } else if deployment.proxy.is_some() {
+        notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
+    }
+
     let containers = servers.containers();
     let uncertain = Vec::from_iter(containers.iter().filter(|(_, facts)| facts.is_uncertain));
     let is_uncertain = !uncertain.is_empty();
@@ -74,18 +101,29 @@ pub fn build(
         containers: containers.clone(),
         sidecar_sentinels: servers.sidecar_sentinels(),
         sentinels_down: deployment.service.sentinels_down,
+        has_one_host: servers.has_one_host(),
+        pace: options.pace,
     };
     let name = options.name.as_deref().map_or(drill.to_string(), escape);
     document["name"] = json!(truncate(&name, 90));
     document["source"] = format!("rebound init --drill {drill}").into();
     add_machine_times(&mut document, deployment, drill, options, notes);
-    let mut group = clients::group(deployment, mode, options, notes)?;
-    if mode == DeploymentMode::Cluster {
-        let nodes = document["nodes"].as_array().into_iter().flatten();
-        let primaries = nodes.filter(|node| node["replica_of"].is_null());
-        group["start"] = primaries.map(|node| node["name"].clone()).collect();
+    let mut groups = clients::groups(
+        deployment,
+        proxy.map_or(mode, |_| DeploymentMode::Standalone),
+        options,
+        notes,
+    )?;
+    for group in &mut groups {
+        if mode == DeploymentMode::Cluster {
+            let nodes = document["nodes"].as_array().into_iter().flatten();
+            let primaries = nodes.filter(|node| node["replica_of"].is_null());
+            group["start"] = primaries.map(|node| node["name"].clone()).collect();
+        } else if proxy.is_some() {
+            group["start"] = PROXY.into();
+        }
     }
-    document["clients"] = json!([group]);
+    document["clients"] = groups.into();
     let plan = load(&document)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
@@ -97,9 +135,14 @@ pub fn build(
             .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
     }
     let timeline = steps::timeline(drill, &plan, &parameters)?;
-    add_drill(&mut document, &plan, timeline, notes);
+    let repairs_at = timeline.is_self_repaired.then_some(timeline.ends_at);
+    if drill.is_rolling() {
+        rollout::note_pace(&parameters, notes);
+    }
+    add_drill(&mut document, deployment, &plan, timeline, notes);
     Ok(ImportedDrill {
         plan: load(&document)?,
+        repairs_at,
         containers,
     })
 }
@@ -132,7 +175,12 @@ fn add_caveats(document: &mut Value, notes: &mut ImportNotes) {
         unknown.text = escape(&unknown.text);
     }
     if !unknowns.is_empty() {
-        document["unknowns"] = json!(unknowns.iter().unique().collect_vec());
+        document["unknowns"] = json!(
+            unknowns
+                .iter()
+                .unique_by(|unknown| &unknown.text)
+                .collect_vec()
+        );
     }
 }
 
@@ -157,11 +205,37 @@ fn add_machine_times(
         && !options.overrides_key("boot")
     {
         document["config"]["boot"] = POD_START.into();
-        notes.assume(format!(
-            "A stopped server listens again after {POD_START}, at the same address \
+        notes.assume_within(
+            "the boot time",
+            ["boot=1s", "boot=60s"].map(Variation::set),
+            format!(
+                "A stopped server listens again after {POD_START}, at the same address \
              (--set boot=DURATION)."
-        ));
+            ),
+        );
+    } else if matches!(
+        drill,
+        FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart
+    ) && !options.overrides_key("boot")
+    {
+        notes.assume_within(
+            "the boot time",
+            [Variation::set("boot=10s")],
+            "A server that restarts after a crash listens at once (--set boot=DURATION).",
+        );
     }
+    if !options.overrides_key("latency") {
+        notes.assume_within(
+            "the latency",
+            [Variation::set("latency=2ms")],
+            "The network has the latency of one availability zone (--set latency=DURATION).",
+        );
+    }
+    let disk_times = |time: &str| {
+        Variation::Set(format!(
+            "dataset-load={time} snapshot-save={time} snapshot-load={time}"
+        ))
+    };
     let infos = deployment.server_infos.iter();
     let bytes = infos.filter_map(|info| info.number("used_memory")).max();
     match bytes.filter(|bytes| bytes / DISK_RATE >= 100) {
@@ -170,15 +244,16 @@ fn add_machine_times(
             for name in ["dataset-load", "snapshot-save", "snapshot-load"] {
                 document["config"][name] = json!(time);
             }
-            notes.assume(format!(
-                "The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \
+            notes.assume_within("the speed of the disks", [bytes / DISK_RATE / 4, bytes / DISK_RATE * 2].map(|millis| disk_times(&format!("{millis}ms"))), format!("The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \
                  snapshot-save and snapshot-load).",
                 bytes / 1_000_000,
                 DISK_RATE / 1_000
             ));
         }
-        None if options.overrides_key("dataset-load") => {}
-        None => notes.assume(
+        None if options.overrides_key("dataset-load") || bytes.is_some() => {}
+        None => notes.assume_within(
+            "the size of the dataset",
+            [disk_times("10s")],
             "The dataset is small and loads at once. Pass the output of INFO for its size, or \
              --set dataset-load=DURATION.",
         ),
@@ -186,10 +261,21 @@ fn add_machine_times(
 }
 
 /// Adds the steps, and the phases and pace that fit them.
-fn add_drill(document: &mut Value, plan: &Plan, timeline: DrillTimeline, notes: &mut ImportNotes) {
-    let group = &plan.groups[0];
+fn add_drill(
+    document: &mut Value,
+    deployment: &ImportedDeployment,
+    plan: &Plan,
+    timeline: DrillTimeline,
+    notes: &mut ImportNotes,
+) {
     // A command that is open when the load ends may have to wait for its timeout.
-    let settle = 30 + group.policy.command_timeout.map_or(30, seconds).min(120);
+    let settle = 30
+        + plan
+            .groups
+            .iter()
+            .map(|group| group.policy.command_timeout.map_or(30, seconds))
+            .fold(0, u64::max)
+            .min(120);
     let needed = timeline.ends_at + timeline.recovery;
     let load_until = needed.min(LONGEST_RUN - settle);
     if load_until < needed {
@@ -204,18 +290,22 @@ fn add_drill(document: &mut Value, plan: &Plan, timeline: DrillTimeline, notes: 
         "load_until": format!("{load_until}s"),
         "settle_within": format!("{settle}s"),
     });
+    if plan.unsimulated_setting().is_some() {
+        // A replica of Redis 8 that cannot log in retries at once, which takes minutes to simulate. A
+        // server's cron dials at most ten times a second.
+        document["budget"]["max_reconnects"] = (10 * (load_until + settle)).into();
+    }
+    let mut groups = document["clients"].as_array().cloned().unwrap_or_default();
     if timeline.moves_service {
         document["names"] = json!([{"name": SERVICE, "leads_to": plan.nodes[0].name}]);
-        document["clients"][0]["start"] = SERVICE.into();
+        groups
+            .iter_mut()
+            .for_each(|group| group["start"] = SERVICE.into());
     }
-    let clients = u64::from(group.count);
-    if document["clients"][0]["workload"]["pace"].is_null() {
-        let think = format!("{}ms", clients::think_millis(clients, load_until));
-        notes.assume(format!(
-            "Each client waits about {think} between commands, which keeps a run short. Counts of \
-             errors and lost writes grow with your real rate (--set pace.closed.think=DURATION)."
-        ));
-        let pace = json!({"closed": {"workers": 1, "think": think}});
-        document["clients"][0]["workload"]["pace"] = pace;
-    }
+    clients::add_pace(&mut groups, deployment, load_until, notes);
+    document["clients"] = groups
+        .iter()
+        .cloned()
+        .chain(groups.iter().flat_map(clients::probes))
+        .collect();
 }

@@ -1,18 +1,19 @@
 //! Builds the steps of each failover drill of `rebound init`, such as a crash or an upgrade.
 
-use rebound_engine::{CompactSort, Duration};
+use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
+use crate::drill::rollout::{all_pods_restart, rolling_restart};
 use crate::drill::servers::ZONES;
-use crate::options::FailoverDrill;
+use crate::options::{FailoverDrill, RolloutPace};
 use crate::process::{ContainerFacts, RestartPolicy};
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
 pub const START: u64 = 10;
 /// The seconds for which a fault continues after the primary could have been replaced.
-const OVERRUN: u64 = 15;
+pub const OVERRUN: u64 = 15;
 /// The seconds within which Sentinel demotes a returning primary: one `INFO` period and four hello
 /// periods (`sentinelRefreshInstanceInfo`, 8.0.1, sentinel.c).
 const DEMOTION: u64 = 18;
@@ -27,6 +28,8 @@ pub struct DrillParameters {
     pub grace_periods: Vec<u64>,
     /// The number of Sentinels that are down, but that their peers still count.
     pub sentinels_down: usize,
+    pub has_one_host: bool,
+    pub pace: Option<RolloutPace>,
     /// The container of each process that has one.
     pub containers: Vec<(String, ContainerFacts)>,
     /// Each node with a Sentinel that is replaced together with it.
@@ -44,6 +47,8 @@ pub struct DrillTimeline {
     pub recovery: u64,
     /// Whether the steps move [`SERVICE`], at which the clients must start.
     pub moves_service: bool,
+    /// Whether the fault ends at `ends_at` only because the drill says so.
+    pub is_self_repaired: bool,
 }
 
 /// Returns the whole seconds that cover `span`.
@@ -65,7 +70,7 @@ pub fn timeline(
     Ok(timeline)
 }
 
-fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
+pub fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
     plan.sentinels()
         .count()
         .saturating_sub(parameters.sentinels_down)
@@ -90,6 +95,10 @@ fn drill_steps(
             return Ok(rolling_restart(plan, parameters));
         }
         FailoverDrill::AllPodsRestart => return Ok(all_pods_restart(plan, parameters)),
+        FailoverDrill::HostLoss if parameters.has_one_host => (
+            "and all other processes lose their host, which stays silent for",
+            json!({"host_down": {"node": "zone/host", "lasts": span}}),
+        ),
         FailoverDrill::ZoneLoss if replica.is_none() && plan.cluster.is_none() => {
             return Err("zone-loss needs a second node: choose another --drill".to_owned());
         }
@@ -127,6 +136,7 @@ fn drill_steps(
         ends_at: START + lasts,
         recovery: startup_seconds(node) + recovery_seconds(plan, node),
         moves_service: false,
+        is_self_repaired: true,
     })
 }
 
@@ -182,6 +192,8 @@ fn crash(
         ends_at: START + window.max(delay.unwrap_or(0)),
         recovery: startup_seconds(node) + recovery_seconds(plan, node),
         moves_service: false,
+        is_self_repaired: !is_quick
+            && own.is_none_or(|facts| facts.restart == RestartPolicy::Unstated),
     })
 }
 
@@ -198,7 +210,7 @@ fn failover_pair(plan: &Plan) -> (NodeId, Option<NodeId>) {
 }
 
 /// Returns the seconds within which a failed primary is replaced, or zero if it never is.
-fn detection_seconds(plan: &Plan) -> u64 {
+pub fn detection_seconds(plan: &Plan) -> u64 {
     let sentinels = plan.sentinels().filter_map(|id| plan.sentinel_plan(id));
     let by_sentinels = sentinels.map(|it| seconds(it.config.down_after) + 5);
     let members = plan.nodes.iter().filter(|_| plan.cluster.is_some());
@@ -208,18 +220,18 @@ fn detection_seconds(plan: &Plan) -> u64 {
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.
-fn startup_seconds(node: &NodePlan) -> u64 {
+pub fn startup_seconds(node: &NodePlan) -> u64 {
     seconds(node.config.boot + node.config.dataset_load)
 }
 
 /// Returns the seconds for a full resync, including two runs of `replicationCron`.
-fn resync_seconds(node: &NodePlan) -> u64 {
+pub fn resync_seconds(node: &NodePlan) -> u64 {
     let config = &node.config;
     seconds(config.repl_diskless_sync_delay + config.snapshot_save + config.snapshot_load) + 2
 }
 
 /// Returns the seconds in which a former primary becomes a replica, with some to spare for clients.
-fn recovery_seconds(plan: &Plan, node: &NodePlan) -> u64 {
+pub fn recovery_seconds(plan: &Plan, node: &NodePlan) -> u64 {
     plan.sentinel.as_ref().map_or(0, |_| DEMOTION) + resync_seconds(node) + 5
 }
 
@@ -252,121 +264,21 @@ fn planned_failover(plan: &Plan, primary: NodeId, replica: NodeId) -> DrillTimel
             "FAILOVER replaces the primary {old} with {new}. The name that the clients use follows \
              a second later."
         );
-        (description, vec![run(old, &command), point])
+        if plan.names.is_empty() {
+            (description, vec![run(old, &command), point])
+        } else {
+            (
+                format!("FAILOVER replaces the primary {old} with {new}."),
+                vec![run(old, &command)],
+            )
+        }
     };
     DrillTimeline {
         description,
         steps,
         ends_at: START + 7,
         recovery: recovery_seconds(plan, &plan.nodes[usize::from(primary.0)]),
-        moves_service: is_standalone,
-    }
-}
-
-/// Stops all servers and Sentinels at once, and starts them when the last one has exited.
-fn all_pods_restart(plan: &Plan, parameters: &DrillParameters) -> DrillTimeline {
-    let sentinels =
-        (0..running_sentinels(plan, parameters)).map(|index| format!("sentinel/{index}"));
-    let names: Vec<String> = plan
-        .nodes
-        .iter()
-        .map(|it| it.name.clone())
-        .chain(sentinels)
-        .collect();
-    let graces = &parameters.grace_periods;
-    let mut steps = Vec::new();
-    for (name, grace) in names.iter().zip(graces.iter().cycle()) {
-        steps.push(json!({"at": format!("{START}s"), "do": terminate(name, *grace)}));
-    }
-    steps.extend(
-        names
-            .iter()
-            .map(|name| json!({"then": true, "wait_for": {"node": name, "is": "stopped"}})),
-    );
-    steps.extend(
-        names
-            .iter()
-            .map(|name| json!({"then": true, "do": {"restart": {"node": name}}})),
-    );
-    let primary = &plan.nodes[0];
-    let shutdown = seconds(primary.config.shutdown_timeout + primary.config.snapshot_save);
-    DrillTimeline {
-        description: "All processes get SIGTERM at once, and restart together.".to_owned(),
-        steps,
-        ends_at: START + shutdown + startup_seconds(primary) + 2,
-        recovery: detection_seconds(plan) + recovery_seconds(plan, primary),
-        moves_service: false,
-    }
-}
-
-fn terminate(name: &str, grace: u64) -> Value {
-    // A scenario's durations are positive, and at most an hour.
-    let grace = if grace == 0 {
-        "1ms".to_owned()
-    } else {
-        format!("{}s", grace.min(3_600))
-    };
-    json!({"terminate": {"node": name, "grace": grace}})
-}
-
-/// Replaces each server like a StatefulSet: from the last replica to the first, then the primaries.
-fn rolling_restart(plan: &Plan, parameters: &DrillParameters) -> DrillTimeline {
-    let upgrade_to = parameters.upgrade_to.as_deref();
-    let mut order: Vec<_> = plan
-        .nodes
-        .iter()
-        .zip(&parameters.grace_periods)
-        .rev()
-        .collect();
-    order.compact_sort_by_key(|(node, _)| node.replica_of.is_none());
-    let (mut steps, mut ends_at) = (Vec::new(), START);
-    for (node, grace) in order {
-        let name = &node.name;
-        let sidecars = parameters
-            .sidecar_sentinels
-            .iter()
-            .filter(|(node, _)| node == name)
-            .map(|(_, sentinel)| sentinel);
-        let stop_sidecars = sidecars
-            .clone()
-            .map(|sentinel| json!({"then": true, "do": terminate(sentinel, *grace)}));
-        let terminate = terminate(name, *grace);
-        steps.push(if steps.is_empty() {
-            json!({"at": format!("{START}s"), "do": terminate})
-        } else {
-            json!({"then": true, "do": terminate})
-        });
-        steps.extend(stop_sidecars);
-        steps.extend(sidecars.clone().map(
-            |sentinel| json!({"then": true, "wait_for": {"node": sentinel, "is": "stopped"}}),
-        ));
-        let mut restart = json!({"node": name});
-        if let Some(version) = upgrade_to {
-            restart["behaviour"] = version.into();
-        }
-        let stopped = json!({"node": name, "is": "stopped"});
-        steps.push(json!({"then": true, "wait_for": stopped, "do": {"restart": restart}}));
-        steps.extend(
-            sidecars.map(|sentinel| json!({"then": true, "do": {"restart": {"node": sentinel}}})),
-        );
-        let state = node.replica_of.map_or("ready", |_| "in-sync");
-        steps.push(json!({"then": true, "wait_for": {"node": name, "is": state}}));
-        if plan.cluster.is_some() && node.replica_of.is_none() {
-            steps.push(json!({"then": true, "wait_for": {"is": "cluster-healthy"}}));
-        }
-        ends_at += startup_seconds(node) + resync_seconds(node) + 2;
-    }
-    let primary = &plan.nodes[0];
-    let what = upgrade_to.map_or("restarted".to_owned(), |it| format!("upgraded to {it}"));
-    DrillTimeline {
-        description: format!(
-            "The servers are {what} one at a time, replicas first. Each gets SIGTERM, and the next \
-             waits until it is back."
-        ),
-        steps,
-        // A primary may wait for its replicas before it exits, or hand over first.
-        ends_at: ends_at + seconds(primary.config.shutdown_timeout) + OVERRUN,
-        recovery: recovery_seconds(plan, primary),
-        moves_service: false,
+        moves_service: is_standalone && plan.names.is_empty(),
+        is_self_repaired: false,
     }
 }

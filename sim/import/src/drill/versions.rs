@@ -7,6 +7,7 @@ use crate::deployment::settings::ImportedSettings;
 use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
 use crate::options::{FailoverDrill, ImportOptions};
+use crate::variation::Variation;
 
 /// Returns the plain name of a version that the model has.
 pub fn modelled(text: &str) -> Result<String, String> {
@@ -57,7 +58,11 @@ pub fn assumed(drill: FailoverDrill, notes: &mut ImportNotes) -> Result<String, 
         return Err(message.to_owned());
     }
     let latest = modelled("latest")?;
-    notes.assume(format!("The servers run Valkey {latest} (--from)."));
+    notes.assume_within(
+        "the version",
+        [Variation::Version("7.2")],
+        format!("The servers run Valkey {latest} (--from)."),
+    );
     Ok(latest)
 }
 

@@ -46,7 +46,8 @@ impl DrillServers {
     ) {
         self.check_loopback(deployment, !is_before(version, (7, 0)), notes);
         self.check_announcements(notes);
-        if deployment.containers.is_empty() {
+        // A Sentinel that lists a connected replica monitors the right server, under whichever address.
+        if deployment.containers.is_empty() && deployment.service.replica_settings.is_empty() {
             self.check_addresses(deployment, notes);
         }
         if deployment.servers().next().is_some() {

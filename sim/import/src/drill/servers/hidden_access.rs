@@ -35,6 +35,12 @@ impl DrillServers {
             .unique_by(|it| it.0.clone())
             .collect();
         let is_unknown = deployment.servers().next().is_none();
+        // `CONFIG GET` does not show a password that only an ACL rule gives to the default user.
+        let hides_password = deployment.shows_replication()
+            && self.nodes.iter().all(|node| {
+                !node.settings.server_config.contains_key("requirepass")
+                    && (node.replica_of.is_none() || login(&node.settings).is_some())
+            });
         let renames = self.sentinels.iter().find_map(|it| {
             it.settings
                 .server_config
@@ -66,6 +72,12 @@ impl DrillServers {
                     );
                 }
             }
+            for (_, password) in logins
+                .iter()
+                .filter(|(user, _)| user.is_none() && hides_users && hides_password)
+            {
+                config.insert("requirepass".to_owned(), quote_config_word(password).into());
+            }
             let renames = renames.filter(|_| hides_users).into_iter().flatten();
             for (_, line) in renames.filter_map(|it| it.as_str()?.split_once(' ')) {
                 access::add_line(config, "rename-command", line);
@@ -74,10 +86,11 @@ impl DrillServers {
         }
     }
 
-    /// Gives the primary's password to the processes whose own the inputs cannot show.
+    /// Gives the primary's password to the processes whose own the inputs cannot show, or to all.
     pub(super) fn add_hidden_passwords(
         &mut self,
         deployment: &ImportedDeployment,
+        to_all: bool,
         notes: &mut ImportNotes,
     ) {
         let Some(Value::String(password)) = self.nodes[0]
@@ -89,7 +102,8 @@ impl DrillServers {
             return;
         };
         for sentinel in self.sentinels.iter_mut().filter(|sentinel| {
-            !sentinel.shows_credentials
+            to_all
+                || !sentinel.shows_credentials
                 || sentinel.settings.is_uncertain()
                     && !sentinel
                         .settings
@@ -108,7 +122,8 @@ impl DrillServers {
         }
         let settings = self.nodes.iter_mut().map(|node| &mut node.settings);
         for guessed in settings.filter(|settings| {
-            settings.is_uncertain() && !settings.server_config.contains_key("masteruser")
+            (to_all || settings.is_uncertain())
+                && !settings.server_config.contains_key("masteruser")
         }) {
             guessed.server_config.extend(
                 ["requirepass", "masterauth"]

@@ -6,6 +6,8 @@ use serde_json::{Value, json};
 use super::{DrillServers, ZONES};
 use crate::deployment::network::is_loopback;
 use crate::notes::ImportNotes;
+use crate::options::HostPlacement;
+use crate::variation::Variation;
 
 impl DrillServers {
     /// Returns the machine of each node and then of each Sentinel, if another process shares it.
@@ -17,7 +19,9 @@ impl DrillServers {
                 None => name
                     .rsplit_once(':')
                     .map(|(host, _)| host.trim_matches(['[', ']']).to_owned())
-                    .filter(|host| !is_loopback(host)),
+                    .filter(|host| {
+                        !is_loopback(host) && self.placement != Some(HostPlacement::SeparateHosts)
+                    }),
             })
             .collect_vec();
         // `--replicas` and `--set sentinel:count` add copies of a container, which run elsewhere.
@@ -53,6 +57,48 @@ impl DrillServers {
             .collect()
     }
 
+    fn declared_placement(&self) -> Option<HostPlacement> {
+        self.nodes[0].settings.container.as_ref()?.placement
+    }
+
+    pub fn has_one_host(&self) -> bool {
+        self.placement.or(self.declared_placement()) == Some(HostPlacement::OneHost)
+    }
+
+    /// States the placement for a drill that loses a host. One host for all is written as a zone, because
+    /// the processes of a machine also share their loopback interface.
+    pub fn assign_hosts(&self, document: &mut Value, notes: &mut ImportNotes) {
+        let mut assume =
+            |other, text| notes.assume_within("the placement", [Variation::Placement(other)], text);
+        match (self.placement, self.declared_placement()) {
+            (None, Some(HostPlacement::OneHost)) => assume(
+                HostPlacement::SeparateHosts,
+                "All containers of the Compose file are on one host (--placement).",
+            ),
+            (None, None) => assume(
+                HostPlacement::OneHost,
+                "Each pod, container or address has a host of its own (--placement).",
+            ),
+            (Some(_), _) | (None, Some(HostPlacement::SeparateHosts)) => {}
+        }
+        for index in (0..self.settings().count()).filter(|_| self.has_one_host()) {
+            self.entry(document, index)["zone"] = "host".into();
+        }
+    }
+
+    /// Returns the part of a scenario that describes a process. The nodes come first.
+    fn entry<'d>(&self, document: &'d mut Value, index: usize) -> &'d mut Value {
+        if let Some(index) = index.checked_sub(self.nodes.len()) {
+            let instances = &mut document["sentinel"]["instances"];
+            if instances.is_null() {
+                *instances = vec![json!({}); self.sentinels.len()].into();
+            }
+            &mut instances[index]
+        } else {
+            &mut document["nodes"][index]
+        }
+    }
+
     /// Adds the machines to a scenario, and spreads whole machines over its zones.
     pub fn assign_machines(&self, document: &mut Value, notes: &mut ImportNotes) {
         let machines = self.shared_machines();
@@ -61,15 +107,7 @@ impl DrillServers {
                 .iter()
                 .positions(|own| own.is_some() && own == machine)
             {
-                let entry = if let Some(index) = index.checked_sub(self.nodes.len()) {
-                    let instances = &mut document["sentinel"]["instances"];
-                    if instances.is_null() {
-                        *instances = vec![json!({}); self.sentinels.len()].into();
-                    }
-                    &mut instances[index]
-                } else {
-                    &mut document["nodes"][index]
-                };
+                let entry = self.entry(document, index);
                 entry["machine"] = json!(machine);
                 if let Some(own) = entry.get_mut("zone") {
                     *own = json!(zone);

@@ -3,6 +3,7 @@
 mod connectivity;
 mod hidden_access;
 mod machines;
+mod proxy;
 mod restarts;
 
 use serde_json::{Map, Value, json};
@@ -15,8 +16,9 @@ use crate::drill::versions;
 use crate::files::InfoOutput;
 use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
-use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
+use crate::options::{DeploymentMode, FailoverDrill, HostPlacement, ImportOptions};
 use crate::process::{ContainerFacts, SigtermReceiver};
+use crate::variation::Variation;
 
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
@@ -28,6 +30,8 @@ pub struct DrillServers {
     nodes: Vec<ImportedNode>,
     sentinels: Vec<ImportedSentinel>,
     mode: DeploymentMode,
+    /// The value of `--placement`.
+    placement: Option<HostPlacement>,
 }
 
 impl DrillServers {
@@ -43,6 +47,7 @@ impl DrillServers {
             nodes,
             sentinels: Vec::new(),
             mode,
+            placement: options.placement,
         };
         if let Some(pod) = deployment
             .pods
@@ -80,7 +85,7 @@ impl DrillServers {
             servers.sentinels = all_sentinels(deployment, options, notes);
         }
         servers.add_hidden_accounts(deployment, notes);
-        servers.add_hidden_passwords(deployment, notes);
+        servers.add_hidden_passwords(deployment, options.shares_password, notes);
         Ok(servers)
     }
 
@@ -170,7 +175,15 @@ impl DrillServers {
         let mut entries = Vec::new();
         for node in &self.nodes {
             let mut entry = node_entry(node);
-            if let Some(own) = version_of(&node.settings)?.filter(|it| *it != version) {
+            let info = deployment
+                .server_infos
+                .iter()
+                .find(|info| options.from.is_none() && info.server() == Some(&node.name));
+            let shown = info.and_then(|info| versions::modelled(&info.version()?).ok());
+            if let Some(own) = shown
+                .or(version_of(&node.settings)?)
+                .filter(|it| *it != version)
+            {
                 entry["behaviour"] = own.into();
             }
             if restarts::loses_data(&node.settings, drill, notes) {
@@ -182,7 +195,7 @@ impl DrillServers {
         for field in ["config", "server_config"] {
             hoist_shared(&mut document, &mut entries, field);
         }
-        if drill == FailoverDrill::ZoneLoss {
+        if drill == FailoverDrill::ZoneLoss && !self.has_one_host() {
             self.assign_zones(&mut entries);
             notes.assume(
                 "The servers and Sentinels are spread over three zones in turn. Edit \
@@ -299,9 +312,11 @@ fn all_sentinels(
             } else {
                 (2 * quorum - 1).max(3)
             };
-            notes.assume(format!(
-                "There are {count} Sentinels (--set sentinel:count=N)."
-            ));
+            notes.assume_within(
+                "the number of Sentinels",
+                [Variation::set("sentinel:count=2")],
+                format!("There are {count} Sentinels (--set sentinel:count=N)."),
+            );
             if count > sentinels.len().max(3) {
                 notes.warn(format!(
                     "A quorum of {quorum} never fails over with fewer than {quorum} running \

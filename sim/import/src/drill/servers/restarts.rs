@@ -2,7 +2,7 @@
 
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
-use crate::notes::{ImportNotes, RUN_SCRIPTS};
+use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
 use crate::options::{FailoverDrill, ImportOptions};
 use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver};
 
@@ -15,7 +15,9 @@ impl DrillServers {
             FailoverDrill::AllPodsRestart | FailoverDrill::ZoneLoss => true,
             FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart => index == 0,
             FailoverDrill::HostLoss => {
-                index == 0 || machines[0].is_some() && machines[index] == machines[0]
+                index == 0
+                    || self.has_one_host()
+                    || machines[0].is_some() && machines[index] == machines[0]
             }
             FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
                 index < self.nodes.len() || machines[index].is_some()
@@ -40,6 +42,14 @@ impl DrillServers {
                 check_stop(facts, index < self.nodes.len(), notes);
             }
             let (place, name) = (&facts.place, &facts.workload);
+            if let Some(probe) = facts
+                .readiness
+                .opaque_probe
+                .as_ref()
+                .filter(|_| drill.is_rolling() && index < self.nodes.len())
+            {
+                notes.unread(UnreadKind::Field, probe, "readinessProbe");
+            }
             if facts.second_start == SecondStart::Exits && !options.has_scripts {
                 notes.problem_at(
                     place,
@@ -49,6 +59,16 @@ impl DrillServers {
                          then too."
                     ),
                 );
+            } else if facts.second_start == SecondStart::Unknown {
+                if facts.has_script_doubt {
+                    notes.unknown_in_script(
+                        "start",
+                        format!(
+                            "{place}: no reply shows what the start script of {name} does at a \
+                             restart. {RUN_SCRIPTS}."
+                        ),
+                    );
+                }
             } else if facts.second_start != SecondStart::Same {
                 notes.unknown_in_script(
                     "start",
