@@ -1,42 +1,35 @@
-//! `rebound init`: generates a failover scenario from a deployment's configuration files.
+//! `rebound init`: generates a failover scenario from a deployment's files and replies.
 //!
-//! `rebound-import` reads the files and builds the scenario.
+//! `rebound-import` reads the files and builds the scenario. The modules here run the drills.
 
-mod all_drills;
+mod advice;
+mod harm;
+mod inputs;
 mod options;
+mod outcome;
+mod rehearsal;
 mod report;
 mod scripts;
-
-use std::path::Path;
+mod sensitivity;
 
 use clap::ValueEnum;
 use itertools::Itertools;
 use rebound_batch::files;
-use rebound_import::deployment::ImportedDeployment;
-use rebound_import::drill;
-use rebound_import::files::InitInputs;
-use rebound_import::notes::ImportNotes;
-use rebound_import::options::{FailoverDrill, ImportOptions};
-use rebound_import::source::{self, InputText};
+use rebound_import::options::FailoverDrill;
 use serde_json::Value;
 
-use crate::arguments::{report_all, stdin};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
-use all_drills::DrillOutcome;
 pub use options::Arguments;
 use options::DrillSelection;
+use outcome::DrillOutcome;
+use rehearsal::Rehearsal;
 pub use report::InitReport;
-
-/// The most errors that are printed.
-const MAX_ERRORS: usize = 50;
 
 /// Writes the scenario or runs all drills, and reports how each setting was treated.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let selection = arguments.drill().map_err(Failure::usage)?;
-    if let Some(path) = &arguments.out {
-        check_output(path, arguments)?;
-    }
+    check_outputs(arguments)?;
     let report = build(selection, arguments, out)?;
     let scenario = rebound_batch::shrink::text(&report.scenario);
     if let Some(path) = &arguments.out {
@@ -54,62 +47,41 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             print_multiline(summary.trim_end());
         }
     }
-    Ok(all_drills::exit_code(&report.drills))
+    if let Some(path) = &arguments.html {
+        files::write(path, report.page().as_bytes())?;
+    }
+    Ok(arguments.limits.exit_code(&report.drills))
 }
 
-fn check_output(path: &Path, arguments: &Arguments) -> Result<(), Failure> {
-    let name = path.display();
-    if (arguments.files.iter()).any(|input| files::are_same(input, path)) {
-        let message = format!("{name} is also an input: expected another file for --out");
-        return Err(Failure::usage(message));
+fn check_outputs(arguments: &Arguments) -> Result<(), Failure> {
+    let mut taken = arguments
+        .paths()
+        .map(|path| ("an input", path))
+        .collect_vec();
+    for (option, path) in [
+        ("--out", &arguments.out),
+        ("--save", &arguments.save),
+        ("--html", &arguments.html),
+    ] {
+        let Some(path) = path else {
+            continue;
+        };
+        let name = path.display();
+        if let Some((role, _)) = taken.iter().find(|(_, other)| files::are_same(other, path)) {
+            return Err(Failure::usage(format!(
+                "{name} is also {role}: expected another file for {option}"
+            )));
+        }
+        // Users edit scenarios and states, but not pages.
+        if path.is_file() && !arguments.force && option != "--html" {
+            return Err(Failure::usage(format!(
+                "{name} exists: pass --force to replace it"
+            )));
+        }
+        files::probe(path)?;
+        taken.push(("another output", path));
     }
-    if path.is_file() && !arguments.force {
-        let message = format!("{name} exists: pass --force to replace it");
-        return Err(Failure::usage(message));
-    }
-    Ok(files::probe(path)?)
-}
-
-fn read_input(path: &Path) -> Result<InputText, String> {
-    if path != Path::new(stdin::ARGUMENT) {
-        return InputText::read(path);
-    }
-    let bytes = stdin::bytes().map_err(|why| format!("cannot read standard input: {why}"))?;
-    InputText::decode(path, bytes)
-}
-
-fn read_deployment(
-    arguments: &Arguments,
-    options: &ImportOptions,
-) -> Result<(ImportedDeployment, ImportNotes), Failure> {
-    let mut notes = ImportNotes::ignoring(arguments.ignore.clone());
-    let texts = arguments
-        .files
-        .iter()
-        .filter_map(|path| notes.accept(read_input(path)))
-        .collect();
-    let inputs = InitInputs::parse(texts, &mut notes);
-    let deployment = ImportedDeployment::collect(inputs, options, &mut notes);
-    notes.remove_repetitions();
-    if !notes.errors.is_empty() {
-        let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
-        let last = (omitted > 0).then(|| format!("and {omitted} more"));
-        return Err(report_all(
-            notes.errors.into_iter().take(MAX_ERRORS).chain(last),
-        ));
-    }
-    let names: Vec<String> = arguments
-        .files
-        .iter()
-        .map(|it| source::display_name(it))
-        .collect();
-    notes.inputs.sort_by_key(|input| {
-        names
-            .iter()
-            .position(|it| *it == input.file)
-            .unwrap_or(names.len())
-    });
-    Ok((deployment, notes))
+    Ok(())
 }
 
 fn build(
@@ -118,41 +90,65 @@ fn build(
     out: &Output,
 ) -> Result<InitReport, Failure> {
     let options = arguments.import_options()?;
-    let (deployment, mut notes) = read_deployment(arguments, &options)?;
-    let of_inputs = notes.clone();
+    let servers = arguments.servers.together()?;
+    let (deployment, mut notes) = inputs::read_deployment(arguments, &options)?;
+    let rehearsal = Rehearsal {
+        deployment: &deployment,
+        options: &options,
+        notes: &notes.clone(),
+        servers,
+    };
     let mut script_files = None;
-    let mut plan_of = |drill| {
-        // A drill that does not fit leaves no notes.
-        let mut own = of_inputs.clone();
-        drill::build(&deployment, drill, &options, &mut own)
-            .and_then(|built| {
-                if !options.has_scripts {
-                    return Ok(built.plan);
-                }
-                let scripted = rebound_import::scripts::export(&deployment, &built)?;
-                script_files = Some(scripted.files);
-                Ok(scripted.plan)
-            })
-            .inspect(|_| notes.merge(own))
+    let mut prepare = |drill| -> Result<_, String> {
+        let (mut built, mut own) = rehearsal.build(drill, &[])?;
+        if options.has_scripts {
+            let scripted = rebound_import::scripts::export(&deployment, &built)?;
+            (built.plan, script_files) = (scripted.plan, Some(scripted.files));
+        }
+        let ranges = std::mem::take(&mut own.ranges);
+        notes.merge(own);
+        Ok((rehearsal.prepare(built), ranges))
     };
-    let plan = match selection {
-        Some(DrillSelection::One(drill)) => plan_of(drill),
-        Some(DrillSelection::All) => plan_of(FailoverDrill::PrimaryCrash),
+    let (first, selected) = match &selection {
+        Some(DrillSelection::One(drill)) => (prepare(*drill), std::slice::from_ref(drill)),
+        Some(DrillSelection::All) => (
+            prepare(FailoverDrill::PrimaryCrash),
+            FailoverDrill::value_variants(),
+        ),
         // A single server has no planned failover.
-        None => plan_of(FailoverDrill::PlannedFailover)
-            .or_else(|_| plan_of(FailoverDrill::PrimaryCrash)),
+        None => (
+            prepare(FailoverDrill::PlannedFailover)
+                .or_else(|_| prepare(FailoverDrill::PrimaryCrash)),
+            &[][..],
+        ),
     };
-    let plan = plan.map_err(Failure::usage)?;
-    let mut drills = Vec::new();
-    if selection == Some(DrillSelection::All) {
-        if arguments.to.is_some() {
-            plan_of(FailoverDrill::RollingUpgrade).map_err(Failure::usage)?;
-        }
-        for &drill in FailoverDrill::value_variants() {
-            let run = || DrillOutcome::measure(drill, plan_of(drill), &arguments.servers);
-            drills.push(out.with_spinner(&drill.to_string(), run)?);
-        }
+    let plan = first.map_err(Failure::usage)?.0.plan;
+    if arguments.to.is_some() {
+        prepare(FailoverDrill::RollingUpgrade).map_err(Failure::usage)?;
     }
+    let (mut drills, mut varied) = (Vec::new(), Vec::new());
+    for &drill in selected {
+        out.with_spinner(&drill.to_string(), || -> Result<(), Failure> {
+            let prepared = prepare(drill);
+            if let Some((_, ranges)) = prepared.as_ref().ok().filter(|_| !arguments.no_variations) {
+                sensitivity::vary(&rehearsal, drill, ranges, &mut varied)?;
+            }
+            if selected.len() > 1 || arguments.wants_results() {
+                drills.push(DrillOutcome::measure(
+                    drill,
+                    prepared.map(|(run, _)| run),
+                    arguments.limits,
+                )?);
+            }
+            Ok(())
+        })?;
+    }
+    let harms = selected
+        .iter()
+        .zip(&drills)
+        .filter_map(|(drill, outcome)| Some((*drill, outcome.figures.as_ref()?.harm)))
+        .collect_vec();
+    let advice = out.with_spinner("trying changes", || advice::conclude(&rehearsal, &harms))?;
     notes.remove_repetitions();
     if arguments.servers.scripts.folder.is_some() {
         // The scripts have run, so the table has the answers.
@@ -176,8 +172,10 @@ fn build(
             .collect(),
         assumptions: notes.assumptions,
         scenario: Value::clone(&plan.written),
-        needs_real_servers: all_drills::why_real_servers(&plan)
+        needs_real_servers: harm::why_real_servers(&plan)
             .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,
+        varied,
+        advice,
     })
 }

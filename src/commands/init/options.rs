@@ -1,30 +1,42 @@
 //! The command line of `rebound init`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum, value_parser};
-use rebound_import::options::{DeploymentMode, FailoverDrill, ImportOptions, MAX_CLIENTS};
+use rebound_import::collect::is_url;
+use rebound_import::options::{
+    DeploymentMode, FailoverDrill, HostPlacement, ImportOptions, MAX_CLIENTS,
+};
 
+use super::outcome::DrillLimits;
 use crate::arguments::{OverrideArguments, RealServerArguments};
 use crate::exit::Failure;
 
 /// Arguments of `rebound init`.
 #[derive(Args)]
 pub struct Arguments {
-    /// valkey.conf, sentinel.conf, nodes.conf, Kubernetes manifests, a Compose file, an ElastiCache
-    /// parameter group, or the output of CLUSTER NODES, INFO, CONFIG GET * or SENTINEL MASTERS; - is
-    /// standard input [default: write a starter scenario]
+    /// Configuration files, manifests, pasted replies, or a valkey:// URL [default: write a starter scenario]
+    ///
+    /// These are valkey.conf, sentinel.conf, nodes.conf, haproxy.cfg, Kubernetes manifests, a Compose
+    /// file, an ElastiCache parameter group, and the output of CLUSTER NODES, INFO, CONFIG GET *, CLIENT
+    /// LIST or SENTINEL MASTERS; - is standard input
     #[arg(value_name = "FILE")]
-    pub(super) files: Vec<PathBuf>,
+    files: Vec<PathBuf>,
+    /// Ask the running deployment through this command, such as 'valkey-cli -h HOST --tls'
+    #[arg(long, value_name = "COMMAND")]
+    cli: Vec<String>,
+    /// Save the replies to this file, without secrets, as an input for later
+    #[arg(long, value_name = "FILE")]
+    pub(super) save: Option<PathBuf>,
     /// The operation or fault to rehearse; all runs every drill that fits and prints a table
     /// [default: planned-failover, or rolling-upgrade with --to]
     #[arg(long, value_name = "DRILL", value_parser = drill_parser())]
     pub(super) drill: Option<DrillSelection>,
-    /// The client library, such as lettuce; `rebound policies` lists them [default: valkey-go]
+    /// The client library, such as lettuce; `rebound policies` lists them [default: those of CLIENT LIST, or valkey-go]
     #[arg(long, value_name = "LIBRARY")]
     pub(super) client: Option<String>,
-    /// The number of clients [default: connected_clients of INFO, or 50]
+    /// The number of clients [default: that of CLIENT LIST or INFO, or 50]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=MAX_CLIENTS.into()))]
     pub(super) clients: Option<u32>,
     /// The version that the servers run [default: that of INFO or the image, or the latest]
@@ -39,6 +51,9 @@ pub struct Arguments {
     /// The number of replicas of each primary, unless CLUSTER NODES lists them
     #[arg(long, value_name = "N")]
     pub(super) replicas: Option<u8>,
+    /// Whether all processes share a host [default: one-host for a Compose file]
+    #[arg(long, value_name = "PLACEMENT")]
+    placement: Option<HostPlacement>,
     /// The primary to rehearse, if the Sentinels monitor several [default: the first]
     #[arg(long, value_name = "NAME")]
     pub(super) service: Option<String>,
@@ -51,9 +66,17 @@ pub struct Arguments {
     /// Write the scenario to this file [default: print it, with the report on standard error]
     #[arg(long, short, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
-    /// Replace the file if it exists
-    #[arg(long, requires = "out")]
+    /// Replace the files of --out and --save if they exist
+    #[arg(long)]
     pub(super) force: bool,
+    /// Write the drills' results as an HTML report
+    #[arg(long, value_name = "FILE")]
+    pub(super) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) limits: DrillLimits,
+    /// Do not test whether the answers depend on the assumptions
+    #[arg(long)]
+    pub(super) no_variations: bool,
     /// Write the pods' commands, hooks, mounted files and variables to this folder, for --scripts
     #[arg(long, value_name = "DIR")]
     pub(super) export_scripts: Option<PathBuf>,
@@ -78,19 +101,48 @@ fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
 }
 
 impl Arguments {
+    pub(super) fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.files
+            .iter()
+            .map(PathBuf::as_path)
+            .filter(|path| !path.to_str().is_some_and(is_url))
+    }
+
+    /// Returns the commands and URLs that lead to running servers.
+    pub(super) fn commands(&self) -> impl Iterator<Item = &str> {
+        let urls = self
+            .files
+            .iter()
+            .filter_map(|path| path.to_str())
+            .filter(|text| is_url(text));
+        self.cli.iter().map(String::as_str).chain(urls)
+    }
+
+    /// Returns whether an option needs the results of the drills, even of a single one.
+    pub(super) fn wants_results(&self) -> bool {
+        self.limits.is_given() || self.html.is_some()
+    }
+
     /// Returns the drill that was chosen or implied, if any.
     ///
     /// # Errors
     /// If another option does not fit it.
     pub(super) fn drill(&self) -> Result<Option<DrillSelection>, &'static str> {
         const UPGRADE: DrillSelection = DrillSelection::One(FailoverDrill::RollingUpgrade);
-        match self.drill.or(self.to.as_ref().map(|_| UPGRADE)) {
+        match self
+            .drill
+            .or(self.to.as_ref().map(|_| UPGRADE))
+            .or(self.wants_results().then_some(DrillSelection::All))
+        {
+            _ if self.save.is_some() && self.commands().next().is_none() => {
+                Err("--save keeps the replies of running servers: pass --cli or a URL")
+            }
             Some(DrillSelection::All) if self.out.is_some() => Err(
                 "--drill all prints a table and writes no scenario: remove --out, or name \
                     one drill",
             ),
             all @ Some(DrillSelection::All) => Ok(all),
-            _ if self.servers.is_given() => Err(
+            _ if self.servers.is_given() && !self.wants_results() => Err(
                 "--server applies only to --drill all: pass it to `rebound run` with the \
                     scenario",
             ),
@@ -115,6 +167,8 @@ impl Arguments {
             service: self.service.clone(),
             has_scripts: self.export_scripts.is_some() || self.servers.scripts.folder.is_some(),
             overrides: self.overrides.parse()?,
+            placement: self.placement,
+            ..ImportOptions::default()
         })
     }
 }

@@ -8,9 +8,14 @@ use serde::Serialize;
 use serde_json::Value;
 use strum::VariantArray;
 
-use super::all_drills::{self, DrillOutcome};
+use super::advice::DrillAdvice;
+use super::outcome::{COLUMNS, DrillOutcome};
+use super::sensitivity::VariedAssumption;
 use crate::output::Output;
+use crate::render::html::{self, Cell, Markup, Table, markup};
+use crate::render::report::assets;
 use crate::render::text::format::{count, labelled, wrap};
+use crate::render::text::table::{AlignedTable, TextAlign};
 
 /// The column at which lists of settings start.
 const COLUMN: usize = 19;
@@ -37,6 +42,12 @@ pub struct InitReport {
     /// The results of `--drill all`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) drills: Vec<DrillOutcome>,
+    /// The assumptions that were varied between plausible extremes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) varied: Vec<VariedAssumption>,
+    /// The worst harms of the drills, the more serious first, each with its best remedy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) advice: Vec<DrillAdvice>,
     /// The reason why the model cannot judge the scenario.
     #[serde(skip)]
     pub(super) needs_real_servers: Option<String>,
@@ -57,19 +68,15 @@ impl InitReport {
         if !out.quiet() {
             text += &(self.summary() + "\n");
         }
-        if !self.drills.is_empty() {
-            text += &all_drills::table(&self.drills, out);
-        }
+
         text.extend(self.inputs.iter().map(|input| describe_input(input, out)));
         if out.quiet() {
-            return text;
+            return text + &self.results();
         }
         if !self.assumptions.is_empty() {
             text += "Assumed:\n";
         }
-        for assumption in &self.assumptions {
-            text += &labelled("  -", 4, &escape(assumption));
-        }
+        text += &(bullets(&self.open_assumptions(out.verbose())) + &self.results());
         if self.scenario["known_problems"].is_array() && self.drills.is_empty() {
             text +=
                 "\nEvery run is inconclusive until the scenario's \"known_problems\" are fixed.\n";
@@ -96,6 +103,138 @@ impl InitReport {
         text
     }
 
+    /// Returns the assumptions, with one line for all that change no answer.
+    fn open_assumptions(&self, is_verbose: bool) -> Vec<String> {
+        let harmless = self
+            .varied
+            .iter()
+            .filter(|varied| varied.changes.is_empty())
+            .collect_vec();
+        let open = self.assumptions.iter().filter(|text| {
+            is_verbose
+                || !harmless
+                    .iter()
+                    .any(|varied| varied.assumptions.contains(*text))
+        });
+        let subjects = harmless.iter().map(|varied| varied.subject).join(", ");
+        open.cloned()
+            .chain(
+                (!subjects.is_empty())
+                    .then(|| format!("Other values change no answer for {subjects}.")),
+            )
+            .collect()
+    }
+
+    /// Returns the reasons why drills have no result, and the assumptions on which results depend.
+    fn caveats(&self) -> Vec<String> {
+        let reasons = self
+            .by_drills(|drill| drill.reason.as_slice())
+            .map(|(names, reason)| format!("{names}: {reason}"));
+        reasons
+            .chain(self.varied.iter().filter_map(VariedAssumption::describe))
+            .collect()
+    }
+
+    /// Returns each of the drills' `texts` once, after the names of the drills that have it.
+    fn by_drills(
+        &self,
+        texts: fn(&DrillOutcome) -> &[String],
+    ) -> impl Iterator<Item = (String, &String)> {
+        self.drills
+            .iter()
+            .flat_map(texts)
+            .unique()
+            .map(move |text| {
+                (
+                    self.drills
+                        .iter()
+                        .filter(|drill| texts(drill).contains(text))
+                        .map(|drill| &drill.drill)
+                        .join(", "),
+                    text,
+                )
+            })
+    }
+
+    fn conclusion(&self) -> Vec<String> {
+        let open = self.drills.iter().filter(|drill| drill.is_open()).count() as u64;
+        let doubt = (open > 0).then(|| {
+            format!(
+                "There is no firm answer for {}, for the reasons that are listed.",
+                count(open, "drill")
+            )
+        });
+        let exceeded = self
+            .by_drills(|drill| {
+                drill
+                    .figures
+                    .as_ref()
+                    .map_or(&[], |figures| &figures.exceeds)
+            })
+            .map(|(names, limit)| format!("{limit} is exceeded by {names}."));
+        doubt
+            .into_iter()
+            .chain(exceeded)
+            .chain(self.advice.iter().map(DrillAdvice::describe))
+            .collect()
+    }
+
+    /// Returns the table, its caveats and the conclusion.
+    fn results(&self) -> String {
+        use TextAlign::{Left, Right};
+        let mut table = AlignedTable::new(0, [Left, Right, Right, Right, Left]);
+        table.push(COLUMNS);
+        self.drills
+            .iter()
+            .for_each(|drill| table.push(drill.cells()));
+        let table = (!self.drills.is_empty()).then(|| table.render());
+        let paragraphs = table
+            .into_iter()
+            .chain([bullets(&self.caveats())])
+            .chain(self.conclusion().into_iter().map(|text| wrap(&text, "")));
+        paragraphs
+            .filter(|text| !text.is_empty())
+            .flat_map(|text| ["\n".to_owned(), text])
+            .collect()
+    }
+
+    /// Returns the results as an HTML page, which begins with the conclusion.
+    pub(super) fn page(&self) -> String {
+        const TITLE: &str = "Failover drills";
+        let paragraphs = |texts: &[String]| {
+            texts
+                .iter()
+                .map(|text| markup!("<p>{}</p>\n", text))
+                .collect::<Markup>()
+        };
+        let mut table = COLUMNS
+            .into_iter()
+            .fold(Table::new("The harm of each drill"), Table::text)
+            .wide();
+        for drill in &self.drills {
+            table.row(drill.cells().iter().map(|cell| Cell::text(cell)).collect());
+        }
+        let lists = [
+            ("Warnings", &self.warnings),
+            ("Caveats", &self.caveats()),
+            ("Assumed", &self.open_assumptions(false)),
+        ];
+        let sections = lists
+            .iter()
+            .filter(|(_, texts)| !texts.is_empty())
+            .map(|(heading, texts)| html::section(heading, &paragraphs(texts)));
+        assets::page(
+            TITLE,
+            [
+                html::heading(TITLE, &markup!("{}", self.summary())),
+                paragraphs(&self.conclusion()),
+                table.render(),
+                sections.collect(),
+            ],
+            None,
+        )
+    }
+
     fn summary(&self) -> String {
         let scenario = &self.scenario;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -103,9 +242,21 @@ impl InitReport {
         let sentinels = scenario["sentinel"]["count"].as_u64();
         let sentinels =
             sentinels.map_or(String::new(), |it| format!(", {}", count(it, "Sentinel")));
-        let group = &scenario["clients"][0];
-        let policy = group["policy"].get("preset").unwrap_or(&group["policy"]);
-        let (name, description) = if self.drills.is_empty() {
+        let groups = scenario["clients"]
+            .as_array()
+            .map_or(&[][..], Vec::as_slice);
+        // Two probes for each group follow the groups.
+        let clients = groups[..groups.len() / 3]
+            .iter()
+            .map(|group| {
+                format!(
+                    "{} of {}",
+                    count(group["count"].as_u64().unwrap_or(1), "client"),
+                    text(group["policy"].get("preset").unwrap_or(&group["policy"]))
+                )
+            })
+            .join(" and ");
+        let (name, description) = if self.drills.len() <= 1 {
             (text(&scenario["name"]), text(&scenario["description"]))
         } else {
             (
@@ -114,16 +265,21 @@ impl InitReport {
             )
         };
         let summary = format!(
-            "{}: {} of {}{sentinels} and {} of {}. {}",
+            "{}: {} of {}{sentinels} and {clients}. {}",
             escape(self.file.as_deref().unwrap_or(&name)),
             count(nodes, "server"),
             text(&scenario["behaviour"]),
-            count(group["count"].as_u64().unwrap_or(1), "client"),
-            text(policy),
             description,
         );
         wrap(&summary, "")
     }
+}
+
+fn bullets(items: &[String]) -> String {
+    items
+        .iter()
+        .map(|item| labelled("  -", 4, &escape(item)))
+        .collect()
 }
 
 fn describe_input(input: &InitInputFileEntry, out: &Output) -> String {

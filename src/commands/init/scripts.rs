@@ -42,8 +42,7 @@ pub(super) fn write_folder(
         None => format!(
             "init {} --drill all",
             arguments
-                .files
-                .iter()
+                .paths()
                 .map(|file| shell_word(&file.display().to_string()))
                 .join(" ")
         ),

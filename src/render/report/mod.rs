@@ -1,6 +1,6 @@
 //! Self-contained HTML pages for a run, a sweep, a comparison, a check or an audit, and their index.
 
-mod assets;
+pub mod assets;
 mod audit;
 mod audit_diagram;
 mod baseline;

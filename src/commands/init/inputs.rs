@@ -1,0 +1,98 @@
+//! Reads the files of `init`, and asks the servers that it is given.
+
+use std::path::Path;
+
+use itertools::Itertools;
+use rebound_batch::files;
+use rebound_import::collect::{CliCommand, collect};
+use rebound_import::deployment::ImportedDeployment;
+use rebound_import::files::InitInputs;
+use rebound_import::notes::ImportNotes;
+use rebound_import::options::ImportOptions;
+use rebound_import::report::InitInputFormat;
+use rebound_import::source::{self, InputText};
+
+use super::Arguments;
+use crate::arguments::{report_all, stdin};
+use crate::exit::Failure;
+use crate::output::print_message;
+
+/// The most errors that are printed.
+const MAX_ERRORS: usize = 50;
+
+/// Returns the replies of the running deployment, if the arguments name one, and saves them.
+fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
+    if arguments.commands().next().is_none() {
+        return Ok(None);
+    }
+    // The command may hold a password, so no message quotes it.
+    let refuse = |error| {
+        Failure::usage(format!(
+            "--cli: {error}. The command must print a server's state when INFO is added to it, \
+             as `valkey-cli -h HOST` does"
+        ))
+    };
+    let commands: Vec<_> = arguments
+        .commands()
+        .map(CliCommand::parse)
+        .try_collect()
+        .map_err(refuse)?;
+    let replies = collect(&commands, arguments.service.as_deref(), &|server| {
+        print_message(&format!("asking {server}"))
+    })
+    .map_err(refuse)?;
+    if let Some(path) = &arguments.save {
+        files::write(path, replies.as_bytes())?;
+    }
+    let name = arguments
+        .save
+        .as_deref()
+        .unwrap_or(Path::new("the deployment"));
+    InputText::decode(name, replies.as_bytes())
+        .map(Some)
+        .map_err(Failure::usage)
+}
+
+fn read_input(path: &Path) -> Result<InputText, String> {
+    if path != Path::new(stdin::ARGUMENT) {
+        return InputText::read(path);
+    }
+    let bytes = stdin::bytes().map_err(|why| format!("cannot read standard input: {why}"))?;
+    InputText::decode(path, bytes)
+}
+
+pub fn read_deployment(
+    arguments: &Arguments,
+    options: &ImportOptions,
+) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+    let mut notes = ImportNotes::ignoring(arguments.ignore.clone());
+    let mut texts: Vec<_> = arguments
+        .paths()
+        .filter_map(|path| notes.accept(read_input(path)))
+        .collect();
+    if let Some(replies) = ask_servers(arguments)? {
+        notes.input(
+            &source::display_name(&replies.path),
+            InitInputFormat::Collected,
+        );
+        texts.push(replies);
+    }
+    let inputs = InitInputs::parse(texts, &mut notes);
+    let deployment = ImportedDeployment::collect(inputs, options, &mut notes);
+    notes.remove_repetitions();
+    if !notes.errors.is_empty() {
+        let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
+        let last = (omitted > 0).then(|| format!("and {omitted} more"));
+        return Err(report_all(
+            notes.errors.into_iter().take(MAX_ERRORS).chain(last),
+        ));
+    }
+    let names: Vec<String> = arguments.paths().map(source::display_name).collect();
+    notes.inputs.sort_by_key(|input| {
+        names
+            .iter()
+            .position(|it| *it == input.file)
+            .unwrap_or(names.len())
+    });
+    Ok((deployment, notes))
+}
