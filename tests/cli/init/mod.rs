@@ -1,10 +1,12 @@
 //! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
 
+mod answers;
 mod connectivity;
 mod containers;
 mod export;
 mod formats;
 mod mistakes;
+mod observed;
 mod platforms;
 mod unknowns;
 
@@ -80,7 +82,9 @@ fn lab() -> Lab {
 
 /// Returns the report. Passwords in the inputs contain `canary`, which it must not.
 fn init(lab: &Lab, arguments: &str) -> Value {
-    let ended = lab.shell(&format!("rebound init --format json {arguments}"));
+    let ended = lab.shell(&format!(
+        "rebound init --format json --no-variations {arguments}"
+    ));
     assert_eq!(ended.code, 0, "{arguments}: {}", ended.stderr);
     assert!(!ended.stdout.contains("canary"), "{}", ended.stdout);
     serde_json::from_str(&ended.stdout).expect("a report")

@@ -240,3 +240,38 @@ fn sentinels_need_their_servers_and_can_make_replicas_of_them() {
         ["a", "b"]
     );
 }
+
+#[test]
+fn a_compose_override_can_remove_settings() {
+    let lab = lab();
+    lab.write("empty", "services: {a: {command: [], environment: {VALKEY_EXTRA_FLAGS: !reset null}, restart: Always}}");
+    for (file, is_invalid) in [("reset.yaml", false), ("empty", true)] {
+        let report = init(&lab, &format!("guarded.yaml {file} --drill primary-crash"));
+        assert!(
+            report["scenario"]["nodes"][0]["config"].is_null(),
+            "{report}"
+        );
+        assert!(report["scenario"]["timeline"][0]["do"]["crash"]["restart_after"].is_string());
+        assert_eq!(warnings(&report).contains("Always"), is_invalid);
+    }
+}
+
+#[test]
+fn the_other_workloads_of_a_namespace_make_one_unknown() {
+    let lab = lab();
+    let workload = |index| {
+        format!(
+            "---\n{{kind: Pod, metadata: {{name: web-{index}}}, spec: {{containers: [{{name: web, image: shop}}]}}}}\n"
+        )
+    };
+    lab.write("others", &(0..30).map(workload).collect::<String>());
+    assert_eq!(
+        init(&lab, "no-readiness.yaml others")["scenario"]["unknowns"]
+            .as_array()
+            .map(Vec::len),
+        Some(1)
+    );
+    assert!(
+        init(&lab, "no-readiness.yaml others --ignore 'web-*'")["scenario"]["unknowns"].is_null()
+    );
+}

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::{Workspace, server};
 
-const LOAD: &str = "--clients 1 --set pace.closed.think=200ms";
+const LOAD: &str = "--no-variations --clients 1 --set pace.closed.think=200ms";
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
@@ -78,4 +78,15 @@ fn a_known_problem_makes_a_real_run_inconclusive() {
     let report = workspace.json("run drill.json", &server("9.1.0"));
     assert_eq!(report["verdict"], "inconclusive");
     assert_eq!(report["findings"][0]["cause"], "known-problem");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_replica_that_keeps_reconnecting_stops_the_run() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    workspace.write("drill.yaml", "{name: a, nodes: [{name: a}, {name: b, replica_of: a}], server_config: {requirepass: x}, budget: {max_reconnects: 2}}");
+    assert_eq!(
+        workspace.json("run drill.yaml", &server)["stopped"]["setting"],
+        "budget.max_reconnects"
+    );
 }

@@ -1,0 +1,149 @@
+//! The answers of drills, the assumptions that they depend on, and the advice that follows.
+
+use serde_json::{Value, json};
+
+use super::{LIGHT_LOAD, init, lab, warnings};
+use crate::program::Lab;
+
+fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
+    let ended = lab.shell(&format!(
+        "rebound init {LIGHT_LOAD} --no-variations --format json {arguments}"
+    ));
+    (
+        ended.code,
+        serde_json::from_str(&ended.stdout).expect(&ended.stderr),
+    )
+}
+
+#[test]
+fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
+    let lab = lab();
+    for (drill, more) in [
+        ("primary-crash", ""),
+        ("host-loss", " and the processes on separate hosts"),
+    ] {
+        let (code, report) = answer(
+            &lab,
+            &format!("never-fails-over.yaml --drill {drill} --max-outage 10m --html page.html"),
+        );
+        let advice = &report["advice"][0];
+        assert_eq!(code, 1);
+        assert_eq!(advice["harm"]["write_outage"], "until-restarted");
+        assert_eq!(advice["harm"]["read_outage"], "until-restarted");
+        assert_eq!(
+            advice["remedy"]["with"],
+            format!("three Sentinels with a quorum of 2{more}")
+        );
+        assert_eq!(lab.shell("grep 'down until restarted' page.html").code, 0);
+    }
+}
+
+#[test]
+fn limits_set_the_exit_code_unless_something_is_unknown() {
+    let lab = lab();
+    let restart = |more| {
+        answer(
+            &lab,
+            &format!("boot-time.yaml --drill primary-crash --max-lost-writes 0 {more}"),
+        )
+    };
+    let (code, report) = restart("");
+    let remedy = &report["advice"][0]["remedy"];
+    assert_eq!(
+        (code, &remedy["with"], &remedy["harm"]["lost_writes"]),
+        (1, &json!("`appendonly yes`"), &json!(0))
+    );
+    assert_eq!(restart("--set appendonly=yes").0, 0);
+    lab.write(
+        "script",
+        "sentinel notification-script shop /opt/repoint.sh",
+    );
+    assert_eq!(restart("--set appendonly=yes script").0, 3);
+}
+
+#[test]
+fn only_an_assumption_that_changes_the_answer_is_named() {
+    let text = lab()
+        .shell(&format!(
+            "rebound init boot-time.yaml {LIGHT_LOAD} --drill rolling-restart -o s.json"
+        ))
+        .stdout;
+    assert!(text.contains("depends on the boot time"), "{text}");
+    assert!(text.contains("no answer for the latency"), "{text}");
+}
+
+#[test]
+fn a_rollout_proceeds_by_readiness() {
+    let (lab, manifest) = (lab(), include_str!("inputs/no-readiness.yaml"));
+    let probe = |test| {
+        format!(
+            "- name: valkey\n        readinessProbe: {{exec: {{command: [sh, -c, 'valkey-cli {test}']}}}}"
+        )
+    };
+    for (old, new, loses) in [
+        ("- name: valkey", probe("ping"), true),
+        (
+            "- name: valkey",
+            probe("info | grep -e role:master -e master_link_status:up"),
+            false,
+        ),
+        (
+            "replicas: 2",
+            "replicas: 2\n  minReadySeconds: 30".to_owned(),
+            false,
+        ),
+    ] {
+        lab.write("pods", &manifest.replace(old, &new));
+        init(
+            &lab,
+            &format!(
+                "pods {LIGHT_LOAD} --drill rolling-restart --set persistence=none --set snapshot-save=8s --set snapshot-load=8s -o s.json --force"
+            ),
+        );
+        assert_eq!(
+            lab.json(&["run", "s.json"]).1["writes"]["lost"] != 0,
+            loses,
+            "{new}"
+        );
+    }
+    let steps =
+        &init(&lab, "sentinel-sidecar.yaml --drill rolling-restart")["scenario"]["timeline"];
+    assert_eq!(
+        steps[1]["wait_for"],
+        json!({"node": "db-2", "is": "stopped"})
+    );
+    assert_eq!(steps[2]["do"]["terminate"]["node"], "sentinel/2");
+}
+
+#[test]
+fn a_proxy_follows_a_failover_after_its_checks_have_passed() {
+    let lab = lab();
+    for (drill, options, seconds) in [
+        ("primary-crash", "inter 1s", 3..8),
+        ("primary-crash", "inter 1s rise 10", 11..16),
+        (
+            "host-loss",
+            "inter 1s on-marked-down shutdown-sessions",
+            3..14,
+        ),
+    ] {
+        lab.write(
+            "proxy",
+            &include_str!("inputs/balancer.cfg").replace("inter 2s", options),
+        );
+        init(
+            &lab,
+            &format!(
+                "proxy --mode sentinel --set down-after-milliseconds=2000 --client ioredis --clients 1 --drill {drill} -o s.json --force"
+            ),
+        );
+        let outage = lab.json(&["run", "s.json"]).1["groups"][1]["writes"]["longest_outage_ns"]
+            .as_u64()
+            .unwrap();
+        assert!(
+            seconds.contains(&(outage / 1_000_000_000)),
+            "{options}: {outage}"
+        );
+    }
+    assert!(warnings(&init(&lab, "proxy password-both.conf")).contains("does not log in"));
+}

@@ -1,0 +1,94 @@
+//! The replies of running servers: collecting them, and their precedence over files.
+
+use itertools::Itertools;
+use serde_json::json;
+
+use super::{init, lab, names, refusal, warnings};
+
+const INFO: &str = "# Server\nvalkey_version:8.1.3\n\n# Replication\nrole:master\nconnected_slaves:0\ninstantaneous_ops_per_sec:100\n";
+const CONFIG: &str = "appendonly\nno\nmin-replicas-to-write\n1\nrepl-timeout\n7\nsave\n\n";
+const CLIENTS: &str = "id=1 addr=a:1 flags=N cmd=set lib-name=redis-py(django)\nid=2 addr=a:2 flags=S cmd=replconf\n\
+    id=3 addr=a:3 flags=N cmd=client|list\nid=4 addr=a:4 flags=N cmd=get lib-name=redis-py\n";
+const MASTERS: &str = "name\nshop\nip\n10.0.0.9\nport\n6379\nflags\nmaster\ndown-after-milliseconds\n4000\n\
+    num-other-sentinels\n2\nquorum\n2\n";
+
+/// A primary whose replicas refuse `CONFIG`, answer, are down, and have an address with shell syntax.
+const CLI: &str = r#"echo "$*" >> asked
+case "$*" in
+*"-h down"*) echo "Could not connect with $2" >&2 ;;
+*"-h managed"*CONFIG*) echo "(error) ERR unknown command" ;;
+*"-h "[rm]*INFO) printf 'run_id:%s\nrole:slave\nmaster_host:db\nmaster_port:1\n' "$4" ;;
+*INFO) printf 'run_id:db\nvalkey_version:8.0.1\nrole:master\n'
+    printf 'slave%s:ip=%s,port=1\n' 0 managed 1 replica 2 down 3 '$(odd)' ;;
+*CONFIG*) printf '1) "%s"\n' requirepass canary masterauth canary tls-key-file-pass canary ldap.key canary
+    [ "$4" != replica ] || printf '1) "%s"\n' replicaof 'db 1' replica-priority 5 ;;
+*LIST) echo "id=1 addr=canary:1 name=canary flags=N lib-name=jedis" ;;
+esac"#;
+
+#[test]
+fn the_users_cli_finds_the_other_nodes_and_saves_no_secret() {
+    let lab = lab();
+    lab.write("cli", CLI);
+    let live = init(&lab, "--cli 'sh cli -a canary' --save state");
+    let scenario = &live["scenario"];
+    assert_eq!(
+        names(scenario),
+        ["db:1", "managed:1", "replica:1", "down:1"]
+    );
+    assert_eq!(scenario["nodes"][2]["config"]["replica-priority"], 5);
+    assert_eq!(scenario["clients"][0]["policy"], "jedis");
+    for unknown in [
+        "CONFIG GET * at managed:1",
+        "INFO at down:1",
+        "special characters",
+        "ldap.key",
+    ] {
+        assert!(
+            scenario["unknowns"].to_string().contains(unknown),
+            "{unknown}: {scenario}"
+        );
+    }
+    assert_eq!(lab.shell("grep canary state || grep odd asked").code, 1);
+    assert_eq!(init(&lab, "state")["scenario"], *scenario);
+    assert!(refusal(&lab, "--cli 'sh cli' --save state").contains("--force"));
+    assert!(refusal(&lab, "--cli 'sh cli -a canary -h down'").contains("Could not connect"));
+    assert!(refusal(&lab, "--cli 'AUTH=canary sh cli'").contains("no variable"));
+}
+
+#[test]
+fn replies_can_be_concatenated_in_any_order() {
+    let lab = lab();
+    for replies in [INFO, CONFIG, CLIENTS, MASTERS].into_iter().permutations(4) {
+        lab.write("all", &replies.concat());
+        let report = init(&lab, "all");
+        let scenario = &report["scenario"];
+        assert_eq!(scenario["config"]["repl-timeout"], "7s", "{replies:?}");
+        assert_eq!(scenario["sentinel"]["down_after"], "4000ms");
+        let pace = json!({"pace": {"closed": {"workers": 1, "think": "20000us"}}});
+        assert_eq!(
+            scenario["clients"][0],
+            json!({"name": "app", "count": 2, "policy": "redis-py-sentinel", "workload": pace})
+        );
+        assert_eq!(names(scenario).len(), 1);
+        assert!(warnings(&report).contains("No replica is connected"));
+    }
+}
+
+#[test]
+fn observed_values_outrank_declared_ones_and_resolve_their_unknowns() {
+    let lab = lab();
+    lab.write("config", CONFIG);
+    lab.write("masters", MASTERS);
+    assert!(warnings(&init(&lab, "opaque-sentinel.yaml config")).contains("--cli"));
+    let scenario = &init(
+        &lab,
+        "config opaque-sentinel.yaml masters --drill host-loss",
+    )["scenario"];
+    assert_eq!(scenario["sentinel"]["down_after"], "4000ms");
+    assert_eq!(scenario["config"]["appendonly"], false);
+    assert!(scenario["unknowns"].is_null(), "{scenario}");
+    assert_eq!(
+        init(&lab, "config valkey")["scenario"]["config"]["repl-timeout"],
+        "7s"
+    );
+}
