@@ -24,10 +24,15 @@ pub fn assert_refused(ended: &Ended, parts: &[&str]) {
 #[test]
 fn scenario_errors_are_reported_with_their_location() {
     let lab = Lab::new();
-    let right: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
+    let mut right: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
+    right["live"] = json!(false);
+    right["phases"] = json!({"faults_until": "5s"});
     let clog = |lasts: Value| json!({"at": "1s", "do": {"clog": {"from": "old", "to": "new", "lasts": lasts}}});
     for (pointer, value, parts) in [
         ("/surprise", json!(1), &["surprise", "unknown field"][..]),
+        ("/steps", json!([]), &["nearest: \"timeline\""]),
+        ("/versoin", json!(9), &["nearest: \"behaviour\""]),
+        ("/network/loss", json!(0.02), &["network.loss:", "as 2%"]),
         ("/nodes/0/nmae", json!("x"), &["nodes[0]", "nmae"]),
         (
             "/timeline/0",

@@ -117,7 +117,7 @@ fn reword(serde: &str, range: Option<[u64; 2]>) -> String {
 }
 
 /// Words that users write in place of each other. A hint names the one that is valid in its place.
-const SYNONYMS: [&str; 15] = [
+const SYNONYMS: [&str; 17] = [
     "nodes servers hosts instances",
     "node server host target on",
     "timeline steps events actions",
@@ -129,9 +129,11 @@ const SYNONYMS: [&str; 15] = [
     "terminate stop shutdown",
     "pause freeze hang",
     "partition isolate split netsplit",
-    "latency delay rtt spike extra",
+    "latency delay rtt spike extra network",
+    "loss loss_ppm network drop packet_loss",
+    "behaviour version release image",
     "config settings conf",
-    "policy client driver",
+    "policy clients client library driver",
     "run command commands cmd failover",
 ];
 
@@ -160,10 +162,12 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
         // A struct with flattened fields does not list them.
         .or_else(|| rest.rsplit_once('`'))?;
     let names: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
+    // Serde does not list the aliases, which can be misspelt too.
+    let corrected = rebound_server::text::nearest(found, &["version", "library"]).unwrap_or(found);
     let groups = SYNONYMS
         .iter()
         .map(|group| group.split(' '))
-        .filter(|group| group.clone().any(|word| word == found));
+        .filter(|group| group.clone().any(|word| word == corrected));
     let meant = groups
         .flatten()
         .find(|word| names.contains(word))

@@ -840,7 +840,7 @@ pub struct RandomFaultSpec {
 )]
 #[serde(rename = "Phases")]
 pub struct RunPhasesSection {
-    /// The time at which every fault heals. Default 5s, or `load_until` if that is earlier.
+    /// The time at which every fault heals. Default 5s, or later if a fault needs it, but never after `load_until`.
     pub faults_until: Option<Duration>,
     /// The time at which clients stop issuing commands. Default 3s after `faults_until`.
     pub load_until: Option<Duration>,

@@ -166,9 +166,13 @@ impl NormalizationResult {
         }
     }
 
-    /// Replaces a field such as `loss: 2%` with `loss_ppm: 20000`. An object is the action `loss`.
+    /// Replaces a field such as `loss: 2%` with `loss_ppm: 20000`. In `do`, `loss` is the action.
     fn normalize_percentage(&mut self, path: &str, object: &mut JsonObject, name: &str) {
-        let Some(text) = object.get(name).and_then(scalar_text) else {
+        let Some(text) = object
+            .get(name)
+            .and_then(scalar_text)
+            .filter(|_| !path.ends_with(".do"))
+        else {
             return;
         };
         let number = text

@@ -228,6 +228,10 @@ impl ScenarioOverride {
                 if self.key == "loss" {
                     remove(document, &["network", "loss_ppm"]);
                 }
+                // Live runs cannot drop packets, and `live` would make that an error in every command.
+                if self.key != "latency" {
+                    remove(document, &["live"]);
+                }
                 set(document, &["network", &self.key], value);
             }
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,

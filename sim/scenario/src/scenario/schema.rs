@@ -10,15 +10,13 @@ use rebound_server::valkey::Parameter;
 /// Returns the JSON Schema of scenario files, for editors.
 pub fn schema() -> Value {
     let mut schema = schemars::schema_for!(ScenarioFile).to_value();
-    add_alias(&mut schema, "behaviour", "behavior");
+    add_field_aliases(&mut schema);
     let generates_nodes =
         json!({"properties": {"cluster": {"required": ["shards"]}}, "required": ["cluster"]});
     schema["required"] = json!(["name"]);
     schema["if"] = generates_nodes;
     schema["else"] = json!({"required": ["nodes"]});
     let types = &mut schema["$defs"];
-    add_alias(&mut types["Node"], "behaviour", "behavior");
-    add_alias(&mut types["Expected"], "behaviours", "behaviors");
     let product = "([a-z0-9./-]+/)?([Vv]alkey|[Rr]edis)";
     let number = r"(v?[0-9]+(\.[0-9]+){0,2}|latest)";
     let pattern = format!(r"^({product}[ :_-]?)?{number}(-[a-z0-9.-]+)?(\+[a-z+-]+)?$");
@@ -38,6 +36,41 @@ pub fn schema() -> Value {
     );
     widen_config(&mut types["Config"]);
     schema
+}
+
+/// Adds the other names of a field wherever that field occurs.
+fn add_field_aliases(schema: &mut Value) {
+    if let Value::Array(items) = schema {
+        items.iter_mut().for_each(add_field_aliases);
+    } else if let Value::Object(fields) = schema {
+        fields.values_mut().for_each(add_field_aliases);
+    }
+    for (field, alias) in [
+        ("behaviour", "behavior"),
+        ("behaviour", "version"),
+        ("behaviours", "behaviors"),
+        ("behaviours", "versions"),
+        ("policy", "library"),
+        ("loss_ppm", "loss"),
+        ("chance_ppm", "chance"),
+    ] {
+        if schema["properties"].get(field).is_none() {
+            continue;
+        }
+        add_alias(schema, field, alias);
+        if field.ends_with("_ppm") {
+            schema["properties"][alias] = json!({
+                "description": format!("`{field}` as a percentage, such as 2%."),
+                "anyOf": [{"type": "string", "pattern": r"^([0-9]*\.?[0-9]+ *%|0)$"}, {"const": 0}],
+            });
+        }
+        if let Some(Value::Array(required)) = schema.get_mut("required")
+            && required.contains(&field.into())
+        {
+            required.retain(|name| name != field);
+            schema["oneOf"] = json!([{"required": [field]}, {"required": [alias]}]);
+        }
+    }
 }
 
 fn digits_schema() -> Value {

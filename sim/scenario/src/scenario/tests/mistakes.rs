@@ -25,6 +25,7 @@ fn check_mistake(pointer: &str, value: Value, path: &str, parts: &str) {
     }
     set(&mut document, "/faults", json!({"may": []}));
     set(&mut document, "/network", json!({"paths": []}));
+    set(&mut document, "/phases", json!({"faults_until": "5s"}));
     set(&mut document, pointer, value.clone());
     let error = match parse_value(&document) {
         Ok(_) => panic!("{pointer} = {value} is accepted"),

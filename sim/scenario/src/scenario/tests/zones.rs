@@ -125,6 +125,7 @@ fn mistakes_in_a_layout_name_their_field() {
     ] {
         let mut document = sharded(json!({"shards": 3, "zones": 3}));
         document["timeline"] = json!([{"at": "1s", "do": action}]);
+        document["phases"] = json!({"faults_until": "5s"});
         let found = mistake(&document);
         assert!(found.contains(expected), "{found}");
     }
