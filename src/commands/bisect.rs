@@ -13,6 +13,7 @@ use crate::arguments::{
     BehaviourAndSetArguments, JobsArgument, SeedRange, check_model_can_run, check_parser,
     load_plan, parse_seed_range,
 };
+use crate::commands::behaviours::rules::describe_change;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped, row, wrap, wrapped_row};
@@ -142,7 +143,7 @@ fn describe_rules(turn: &BisectedVersionPair, seeds: u64) -> String {
             0 => format!("reverting it does not break {without}"),
             runs => format!("reverting it breaks {without} in {runs} of {seeds} runs"),
         };
-        let change = format!("{}: {} instead of {}", rule.rule, rule.without, rule.with);
+        let change = describe_change(&rule.rule, with, without);
         wrap(&change, "  ") + &wrap(&format!("{fixes}; {breaks}"), "      ")
     };
     let mut text: String = turn.rules.iter().filter(matters).map(describe).collect();

@@ -1,7 +1,7 @@
 //! `rebound behaviours`: lists the server versions and proposed fixes that can be simulated.
 
 mod remedies;
-mod rules;
+pub mod rules;
 
 use std::collections::BTreeMap;
 use std::iter::{once, repeat_n};

@@ -1,11 +1,12 @@
 //! The rules in which server versions differ, with their JSON names and their display names.
 
 use rebound_sim::valkey::{
-    Behaviour, DemotionTiming, ElectionDelayRule, EmptyReplStreamRule, FailoverTargetRedirectRule,
-    FailureReportCountRule, Gate, GossipSelectionRule, HandOverDualChannelRule, LostElectionRule,
-    PostponedUnblockRule, PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover,
-    RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming,
-    RoleChangeUnblockRule, StalePacketRule, VoteRefusalCountRule,
+    Behaviour, BehaviourRuleAccessor, DemotionTiming, ElectionDelayRule, EmptyReplStreamRule,
+    FailoverTargetRedirectRule, FailureReportCountRule, Gate, GossipSelectionRule,
+    HandOverDualChannelRule, LostElectionRule, PostponedUnblockRule, PromotionRetryRule,
+    RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport, RedirectInMulti,
+    RedirectLoopGuard, RoleBroadcastTiming, RoleChangeUnblockRule, StalePacketRule,
+    VoteRefusalCountRule,
 };
 
 /// One row of `rebound behaviours`.
@@ -73,6 +74,38 @@ impl BehaviourRuleRow {
         }
     }
 }
+
+/// Describes what changes when the version `from` takes the rule `name` from the version `to`, in the
+/// words of the first row that shows it.
+pub fn describe_change(name: &str, from: &str, to: &str) -> String {
+    let in_rows = || {
+        let (from, to) = (Behaviour::named(from)?, Behaviour::named(to)?);
+        let changed = BehaviourRuleAccessor::between(from, to)
+            .find(|rule| rule.name == name)?
+            .swap_in(from, to);
+        let mut rows = [FEATURES, STANDALONE, REMEDIED, REDIS, CLUSTER]
+            .into_iter()
+            .flatten();
+        let row = rows.find(|row| row.display(from) != row.display(changed))?;
+        Some(format!(
+            "{}: {} instead of {}",
+            row.label,
+            row.display(changed),
+            row.display(from)
+        ))
+    };
+    in_rows().unwrap_or_else(|| format!("{}: as in {to}", name.replace(['.', '_'], " ")))
+}
+
+/// The features whose absence the tables show only as `-` in other rows.
+const FEATURES: &[BehaviourRuleRow] = &[
+    rule("gates", "replicas answer REDIRECT", |version| {
+        yes_or_no(version.gates.contains(&Gate::StandaloneRedirect))
+    }),
+    rule("dual_channel", "dual-channel replication", |version| {
+        yes_or_no(version.dual_channel)
+    }),
+];
 
 /// The rules of `FAILOVER` and replication in which the listed versions differ.
 pub(super) const STANDALONE: &[BehaviourRuleRow] = &[
