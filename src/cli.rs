@@ -1,15 +1,17 @@
 //! The list of subcommands, and the parsing of the command line.
 
-use std::io::{Write, stdout};
+use std::io::{IsTerminal, Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
-use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::builder::StyledStr;
+use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use itertools::Itertools;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::escape;
 
-use crate::arguments::{ProgramArguments, is_input_file};
+use crate::arguments::{ProgramArguments, is_input_file, spellings};
 use crate::commands::{
     audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, explore,
     init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink,
@@ -17,7 +19,8 @@ use crate::commands::{
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
-    GlobalOptions, OutputFormat, ignore_broken_pipe, print_message, print_multiline,
+    ColorMode, GlobalOptions, MESSAGE_COLOR, OutputFormat, ignore_broken_pipe, print_failure,
+    print_usage_error,
 };
 
 /// The text of `--version`. A release is a commit, so the package's version alone says little.
@@ -44,6 +47,8 @@ pub struct Cli {
     pub command: CliCommand,
     #[arg(skip)]
     command_name: String,
+    #[arg(skip)]
+    pub command_matches: ArgMatches,
 }
 
 /// A subcommand with its arguments.
@@ -79,7 +84,7 @@ pub enum CliCommand {
     Report(report::Arguments),
     /// Step through a run in a terminal, forward and back
     Tui(tui::Arguments),
-    /// Test the expectations and regression seeds of a scenario folder
+    /// Test expectations and regression seeds, or keep a seed
     Check(check::Arguments),
     /// Check recorded histories of any system for linearizability
     CheckHistory(check_history::Arguments),
@@ -88,6 +93,7 @@ pub enum CliCommand {
     /// Serve a scenario on loopback ports, in real time
     Serve(serve::Arguments),
     /// List the built-in scenarios by topic, or print one to edit
+    #[command(alias = "list")]
     Scenarios(scenarios::Arguments),
     /// List the server versions and remedies that can be simulated
     #[command(alias = "behaviors")]
@@ -121,8 +127,8 @@ impl Cli {
 }
 
 /// Renders a usage error or the help, replacing the standard library's messages about integers.
-fn render_error(error: &clap::Error) -> String {
-    let text = error.render().to_string();
+fn render_error(error: &clap::Error) -> StyledStr {
+    let text = error.render();
     let source = std::error::Error::source(error);
     let Some(number) = source.and_then(|source| source.downcast_ref::<ParseIntError>()) else {
         return text;
@@ -134,12 +140,15 @@ fn render_error(error: &clap::Error) -> String {
             "expected a whole number, 0 or more"
         }
     };
-    text.replacen(&number.to_string(), expected, 1)
+    text.ansi()
+        .to_string()
+        .replacen(&number.to_string(), expected, 1)
+        .into()
 }
 
 /// Returns the definition of the command line, with its help.
 pub fn command() -> clap::Command {
-    crate::help::arrange(Cli::command())
+    crate::help::arrange(Cli::command().mut_subcommands(spellings::add))
 }
 
 /// Matches the command line. `--` introduces a program, unless it only ends the options, as in
@@ -169,40 +178,65 @@ fn match_arguments() -> Result<ArgMatches, clap::Error> {
 /// Parses the command line. For help and usage errors, it prints the text and returns the exit
 /// code.
 pub fn parse() -> Result<Cli, ExitCode> {
-    let matches = match_arguments();
-    let cli = matches.and_then(|matches| {
-        Ok(Cli {
-            command_name: matches.subcommand_name().unwrap_or_default().to_owned(),
-            ..Cli::from_arg_matches(&matches)?
-        })
+    let cli = match_arguments().and_then(|mut matches| {
+        let mut cli = Cli::from_arg_matches(&matches)?;
+        (cli.command_name, cli.command_matches) = matches.remove_subcommand().unwrap_or_default();
+        if cli.global.json {
+            cli.global.format = OutputFormat::Json;
+        }
+        MESSAGE_COLOR.get_or_init(|| cli.global.color);
+        Ok(cli)
     });
-    cli.map_err(|error| {
-        // The message quotes arguments, and a line break in a file name must not forge a line.
-        let escaped = std::env::args_os().map(|argument| escape(&argument.to_string_lossy()));
-        let error = command()
-            .try_get_matches_from(escaped)
-            .err()
-            .unwrap_or(error);
-        let text = render_error(&error);
-        if error.use_stderr() {
-            let text = text.trim_end();
-            print_multiline(text.strip_prefix("error: ").unwrap_or(text));
-            return if std::env::args_os().any(|argument| argument == "--git-bisect") {
-                Exit::Usage.for_git_bisect()
-            } else {
-                Exit::Usage.into()
-            };
+    cli.map_err(print_help_or_error)
+}
+
+fn print_help_or_error(error: clap::Error) -> ExitCode {
+    // The message quotes arguments, and a line break in a file name must not forge a line.
+    let escaped = std::env::args_os()
+        .map(|argument| escape(&argument.to_string_lossy()))
+        .collect_vec();
+    // Parsing has stopped, so the options that shape the message are read from the words.
+    let words = || {
+        escaped
+            .iter()
+            .take_while(|word| *word != "--")
+            .flat_map(|word| word.splitn(2, '='))
+    };
+    let color = words()
+        .skip_while(|word| *word != "--color")
+        .nth(1)
+        .and_then(|name| ColorMode::from_str(name, false).ok());
+    let color = MESSAGE_COLOR.get_or_init(|| color.unwrap_or(ColorMode::Auto));
+    let is_short = escaped.len() == 1 || (!error.use_stderr() && words().contains(&"-h"));
+    let program = if is_short {
+        crate::help::abridge(command())
+    } else {
+        command()
+    };
+    let error = program
+        .try_get_matches_from(&escaped)
+        .err()
+        .unwrap_or(error);
+    let text = render_error(&error);
+    if error.use_stderr() {
+        print_usage_error(&text);
+        return if words().contains(&"--git-bisect") {
+            Exit::Usage.for_git_bisect()
+        } else {
+            Exit::Usage.into()
+        };
+    }
+    let mut stdout = stdout();
+    let printed = if color.applies(stdout.is_terminal()) {
+        write!(stdout, "{}", text.ansi())
+    } else {
+        write!(stdout, "{text}")
+    };
+    match ignore_broken_pipe(printed.and_then(|()| stdout.flush())) {
+        Ok(()) => Exit::Clean.into(),
+        Err(failure) => {
+            print_failure(&failure);
+            failure.exit.into()
         }
-        let mut stdout = stdout();
-        let printed = stdout
-            .write_all(text.as_bytes())
-            .and_then(|()| stdout.flush());
-        match ignore_broken_pipe(printed) {
-            Ok(()) => Exit::Clean.into(),
-            Err(failure) => {
-                print_message(&failure.message);
-                failure.exit.into()
-            }
-        }
-    })
+    }
 }

@@ -1,7 +1,29 @@
-//! The layout of `--help`: commands grouped by task, examples, and only the options that apply.
+//! The layout of the help: commands grouped by task, examples, and only the options that apply.
 
-use crate::render::text::table::{AlignedTable, TextAlign};
+use clap::builder::styling::{self, AnsiColor, Styles};
 use clap::{Arg, Command};
+
+use crate::output::Style;
+
+/// Clap's styles, limited to the escape sequences that [`Style`] lets through.
+const STYLES: Styles = Styles::plain()
+    .header(styling::Style::new().bold())
+    .usage(styling::Style::new().bold())
+    .literal(AnsiColor::Green.on_default())
+    .valid(AnsiColor::Green.on_default())
+    .invalid(AnsiColor::Yellow.on_default());
+
+/// The options that `-h` lists in addition to those of a command's examples.
+const COMMON_OPTIONS: [&str; 8] = [
+    "seed",
+    "seeds",
+    "behaviour",
+    "set",
+    "server",
+    "html",
+    "out",
+    "json",
+];
 
 /// The users' main tasks, each with the command that starts it.
 const TASKS: [(&str, &str); 4] = [
@@ -67,19 +89,20 @@ const EXAMPLES: &[&str] = &[
     "sweep anything --swarm --seeds 0..100 --keep finds",
     "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",
     "compare clean-failover --vary command_timeout=100ms,2s",
+    "compare sentinel-classic-crash --suggest",
     "scenarios",
     "scenarios clean-failover > my-scenario.json",
     "replay handover-slow --from 1s --limit 20",
-    "replay handover-slow --format svg > run.svg",
+    "replay handover-slow --format svg -o run.svg",
     "report handover-slow --open",
     "report handover-slow --seeds 0..100 --out sweep.html",
     "tui handover-slow",
     "shrink handover-slow --out small.json",
     "cause clean-failover --behaviour 8.0.0-rc1 --seed 25",
     "bisect handover-slow --seed 1",
-    "check --scenarios my-scenarios",
-    "check --junit rebound.xml --sarif rebound.sarif",
-    "check --bless --seed 41 --server valkey-server -- python3 worker.py",
+    "check handover-slow --bless --seed 5",
+    "check --junit rebound.xml",
+    "check my-scenarios --server valkey-server -- python3 worker.py",
     "explore clean-failover --clients 1 --commands 1 --losses 1",
     "mutate clean-failover",
     "merge 1.json 2.json 3.json",
@@ -100,7 +123,7 @@ fn option_applies_to(option: &str, command: &str) -> bool {
     let prints_a_file = matches!(command, "schema" | "completions" | "man");
     let is_a_listing = prints_a_file || matches!(command, "behaviours" | "policies" | "scenarios");
     match option {
-        "format" => !prints_a_file && command != "tui",
+        "format" | "json" => !prints_a_file && command != "tui",
         "quiet" => !is_a_listing && command != "tui",
         "verbose" => matches!(
             command,
@@ -118,24 +141,21 @@ fn option_applies_to(option: &str, command: &str) -> bool {
                 | "audit"
                 | "test"
         ),
-        "color" => !prints_a_file && !matches!(command, "init" | "report" | "shrink" | "cause"),
         _ => true,
     }
 }
 
 /// Adds the tasks, the command groups and the examples to the program's help.
 pub fn arrange(program: Command) -> Command {
-    let tasks = TASKS
-        .map(|(task, line)| format!("{task}:\n  rebound {line}\n"))
-        .concat();
     let template = format!(
-        "{{about-with-newline}}\n{tasks}\n{{usage-heading}} {{usage}}\n\n{}\
-         For options and examples, run `rebound COMMAND --help`.\n\n\
-         Options:\n{{options}}{{after-help}}",
-        command_list(&program)
+        "{}For options and examples, run `rebound COMMAND --help`.\n\n\
+         {{usage-heading}} {{usage}}\n\n{}\n{{options}}{{after-help}}",
+        overview(&program, GROUPS.len()),
+        Style::Bold.apply("Options:")
     );
     let globals: Vec<Arg> = program.get_arguments().cloned().collect();
     program
+        .styles(STYLES)
         .help_template(template)
         .mut_args(|option| describe(option, None))
         .mut_subcommands(|command| {
@@ -158,6 +178,34 @@ pub fn arrange(program: Command) -> Command {
         })
 }
 
+/// Reduces the help to one screen, for `-h`.
+pub fn abridge(program: Command) -> Command {
+    let template =
+        overview(&program, 1) + "\nFor more, run `rebound COMMAND -h` or `rebound --help`.";
+    program.help_template(template).mut_subcommands(|command| {
+        let name = command.get_name();
+        let examples = render_examples(name);
+        let after = format!("{examples}\n\nFor all options, run `rebound {name} --help`.");
+        let used = examples
+            .split_whitespace()
+            .filter_map(|word| word.strip_prefix("--"));
+        let listed: Vec<&str> = used.chain(COMMON_OPTIONS).collect();
+        command.after_help(after).mut_args(|option| {
+            let is_hidden = option.is_hide_set()
+                || option
+                    .get_long()
+                    .is_some_and(|long| !listed.contains(&long));
+            let help = option
+                .get_help()
+                .map(ToString::to_string)
+                .unwrap_or_default();
+            let clause_end = [". ", "; "].iter().filter_map(|end| help.find(end)).min();
+            let first_clause = help[..clause_end.unwrap_or(help.len())].to_owned();
+            option.hide(is_hidden).help_heading(None).help(first_clause)
+        })
+    })
+}
+
 /// Adapts a global option to the help of `command`, or of the program itself.
 fn describe(option: Arg, command: Option<&str>) -> Arg {
     let id = option.get_id().to_string();
@@ -165,7 +213,7 @@ fn describe(option: Arg, command: Option<&str>) -> Arg {
         .hide(command.is_some_and(|command| !option_applies_to(&id, command)))
         .display_order(900);
     let help = match id.as_str() {
-        "format" => "Output format; mermaid and svg are for `replay`",
+        "format" => "Output format (mermaid and svg are for `replay`)",
         "color" => "When to use colour; auto respects NO_COLOR",
         _ => return option,
     };
@@ -193,20 +241,24 @@ fn possible_values(option: &Arg) -> String {
     format!(" [possible values: {}]", names.join(", "))
 }
 
-fn command_list(program: &Command) -> String {
-    let mut text = String::new();
-    for (heading, names) in GROUPS {
-        text.push_str(&format!("{heading}:\n"));
-        let mut table = AlignedTable::new(2, [TextAlign::Left; 2]).min_widths(&[13]);
+/// Returns the template of the tasks and the commands. Only the first `described` groups get descriptions.
+fn overview(program: &Command, described: usize) -> String {
+    let tasks = TASKS.map(|(task, line)| format!("{task}:\n  rebound {line}\n"));
+    let mut text = format!("{{about-with-newline}}\n{}\n", tasks.concat());
+    for (index, (heading, names)) in GROUPS.iter().enumerate() {
+        text += &Style::Bold.apply(&format!("{heading}:"));
+        if index >= described {
+            text += &format!(" {}\n", Style::Good.apply(&names.join(", ")));
+            continue;
+        }
         for command in names
             .iter()
             .filter_map(|name| program.find_subcommand(name))
         {
-            let about = command.get_about().map(ToString::to_string);
-            table.push([command.get_name(), &about.unwrap_or_default()]);
+            let name = Style::Good.apply(&format!("{:13}", command.get_name()));
+            text += &format!("\n  {name}  {}", command.get_about().unwrap_or_default());
         }
-        text.push_str(&table.render());
-        text.push('\n');
+        text += "\n\n";
     }
     text
 }
@@ -214,7 +266,7 @@ fn command_list(program: &Command) -> String {
 fn render_examples(command: &str) -> String {
     let own = (EXAMPLES.iter()).filter(|example| example.split(' ').next() == Some(command));
     let lines: Vec<String> = own.map(|example| format!("  rebound {example}")).collect();
-    format!("Examples:\n{}", lines.join("\n"))
+    format!("{}\n{}", Style::Bold.apply("Examples:"), lines.join("\n"))
 }
 
 #[cfg(test)]

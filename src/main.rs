@@ -33,12 +33,15 @@ fn main() -> ExitCode {
         || "outside of any run".to_owned(),
         || {
             cli.check_format()?;
+            if let Some(file) = arguments::spellings::output_file(&cli.command_matches)? {
+                out.redirect(file);
+            }
             dispatch(cli.command, &mut out)
         },
     )
     .and_then(|outcome| outcome);
     // Output printed before a failure is still useful.
-    let flushed = out.flush();
+    let flushed = out.finish(outcome.is_ok());
     let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {
         Ok(exit) => exit,
         Err(failure) => {

@@ -121,16 +121,7 @@ impl CiArguments {
             files::probe(path)?;
         }
         self.summary.probe()?;
-        for (index, (option, path)) in outputs.iter().enumerate() {
-            let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
-            if let Some((other, _)) = outputs[..index].iter().find(same) {
-                return Err(Failure::usage(format!(
-                    "{other} and {option} both name {}: expected a file for each",
-                    path.display()
-                )));
-            }
-        }
-        Ok(())
+        check_distinct(&outputs)
     }
 
     /// Writes the requested formats and passes `outcome` on. If the command failed, the failure is
@@ -184,6 +175,20 @@ impl CiArguments {
         }
         junit.and(sarif).and(html).and(summary)
     }
+}
+
+/// Checks that no two options name the same output file.
+pub fn check_distinct(outputs: &[(&str, &Path)]) -> Result<(), Failure> {
+    for (index, (option, path)) in outputs.iter().enumerate() {
+        let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
+        if let Some((other, _)) = outputs[..index].iter().find(same) {
+            return Err(Failure::usage(format!(
+                "{other} and {option} both name {}: expected a file for each",
+                path.display()
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Returns whether `path` is the job summary of a GitHub runner, which other commands also append

@@ -12,7 +12,7 @@ use super::overrides::check_modelled;
 use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
-use crate::output::print_message;
+use crate::output::{print_failure, print_message};
 
 /// The directory that is searched first for a scenario given by its bare name.
 pub const SCENARIO_DIRECTORY: &str = "scenarios";
@@ -45,7 +45,7 @@ pub fn load_plan(scenario: &Path, overrides: &OverrideArguments) -> Result<Arc<P
 /// Prints all `messages` but the last, and returns the last as the failure that ends the program.
 pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
     let last = messages.reduce(|earlier, later| {
-        print_message(&earlier);
+        print_failure(&Failure::usage(earlier));
         later
     });
     Failure::usage(last.unwrap_or_default())

@@ -14,6 +14,7 @@ mod scripts;
 mod seeds;
 mod servers;
 pub mod session;
+pub mod spellings;
 pub mod stdin;
 pub mod stored;
 mod variables;

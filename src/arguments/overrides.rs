@@ -8,7 +8,7 @@ use crate::exit::Failure;
 /// The overrides of a command that runs scenarios.
 #[derive(Args, Clone, Default)]
 pub struct OverrideArguments {
-    /// Override a server or Sentinel setting or a client parameter, such as repl-timeout=10;
+    /// Override a setting, such as repl-timeout=10 or loss=2%;
     /// NAME:KEY=VALUE is for one node or client group
     // Clap would quote an invalid value, which may be a password, so `parse` reads them.
     #[arg(long = "set", value_name = "KEY=VALUE")]

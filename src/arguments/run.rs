@@ -19,7 +19,7 @@ use crate::output::print_message;
 #[derive(Args, Clone)]
 pub struct BehaviourAndSetArguments {
     /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
-    #[arg(long, value_name = "NAME", alias = "behavior")]
+    #[arg(long, value_name = "NAME")]
     pub behaviour: Option<String>,
     #[command(flatten)]
     pub overrides: OverrideArguments,

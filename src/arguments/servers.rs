@@ -22,8 +22,8 @@ use crate::output::{print_message, print_multiline};
 /// Real server binaries.
 #[derive(Args, Clone, Default)]
 pub struct RealServerArguments {
-    /// Run this valkey-server or redis-server in virtual time instead of the model; a bare name is
-    /// looked up in PATH. NODE=PATH gives one node, sentinel/N or all Sentinels another binary.
+    /// Run this valkey-server or redis-server instead of the model. It runs in virtual time. A bare
+    /// name is looked up in PATH. NODE=PATH gives one node, sentinel/N or all Sentinels another binary.
     /// Repeat it for a scenario whose restarts name versions
     #[arg(
         long = "server",
@@ -210,12 +210,7 @@ pub(super) const SEVERAL_SERVERS: &str = "--server PATH is given more than once:
 #[derive(Args, Clone)]
 pub struct ModelOrServerArguments {
     /// Server version (and remedies) to simulate; overrides the scenario
-    #[arg(
-        long,
-        value_name = "NAME",
-        alias = "behavior",
-        conflicts_with = "servers"
-    )]
+    #[arg(long, value_name = "NAME", conflicts_with = "servers")]
     pub behaviour: Option<String>,
     #[command(flatten)]
     pub overrides: OverrideArguments,

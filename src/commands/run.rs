@@ -14,9 +14,11 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 
-use crate::arguments::{FailOnArgument, RunArguments, session};
+use crate::arguments::{FailOnArgument, RunArguments, TimeWindowArguments, ci, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
+use crate::render::report::run::capture;
+use crate::render::report::{ReportDocument, page};
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, chain, events, figure_rows, finding_background, grouped,
     not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
@@ -45,6 +47,9 @@ pub struct Arguments {
     /// Write the clients' operations to a file, as a Jepsen history in EDN
     #[arg(long, value_name = "FILE")]
     history: Option<PathBuf>,
+    /// Write the run as an HTML report
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
     #[command(flatten)]
     fail_on: FailOnArgument,
 }
@@ -83,17 +88,20 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// Executes and explains the run, and writes the requested files. The run is repeated if it has an
 /// outage, is flagged, or `--verify` is given.
 fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, Failure> {
-    let paths = [&arguments.record, &arguments.history];
-    for path in paths.into_iter().flatten() {
-        files::probe(path)?;
-    }
-    if let [Some(record), Some(history)] = paths
-        && files::are_same(record, history)
-    {
-        let path = record.display();
-        let why = format!("--record and --history both name {path}: expected two files");
-        return Err(Failure::usage(why));
-    }
+    let paths = [
+        ("--record", &arguments.record),
+        ("--history", &arguments.history),
+        ("--html", &arguments.html),
+    ];
+    let outputs = Vec::from_iter(
+        paths
+            .iter()
+            .filter_map(|(option, path)| Some((*option, path.as_deref()?))),
+    );
+    outputs
+        .iter()
+        .try_for_each(|(_, path)| files::probe(path))?;
+    ci::check_distinct(&outputs)?;
     let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
     let mut worst = WorstOutages::new(&case.plan, history.as_mut().map(|it| it as &mut dyn Sink));
     let (report, extensions) = run_and_record(arguments, case, &mut worst)?;
@@ -106,6 +114,13 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
     let explanation = RunExplanation::new(case, &report, &worst)?;
     if let Some((path, history)) = arguments.history.as_ref().zip(history) {
         files::write(path, history.edn().as_bytes())?;
+    }
+    if let Some(path) = &arguments.html {
+        let run = capture(case, TimeWindowArguments::default().window()?)?;
+        files::write(
+            path,
+            page(&ReportDocument::Run(Box::new(run)), &[]).as_bytes(),
+        )?;
     }
     Ok(ExplainedRunReport::extended(
         report,

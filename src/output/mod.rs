@@ -6,14 +6,17 @@ pub mod sanitize;
 mod spinner;
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Stdout, Write};
+use std::path::PathBuf;
+use std::sync::OnceLock;
 
+use clap::builder::StyledStr;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rebound_batch::files;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
 
 use crate::exit::{Exit, Failure};
-use options::ColorMode;
-pub use options::{GlobalOptions, OutputFormat};
+pub use options::{ColorMode, GlobalOptions, OutputFormat};
 
 /// Buffered standard output.
 ///
@@ -21,6 +24,8 @@ pub use options::{GlobalOptions, OutputFormat};
 /// usual exit code.
 pub struct Output {
     stdout: BufWriter<Stdout>,
+    /// The file of `--out` and its contents, which replace it at the end.
+    file: Option<(PathBuf, Vec<u8>)>,
     global: GlobalOptions,
     color: bool,
     closed: bool,
@@ -42,6 +47,11 @@ pub enum Style {
 }
 
 impl Style {
+    /// Returns `text` between this style's escape sequences.
+    pub fn apply(self, text: &str) -> String {
+        format!("{}{text}{RESET}", self.escape_sequence())
+    }
+
     /// Returns the ANSI escape sequence that starts the style.
     const fn escape_sequence(self) -> &'static str {
         match self {
@@ -68,20 +78,35 @@ const STYLE_CODES: [&str; 6] = [
 
 impl Output {
     pub fn new(global: &GlobalOptions) -> Output {
-        let color = match global.color {
-            ColorMode::Always => true,
-            ColorMode::Never => false,
-            ColorMode::Auto => {
-                let set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-                let dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
-                std::io::stdout().is_terminal() && !set("NO_COLOR") && !dumb
-            }
-        };
         Output {
             stdout: BufWriter::new(std::io::stdout()),
             global: global.clone(),
-            color,
+            file: None,
+            color: global.color.applies(io::stdout().is_terminal()),
             closed: false,
+        }
+    }
+
+    /// Collects the output for `file` instead of printing it.
+    pub fn redirect(&mut self, file: PathBuf) {
+        self.color = self.global.color.applies(false);
+        self.file = Some((file, Vec::new()));
+    }
+
+    /// Flushes the output, or writes its file. A command that failed without output leaves the file alone.
+    pub fn finish(mut self, has_succeeded: bool) -> Result<(), Failure> {
+        match &self.file {
+            Some((path, contents)) if has_succeeded || !contents.is_empty() => {
+                Ok(files::write(path, contents)?)
+            }
+            Some(_) | None => self.flush(),
+        }
+    }
+
+    fn writer(&mut self) -> &mut dyn Write {
+        match &mut self.file {
+            Some((_, contents)) => contents,
+            None => &mut self.stdout,
         }
     }
 
@@ -133,7 +158,7 @@ impl Output {
         if !self.color {
             return text.to_owned();
         }
-        format!("{}{text}{RESET}", style.escape_sequence())
+        style.apply(text)
     }
 
     /// Prints `text`, escaping all control characters except newlines, tabs and [`Style`] codes.
@@ -146,7 +171,7 @@ impl Output {
         }
         let codes: &[&str] = if self.color { &STYLE_CODES } else { &[] };
         let text = sanitize::lines(text, codes);
-        let written = self.stdout.write_all(text.as_bytes());
+        let written = self.writer().write_all(text.as_bytes());
         self.check_write(written)
     }
 
@@ -178,7 +203,7 @@ impl Output {
             return Ok(());
         }
         let json = json.map_err(|error| Failure::usage(format!("cannot write JSON: {error}")))?;
-        let written = writeln!(self.stdout, "{}", sanitize::json(&json));
+        let written = writeln!(self.writer(), "{}", sanitize::json(&json));
         self.check_write(written)
     }
 
@@ -207,6 +232,41 @@ pub fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), Failure> {
     }
 }
 
+/// The value of `--color`, for messages, which are printed without an [`Output`].
+pub static MESSAGE_COLOR: OnceLock<ColorMode> = OnceLock::new();
+
+fn messages_have_color() -> bool {
+    MESSAGE_COLOR
+        .get()
+        .is_some_and(|mode| mode.applies(io::stderr().is_terminal()))
+}
+
+fn print_error(escaped: &str) {
+    let name = if messages_have_color() {
+        &Style::Bad.apply("rebound:")
+    } else {
+        "rebound:"
+    };
+    let _ = writeln!(io::stderr(), "{name} {escaped}");
+}
+
+/// Prints an error of the argument parser. A line loses its colours if it must be escaped or shortened.
+pub fn print_usage_error(error: &StyledStr) {
+    let (plain, styled) = (error.to_string(), error.ansi().to_string());
+    let lines =
+        plain
+            .lines()
+            .zip(styled.lines())
+            .map(|(plain, styled)| match sanitize::message(plain) {
+                safe if safe == plain && messages_have_color() => {
+                    sanitize::lines(styled, &STYLE_CODES).into_owned()
+                }
+                safe => safe,
+            });
+    let text = Vec::from_iter(lines).join("\n");
+    print_error(text.strip_prefix("error: ").unwrap_or(&text).trim_end());
+}
+
 /// Prints a one-line message on standard error, after the program's name. Write errors are ignored.
 pub fn print_message(message: &str) {
     let _ = writeln!(io::stderr(), "rebound: {}", sanitize::message(message));
@@ -216,9 +276,9 @@ pub fn print_message(message: &str) {
 /// hold the scenario that reproduces it.
 pub fn print_failure(failure: &Failure) {
     if failure.exit == Exit::Internal {
-        let _ = writeln!(io::stderr(), "rebound: {}", escape(&failure.message));
+        print_error(&escape(&failure.message));
     } else {
-        print_message(&failure.message);
+        print_error(&sanitize::message(&failure.message));
     }
 }
 

@@ -9,6 +9,9 @@ pub struct GlobalOptions {
     /// svg are diagrams of a run (replay only)
     #[arg(long, global = true, value_name = "FORMAT", default_value = "text")]
     pub format: OutputFormat,
+    /// Short for --format json
+    #[arg(long, global = true, conflicts_with = "format")]
+    pub json: bool,
     /// Print only verdicts and problems; no progress
     #[arg(long, short, global = true)]
     pub quiet: bool,
@@ -45,4 +48,18 @@ pub enum ColorMode {
     Always,
     /// Never.
     Never,
+}
+
+impl ColorMode {
+    /// Returns whether to colour a stream.
+    pub fn applies(self, is_terminal: bool) -> bool {
+        let variable = |name| std::env::var_os(name).unwrap_or_default();
+        match self {
+            ColorMode::Always => true,
+            ColorMode::Never => false,
+            ColorMode::Auto => {
+                is_terminal && variable("NO_COLOR").is_empty() && variable("TERM") != "dumb"
+            }
+        }
+    }
 }

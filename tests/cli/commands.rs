@@ -48,7 +48,8 @@ fn help_names_every_command_and_exit_code() {
         "completions",
     ] {
         assert!(help.stdout.contains(part), "{part}");
-        assert_eq!(lab.run(&[part, "--help"]).code, 0, "{part}");
+        let short = lab.run(&[part, "-h"]).stdout;
+        assert!((5..=30).contains(&short.lines().count()), "{short}");
     }
     assert!(help.stdout.contains("Exit codes: 0 clean"));
     assert!(help.stdout.contains("70 internal error"));
@@ -197,9 +198,15 @@ fn output_options_do_not_change_a_run() {
 #[test]
 fn colours_appear_only_when_enabled() {
     let lab = Lab::new();
-    assert!(!lab.run(&["run", CLEAN]).stdout.contains('\x1b'));
-    let always = lab.run(&["run", CLEAN, "--color", "always"]);
-    assert!(always.stdout.contains('\x1b'));
+    for line in ["run canary", "run -h", "run --sed", "run absent"] {
+        let output = |option| lab.shell(&format!("rebound {line} {option} 2>&1")).stdout;
+        assert!(!output("").contains('\x1b'), "{line}");
+        let always = output("--color=always");
+        assert!(
+            always.contains('\x1b') && !always.contains("{1b}"),
+            "{always}"
+        );
+    }
 }
 
 #[test]

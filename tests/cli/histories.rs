@@ -246,7 +246,7 @@ fn the_history_of_a_run_gets_the_verdict_of_the_run() {
     let ended = lab.run(&both);
     assert_eq!(ended.code, 2, "{}", ended.stderr);
     assert!(
-        ended.stderr.contains("expected two files"),
+        ended.stderr.contains("expected a file for each"),
         "{}",
         ended.stderr
     );

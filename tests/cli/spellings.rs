@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::commands::assert_valid;
 use crate::program::Lab;
 use crate::validators;
 
@@ -206,4 +207,47 @@ fn the_schema_accepts_alternative_spellings() {
     };
     schema.validate(&scenario(json!("1m30s"))).unwrap();
     assert!(!schema.is_valid(&scenario(json!(90))));
+}
+
+#[test]
+fn common_words_give_the_same_run_and_a_long_fault_extends_the_phases() {
+    let lab = Lab::empty();
+    let scenario = |[version, library, loss]: [&str; 3], rate: Value| {
+        let fault = json!({"from": "app", "to": "a", loss: rate, "lasts": "15s"});
+        json!({
+            "name": "s", version: "9.1", "nodes": [{"name": "a"}], "network": {loss: rate},
+            "clients": [{"name": "app", library: "lettuce"}],
+            "timeline": [{"at": "1s", "do": {"loss": fault}}],
+        })
+    };
+    let common = scenario(["version", "library", "loss"], json!("2%"));
+    assert_valid(&lab, "scenario", &common);
+    lab.write("common.json", &common.to_string());
+    let mut canonical = scenario(["behaviour", "policy", "loss_ppm"], json!(20_000));
+    canonical["phases"] = json!({"faults_until": "16s", "load_until": "46s"});
+    canonical["network"]["loss_ppm"] = json!(1);
+    lab.write("canonical.json", &canonical.to_string());
+    assert_eq!(
+        trace_hash(&lab, "rebound run common"),
+        trace_hash(&lab, "rebound run canonical --set loss=2%")
+    );
+    assert_eq!(
+        lab.shell("rebound run clean-failover --set loss=2%").stderr,
+        ""
+    );
+}
+
+#[test]
+fn commands_share_their_output_options_and_need_no_seeds() {
+    let lab = lab();
+    for command in ["run", "sweep", "compare", "check"] {
+        let ended = lab.shell(&format!(
+            "rebound {command} own/s --json -o out --html {command}.html"
+        ));
+        assert_eq!((&*ended.stdout, &*ended.stderr), ("", ""));
+        assert!(lab.read(&format!("{command}.html")).contains("</html>"));
+        // A command that fails leaves the previous result.
+        assert_eq!(lab.run(&[command, "absent", "-o", "out"]).code, 2);
+        assert!(lab.read("out").contains(&format!("rebound.{command}/")));
+    }
 }

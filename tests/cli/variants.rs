@@ -87,7 +87,6 @@ fn a_varied_value_gives_the_run_of_set_with_any_number_of_threads() {
 fn options_that_cannot_apply_are_refused() {
     let lab = lab();
     for (options, part) in [
-        ("", "needs --seeds"),
         ("--suggest --seeds 0..2", "expected 5 to 1000 seeds"),
         ("--suggest --vary hz=1,2", "cannot be used with"),
         ("--suggest --behaviours 8.1,9.1", "runs under one version"),

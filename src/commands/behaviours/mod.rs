@@ -26,7 +26,7 @@ use crate::render::text::width;
 #[derive(Args)]
 pub struct Arguments {
     /// Show one server version in detail, with any remedies joined by +
-    #[arg(long, value_name = "NAME", alias = "behavior")]
+    #[arg(long, value_name = "NAME")]
     behaviour: Option<String>,
 }
 

@@ -55,12 +55,7 @@ pub struct Arguments {
     seeds: Option<SeedArguments>,
     /// The server versions to compare, with any remedies; the first is the baseline [default:
     /// 8.0.0-rc1 and the fixes for its redirect loop]
-    #[arg(
-        long,
-        value_name = "NAME,…",
-        alias = "behaviors",
-        value_delimiter = ','
-    )]
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     behaviours: Vec<String>,
     /// Write the results as an HTML report
     #[arg(long, value_name = "FILE")]
@@ -177,13 +172,9 @@ fn compare_behaviours(
     names: &[String],
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let Some(seed_arguments) = &arguments.seeds else {
-        return Err(Failure::usage(
-            "a comparison of versions needs --seeds A..B; to compare changes to the scenario, use \
-             --suggest, --vary KEY=A,B or --side-by-side",
-        ));
-    };
-    let (seeds, part_of) = seed_arguments.resolve()?;
+    let seed_arguments = arguments.seeds.as_ref();
+    let (seeds, part_of) =
+        seed_arguments.map_or(Ok((variants::DEFAULT_SEEDS, None)), SeedArguments::resolve)?;
     let behaviours = behaviours(names)?;
     let options = CompareOptions {
         plans: plans(
@@ -196,7 +187,7 @@ fn compare_behaviours(
         seeds,
         part_of,
         threads: arguments.jobs.threads(),
-        resume: seed_arguments.resume.clone(),
+        resume: seed_arguments.and_then(|seeds| seeds.resume.clone()),
     };
     let result = progress::compare(&options, out)?;
     let report = match result.outcome {

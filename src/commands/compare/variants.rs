@@ -13,7 +13,7 @@ use crate::exit::Failure;
 use crate::output::Output;
 use crate::render::text::summary::warnings::SimulatedVersions;
 
-const DEFAULT_SEEDS: Seeds = Seeds(0..10);
+pub const DEFAULT_SEEDS: Seeds = Seeds(0..10);
 
 /// Runs the comparison, and returns its report with the warnings about its scenarios. `behaviours`
 /// are those that the options select.

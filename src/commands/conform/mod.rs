@@ -65,7 +65,7 @@ pub struct Arguments {
     #[arg(long, requires = "random", conflicts_with_all = ["real_time", "record"])]
     rotate: bool,
     /// Save the generated scenarios and minimised differences in this folder
-    #[arg(long, value_name = "DIR", requires = "random")]
+    #[arg(long, short, value_name = "DIR", requires = "random")]
     out: Option<PathBuf>,
     /// Number of smaller scenarios to try when minimising a difference
     #[arg(long, value_name = "N", requires = "random", default_value_t = 60)]
@@ -74,7 +74,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// Compare with this version of the model, whatever the server reports; can be repeated
-    #[arg(long, value_name = "NAME", alias = "behavior")]
+    #[arg(long, value_name = "NAME")]
     behaviour: Vec<String>,
     /// Run each scenario at least K times; in real time, 5 or more compare distributions too
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]

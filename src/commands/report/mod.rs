@@ -37,7 +37,7 @@ pub struct Arguments {
     #[arg(required = true, value_name = "INPUT")]
     inputs: Vec<PathBuf>,
     /// Write the page to this file [default: a descriptive name in reports/out/]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, short, alias = "html", value_name = "FILE")]
     out: Option<PathBuf>,
     /// Open the page in the browser that BROWSER names, or else in the system's
     #[arg(long)]
@@ -59,7 +59,6 @@ pub struct Arguments {
     #[arg(
         long,
         value_name = "NAME,…",
-        alias = "behaviors",
         value_delimiter = ',',
         conflicts_with_all = ["behaviour", "servers"]
     )]

@@ -33,6 +33,7 @@ use swarm::SwarmArguments;
 
 /// Arguments of `rebound sweep`.
 #[derive(Args)]
+#[command(mut_arg("seeds", |seeds| seeds.required(false).default_value("0..100")))]
 pub struct Arguments {
     /// A scenario file, or the name of a built-in scenario.
     /// Leave it out for a program that starts its own servers, such as a test suite
