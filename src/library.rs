@@ -43,6 +43,11 @@ impl BuiltInScenario {
             .collect()
     }
 
+    /// Returns the name and text of every scenario that [`find`](Self::find) knows.
+    pub fn texts() -> Vec<(&'static str, &'static str)> {
+        [SCENARIOS, &[(PROGRAM_ONLY.name, PROGRAM_ONLY.json)]].concat()
+    }
+
     /// Looks up a scenario by its exact name.
     pub fn find(name: &str) -> Option<BuiltInScenario> {
         BuiltInScenario::all()

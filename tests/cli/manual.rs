@@ -36,6 +36,7 @@ pages! {
     compare_remedies: "docs/how-to/compare-remedies.md",
     investigate_a_finding: "docs/how-to/investigate-a-finding.md",
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
+    run_in_ci: "docs/how-to/run-in-ci.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
     bounce: "docs/checks/bounce.md",

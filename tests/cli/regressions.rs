@@ -234,3 +234,42 @@ fn a_broken_regression_file_is_an_error() {
         assert!(ended.stderr.contains(part), "{}", ended.stderr);
     }
 }
+
+#[test]
+fn the_printed_command_keeps_one_run_that_a_plain_check_finds() {
+    let lab = Lab::empty();
+    lab.run(&["scenarios", "canary", "-o", "own.json"]);
+    let options = "--seeds 5..6 --version 9.1 --set count=1 --set latency=20ms --set loss=1%";
+    for scenario in ["canary", "own.json", "./own.json"] {
+        let text = lab
+            .shell(&format!("rebound sweep {scenario} {options}"))
+            .stdout;
+        let keep = text.lines().find(|line| line.contains("--bless"));
+        let kept = lab.shell(keep.expect(&text));
+        assert!(kept.stdout.starts_with("1 passed"), "{}", kept.stderr);
+    }
+    let passed = |arguments: &[&str]| lab.json(arguments).1["totals"]["passed"].take();
+    assert_eq!(passed(&["check"]), 2);
+    lab.shell("cp -r scenarios copy");
+    assert_eq!(passed(&["check", "scenarios", "copy"]), 4);
+}
+
+#[test]
+fn a_long_schedule_has_its_own_file_for_as_long_as_it_is_needed() {
+    let lab = Lab::new();
+    let choices = Value::from_iter((1..20).map(|draw| (format!("a think {draw}"), "1ns")));
+    with_regression(&lab, |entry| entry["schedule"] = choices.clone());
+    assert_eq!(lab.run(&["check", "kept", "--bless"]).code, 0);
+    let file: Value = serde_json::from_str(&lab.read("kept/regressions.json")).unwrap();
+    let name = file["regressions"][0]["schedule_file"].as_str().unwrap();
+    assert_eq!(lab.read(&format!("kept/{name}")), format!("{choices}\n"));
+    for (name, code) in [("schedules/absent.json", 2), ("../s.json", 2), (name, 0)] {
+        with_regression(&lab, |entry| {
+            entry["scenario"] = json!("clean-failover");
+            entry["behaviour"] = json!("9.1");
+            entry["schedule_file"] = json!(name);
+        });
+        assert_eq!(lab.run(&["check", "kept", "--bless"]).code, code);
+    }
+    assert!(!lab.path("kept").join(name).exists());
+}

@@ -83,13 +83,10 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
 
 /// Returns the schedule of the entry with the scenario, behaviour and seed of `case`.
 fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> {
-    let folder = path.parent().unwrap_or(path);
-    let mut entries = RegressionFile::read(path)?.into_iter().filter(|entry| {
-        let behaviour = rebound_sim::scenario::behaviour_named(&entry.behaviour);
-        entry.seed.parse() == Ok(case.seed)
-            && behaviour.is_ok_and(|behaviour| behaviour.name == case.behaviour.name)
-            && files::are_same(&folder.join(&entry.scenario), case.plan.path.as_ref())
-    });
+    let folder = &path.with_file_name(".");
+    let mut entries = RegressionFile::read(path)?
+        .into_iter()
+        .filter(|entry| entry.pins(folder, case));
     entries.find_map(|entry| entry.schedule).ok_or_else(|| {
         Error::Input(format!(
             "{} has no entry with a schedule for {} under {}, seed {}: check --seed and --behaviour",

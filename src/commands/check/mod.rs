@@ -1,23 +1,28 @@
 //! `rebound check`: tests the regression seeds and expectations of a scenario folder.
 
 mod cases;
+mod folders;
 mod text;
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::check::{
-    CheckSubject, RegressionCheckResults, RegressionTaskKind, regression_file,
+    CheckSubject, RegressionCheckResults, RegressionTaskKind, SkippedFile, regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
+use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestTotals};
+use rebound_sim::scenario::shell_path;
 
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    FailOnArgument, JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments,
-    ScenarioSource, report_all,
+    FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, SCENARIO_DIRECTORY,
+    report_all,
 };
 use crate::exit::{Exit, Failure};
+use crate::library::BuiltInScenario;
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::ci::CiReport;
@@ -27,16 +32,17 @@ use crate::render::text::programs;
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
+#[command(mut_arg("behaviour", |option| option.help("With SCENARIO and --seed, the server version to simulate")))]
 pub struct Arguments {
-    /// A folder, or scenario files of one folder. Their seeds are in that folder's regressions.json
-    #[arg(value_name = "SCENARIO", conflicts_with = "scenarios")]
+    /// Scenario files, built-in names or folders
+    #[arg(value_name = "SCENARIO")]
     paths: Vec<PathBuf>,
     /// Number of seeds to test each expectation with
     #[arg(long, value_name = "N", default_value_t = RegressionCheckOptions::SEEDS_PER_SCENARIO, value_parser = clap::value_parser!(u64).range(1..))]
     seeds_per_scenario: u64,
-    /// The folder with the scenarios and regressions.json
-    #[arg(long, value_name = "DIR", default_value = "scenarios")]
-    scenarios: PathBuf,
+    /// The folder with the scenarios and regressions.json [default: scenarios]
+    #[arg(long, value_name = "DIR")]
+    scenarios: Option<PathBuf>,
     #[command(flatten)]
     jobs: JobsArgument,
     /// Also list the cases that passed
@@ -44,71 +50,62 @@ pub struct Arguments {
     passed: bool,
     /// Update regressions.json with the current results. With real servers or programs, also add
     /// flagged seeds, and the seeds of scenarios that an audit has saved
-    #[arg(long, conflicts_with_all = ["overrides", "fail_on"])]
+    #[arg(long, conflicts_with = "fail_on")]
     bless: bool,
-    /// With --bless, keep this seed wherever its run is flagged, and search no others; repeatable
+    /// With --bless, keep this seed of SCENARIO. In a folder, keep it wherever it is flagged; repeatable
     #[arg(long = "seed", value_name = "N", requires = "bless")]
     seeds_to_keep: Vec<u64>,
     #[command(flatten)]
     fail_on: FailOnArgument,
     #[command(flatten)]
-    servers: RealServerArguments,
-    #[command(flatten)]
-    overrides: OverrideArguments,
+    target: ModelOrServerArguments,
     #[command(flatten)]
     formats: CiArguments,
     #[command(flatten)]
     programs: ProgramArguments,
 }
 
+impl Arguments {
+    fn default_folder(&self) -> &Path {
+        self.scenarios
+            .as_deref()
+            .unwrap_or(Path::new(SCENARIO_DIRECTORY))
+    }
+}
+
 /// Runs the checks. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.probe()?;
-    let (folder, scenarios) = selection(arguments)?;
-    let file = regression_file(&folder);
-    let mut ci_report = CiReport::new("rebound check", if file.exists() { &file } else { &folder });
+    let selected = folders::select(arguments);
+    let first = selected.iter().flat_map(BTreeMap::keys).next();
+    let folder = first.map_or(arguments.default_folder(), PathBuf::as_path);
+    let file = regression_file(folder);
+    let mut ci_report = CiReport::new("rebound check", if file.exists() { &file } else { folder });
     ci_report.series = format!("rebound check {}", folder.display());
-    let outcome = check_and_print(arguments, (folder, &scenarios), &mut ci_report, out);
+    let outcome =
+        selected.and_then(|folders| check_and_print(arguments, folders, &mut ci_report, out));
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-/// Returns the folder, and the scenarios in it that the command line has named.
-fn selection(arguments: &Arguments) -> Result<(PathBuf, Vec<PathBuf>), Failure> {
-    match &arguments.paths[..] {
-        [] => return Ok((arguments.scenarios.clone(), Vec::new())),
-        [folder] if folder.is_dir() => return Ok((folder.clone(), Vec::new())),
-        _ => {}
-    }
-    let resolve = |path: &PathBuf| match ScenarioSource::resolve_scenario(path)? {
-        ScenarioSource::File(file) => Ok(file),
-        ScenarioSource::BuiltIn(_) | ScenarioSource::StandardInput => Err(Failure::usage(format!(
-            "check needs a file: save {0} first, as with `rebound scenarios {0} > {0}.json`",
-            path.display()
-        ))),
-    };
-    let files: Vec<PathBuf> = arguments.paths.iter().map(resolve).try_collect()?;
-    let mut folders = files.iter().map(|file| {
-        file.parent()
-            .filter(|folder| !folder.as_os_str().is_empty())
-            .map_or(".".into(), PathBuf::from)
-    });
-    let folder = folders.all_equal_value().map_err(|_| Failure::usage("the scenarios are in several folders, and each has its own regressions.json: check one folder at a time"))?;
-    Ok((folder, files))
-}
-
-fn check_and_print(
+/// Checks `scenarios`, or the whole folder if there are none.
+fn check_folder(
     arguments: &Arguments,
     (folder, scenarios): (PathBuf, &[PathBuf]),
     ci_report: &mut CiReport,
-    out: &mut Output,
-) -> Result<Exit, Failure> {
+    out: &Output,
+) -> Result<(ScenarioTestReport, Vec<SkippedFile>), Failure> {
     let options = RegressionCheckOptions {
         folder,
         seeds_per_scenario: arguments.seeds_per_scenario,
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
     };
-    let (servers, overrides) = arguments.servers.single_with(&arguments.overrides)?;
+    let target = &arguments.target;
+    let servers = target.servers.together()?;
+    let overrides = match servers {
+        Some(_) => target.overrides.parse()?,
+        None => target.overrides.parse_modelled()?,
+    };
     let attach_programs = |plan| {
         arguments
             .programs
@@ -121,6 +118,8 @@ fn check_and_print(
         program_groups: arguments.programs.groups()?.collect(),
         attach_programs: Some(&attach_programs),
         scenarios,
+        behaviour: target.find()?,
+        built_in: BuiltInScenario::texts(),
         seeds_to_keep: &arguments.seeds_to_keep,
         fail_on: arguments.fail_on.owners(),
     };
@@ -131,7 +130,9 @@ fn check_and_print(
             if error.mistakes.len() < 2 {
                 return Err(error.error.into());
             }
-            return Err(report_all(error.mistakes.into_iter().map(|it| it.message)));
+            return Err(report_all(
+                error.mistakes.into_iter().map(|mistake| mistake.message),
+            ));
         }
     };
     for entry in &checks.blessed {
@@ -140,16 +141,54 @@ fn check_and_print(
             entry.scenario, entry.behaviour, entry.seeds, entry.found, entry.expected
         ));
     }
+    if !checks.blessed.is_empty() && !arguments.seeds_to_keep.is_empty() {
+        let folder = shell_path(&options.folder.to_string_lossy());
+        let has_software = servers.is_some() || arguments.programs.is_given();
+        let with = if has_software {
+            " and the same servers and programs"
+        } else {
+            ""
+        };
+        let file = regression_file(&options.folder);
+        print_message(&format!(
+            "wrote {}; test it with `rebound check {folder}`{with}",
+            file.display()
+        ));
+    }
     print_warnings(arguments, &checks);
     cases::add(ci_report, &checks.items);
     cases::add_skipped(ci_report, &skipped);
-    let report = CheckReport::new(checks.report, skipped);
+    Ok((checks.report, skipped))
+}
+
+fn check_and_print(
+    arguments: &Arguments,
+    folders: BTreeMap<PathBuf, Vec<PathBuf>>,
+    ci_report: &mut CiReport,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    let (mut items, mut skipped) = (Vec::new(), Vec::new());
+    for (folder, scenarios) in folders {
+        let (report, files) = check_folder(arguments, (folder, &scenarios), ci_report, out)?;
+        items.extend(report.items);
+        skipped.extend(files);
+    }
+    let all = ScenarioTestReport {
+        schema: ScenarioTestReport::SCHEMA.to_owned(),
+        model: MODEL.to_owned(),
+        totals: ScenarioTestTotals::of(&items),
+        items,
+    };
+    let report = CheckReport::new(all, skipped);
     ci_report.heading = check_totals(&report.totals);
     let document = ReportDocument::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(&report, |out| text::text(out, &report, arguments.passed))?;
     if report.items.is_empty() {
-        let folder = options.folder.display();
+        let folder = match &arguments.paths[..] {
+            [] => arguments.default_folder().display().to_string(),
+            paths => paths.iter().map(|path| path.display()).join(", "),
+        };
         let which = if report.skipped.is_empty() {
             ""
         } else {

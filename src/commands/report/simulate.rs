@@ -11,6 +11,7 @@ use super::{Arguments, first_given};
 use crate::arguments::{RunArguments, SeedRange, load};
 use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
+use crate::library::BuiltInScenario;
 use crate::output::Output;
 use crate::progress;
 use crate::render::report::CheckReport;
@@ -139,6 +140,7 @@ pub fn check(
     let subject = CheckSubject {
         servers,
         overrides: &overrides,
+        built_in: BuiltInScenario::texts(),
         ..CheckSubject::default()
     };
     let (checks, skipped) =

@@ -13,6 +13,7 @@ use rebound_sim::results::{
 use rebound_sim::scenario::Plan;
 
 use super::finished::FinishedSweep;
+use crate::arguments::stdin;
 use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
@@ -74,11 +75,15 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         current_plan(finished).map_or_else(Abbreviations::default, |it| Abbreviations::of(it));
     text.extend(featured.map(|run| run.text(out, &names)));
     if let (Some(seed), Some(plan)) = (seed_to_inspect(finished), current_plan(finished)) {
+        let (scenario, options) = (plan.arguments(), finished.behaviour.options());
         text += &format!(
-            "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
-            plan.arguments(),
-            finished.behaviour.options()
+            "\nNext, look at seed {seed}:\n  rebound run {scenario} --seed {seed} {options}\n"
         );
+        if featured_seed(finished).is_some() && plan.path != stdin::ARGUMENT {
+            text += &format!(
+                "Keep it for CI:\n  rebound check {scenario} --bless --seed {seed} {options}\n"
+            );
+        }
     }
     text += &render_warnings(out, finished);
     text += &render_findings(out, report, finished.owners);

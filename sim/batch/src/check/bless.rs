@@ -1,6 +1,7 @@
 //! `check --bless`: rewrites the regression file to expect the current results.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckOutcome, RunReport, ScenarioTestResult, Verdict};
@@ -9,13 +10,19 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::execute::RegressionTaskResult;
 use super::file::RegressionEntry;
+use super::schedule_files::MAX_INLINE_CHOICES;
 use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::shrink::ChoicesToReset;
 
-/// The most runs spent on reducing one schedule. A schedule that is still large is stored as it is.
-const MAX_TRIALS: usize = 200;
+/// The events to simulate in reducing one schedule. Unlike a time limit, this gives every machine
+/// the same file. A schedule that is still large is stored as it is.
+const EVENT_BUDGET: u64 = 1_000_000;
+
+/// The trials that a schedule gets beyond that budget while it is too long for its entry. They
+/// suffice to bisect for a single choice.
+const EXTRA_TRIALS: u64 = 30;
 
 /// Updates the entries that were judged, and marks their items as passed. Returns the items that
 /// are new or had not passed, as they were judged before.
@@ -83,8 +90,9 @@ fn bless_entry(
             Some(choices) => Schedule::clone(choices),
             None => runner.record(seed, &mut NoTrace).1.into_iter().collect(),
         };
+        let trials = (EVENT_BUDGET / run.events.max(1)).min(200);
         reproduces(runner, &complete)
-            .then(|| reduce(complete, |schedule| reproduces(runner, schedule)))
+            .then(|| reduce(complete, trials, |schedule| reproduces(runner, schedule)))
     })?;
     Ok(entry)
 }
@@ -92,11 +100,24 @@ fn bless_entry(
 /// Removes choices from `schedule` while `reproduces` holds: first whole kinds of choice, then ever
 /// smaller slices. A complete schedule has megabytes, and a finding rarely needs more than a few
 /// choices.
-fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool) -> Schedule {
+fn reduce(
+    mut schedule: Schedule,
+    max_trials: u64,
+    mut reproduces: impl FnMut(&Schedule) -> bool,
+) -> Schedule {
     let mut trials = 0;
-    let names = schedule.choices.keys();
-    let kinds: BTreeSet<String> = names.map(|name| name.what.clone()).collect();
-    for kind in kinds {
+    let may_try = |trials, schedule: &Schedule| {
+        trials < max_trials
+            || (schedule.choices.len() > MAX_INLINE_CHOICES && trials < max_trials + EXTRA_TRIALS)
+    };
+    let mut counts = BTreeMap::<String, usize>::new();
+    for name in schedule.choices.keys() {
+        *counts.entry(name.what.clone()).or_default() += 1;
+    }
+    // A trial's cost grows with the schedule, so the most frequent kinds go first.
+    let mut kinds = Vec::from_iter(counts);
+    kinds.sort_by_key(|(_, count)| Reverse(*count));
+    for (kind, _) in kinds {
         let candidate = ChoicesToReset::Kind(kind).without(&schedule);
         trials += 1;
         if reproduces(&candidate) {
@@ -107,7 +128,7 @@ fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool)
     while width > 1 {
         width = width.div_ceil(2);
         let mut start = 0;
-        while start < schedule.choices.len() && trials < MAX_TRIALS {
+        while start < schedule.choices.len() && may_try(trials, &schedule) {
             let candidate = ChoicesToReset::Indices(start..start + width).without(&schedule);
             trials += 1;
             if reproduces(&candidate) {
@@ -134,7 +155,7 @@ mod tests {
             .map(|text| (name(&text), ChoiceValue::Number(1)))
             .collect();
         let needed = [name("b delay 17"), name("b delay 403")];
-        let reduced = reduce(all, |schedule| {
+        let reduced = reduce(all, 200, |schedule| {
             let mut needed = needed.iter();
             needed.all(|name| schedule.choices.contains_key(name))
         });

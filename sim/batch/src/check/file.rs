@@ -1,21 +1,23 @@
 //! The format of `regressions.json`, which pins seeds and the results expected of them.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{
     CheckId, CheckOutcome, FindingIdentity, MODEL, RegressionSeed, RegressionSeedFile, RunReport,
     Verdict,
 };
-use rebound_sim::scenario::{Plan, quoted, shell_word};
+use rebound_sim::scenario::{Plan, ScenarioOverride, behaviour_named, quoted, shell_word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::schedule_files;
 use super::subject::CheckSubject;
 use crate::audit::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::files;
+use crate::verify::RunSpec;
 
 /// The `behaviour` of an entry that runs on the servers of the command line.
 const REAL_SERVERS: &str = "server";
@@ -37,8 +39,11 @@ pub struct RegressionFile {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Regression")]
 pub(crate) struct RegressionEntry {
-    /// The scenario's path, relative to the regression file.
+    /// The scenario's path, relative to the regression file, or the name of a built-in scenario.
     pub scenario: String,
+    /// The changes to the scenario, each as for `--set`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set: Vec<String>,
     /// The behaviour that nodes follow, or `server` for the binary that `--server` names.
     pub behaviour: String,
     /// The client groups that run the command line's programs. `clients` stands for `-- PROGRAM`.
@@ -72,6 +77,9 @@ pub(crate) struct RegressionEntry {
     /// flagged entry of the model alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<Schedule>,
+    /// The file in `schedules/` that holds a long schedule in place of `schedule`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schedule_file: Option<String>,
 }
 
 impl RegressionFile {
@@ -81,7 +89,7 @@ impl RegressionFile {
             return Ok(Vec::new());
         }
         files::reject_special(path)?;
-        let file: RegressionFile = files::read_json(path, "a file of regression seeds")?;
+        let mut file: RegressionFile = files::read_json(path, "a file of regression seeds")?;
         if file.schema != RegressionSeedFile::SCHEMA {
             return Err(Error::Input(format!(
                 "{} has schema {}: expected \"{}\"",
@@ -90,30 +98,38 @@ impl RegressionFile {
                 RegressionSeedFile::SCHEMA
             )));
         }
+        schedule_files::load(path, &mut file.regressions)?;
         Ok(file.regressions)
     }
 
     /// Replaces the file at `path` atomically.
-    pub(crate) fn write(path: &Path, regressions: Vec<RegressionEntry>) -> Result<(), Error> {
+    pub(crate) fn write(path: &Path, mut regressions: Vec<RegressionEntry>) -> Result<(), Error> {
+        let unused = schedule_files::store(path, &mut regressions)?;
         let file = RegressionFile {
             schema: RegressionSeedFile::SCHEMA.to_owned(),
             regressions,
         };
-        Ok(files::write_json(path, &file)?)
+        files::write_json(path, &file)?;
+        for name in unused {
+            // A leftover schedule is harmless.
+            let _ = std::fs::remove_file(path.with_file_name(name));
+        }
+        Ok(())
     }
 }
 
 impl RegressionEntry {
-    /// Creates the entry that expects `run`, a run of `plan` with `subject`.
+    /// Creates the entry that expects `run`, a run of `plan` with `subject`, for the file in `folder`.
     pub fn new(
+        folder: &Path,
         subject: &CheckSubject<'_>,
         plan: &Plan,
         run: &RunReport,
         symptom: Option<&str>,
     ) -> RegressionEntry {
-        let file_name = Path::new(&plan.path).file_name().unwrap_or_default();
         let entry = RegressionEntry {
-            scenario: file_name.to_string_lossy().into_owned(),
+            scenario: scenario_reference(folder, plan.path.as_ref()),
+            set: plan.overrides.iter().map(ToString::to_string).collect(),
             behaviour: subject
                 .servers
                 .map_or(&*run.behaviour, |_| REAL_SERVERS)
@@ -129,6 +145,7 @@ impl RegressionEntry {
             note: String::new(),
             model: None,
             schedule: None,
+            schedule_file: None,
         };
         let mut entry = entry.blessed(plan, run);
         entry.note = format!(
@@ -137,6 +154,38 @@ impl RegressionEntry {
             entry.describe_without_trace()
         );
         entry
+    }
+
+    /// Returns whether this entry of the file in `folder` names `scenario`.
+    pub fn has_scenario(&self, folder: &Path, scenario: &Path) -> bool {
+        files::are_same(&folder.join(&self.scenario), scenario)
+            || self.scenario == scenario_reference(folder, scenario)
+    }
+
+    /// Returns whether this entry of the file in `folder` has the scenario, overrides, behaviour and seed of `case`.
+    pub fn pins(&self, folder: &Path, case: &RunSpec) -> bool {
+        let has_behaviour = match case.behaviour.binaries() {
+            Some(_) => self.behaviour == REAL_SERVERS,
+            None => {
+                behaviour_named(&self.behaviour).is_ok_and(|own| own.name == case.behaviour.name)
+            }
+        };
+        has_behaviour
+            && self.seed.parse() == Ok(case.seed)
+            && self.overrides().is_ok_and(|own| own == case.plan.overrides)
+            && self.has_scenario(folder, case.plan.path.as_ref())
+    }
+
+    /// Parses `set`. Only real servers accept a setting that the model lacks.
+    pub fn overrides(&self) -> Result<Vec<ScenarioOverride>, Error> {
+        let parse = |text: &String| {
+            let change: ScenarioOverride = text.parse().map_err(Error::Input)?;
+            let refusal = change
+                .why_not_modelled()
+                .filter(|_| self.behaviour != REAL_SERVERS);
+            refusal.map_or(Ok(change), |why| Err(Error::Input(why)))
+        };
+        self.set.iter().map(parse).collect()
     }
 
     /// Returns whether real servers or programs take part in the run.
@@ -247,6 +296,27 @@ impl RegressionEntry {
             ..self.clone()
         }
     }
+}
+
+/// Returns the path of `scenario` relative to `folder`. A built-in scenario keeps its name.
+fn scenario_reference(folder: &Path, scenario: &Path) -> String {
+    let relative = || {
+        let name = scenario.file_name().filter(|_| scenario.is_file())?;
+        let from = folder.canonicalize().ok()?;
+        let to = scenario.with_file_name(".").canonicalize().ok()?;
+        let shared = from
+            .iter()
+            .zip(&to)
+            .take_while(|(one, other)| one == other)
+            .count();
+        let up = from.iter().skip(shared).map(|_| Component::ParentDir);
+        Some(PathBuf::from_iter(up.chain(to.components().skip(shared))).join(name))
+    };
+    relative()
+        .as_deref()
+        .unwrap_or(scenario)
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Returns whether every expected crash has occurred, and no other. Entries of earlier releases name

@@ -6,6 +6,7 @@ mod expectation;
 mod file;
 mod location;
 mod new_seeds;
+mod schedule_files;
 mod selection;
 mod subject;
 mod tasks;
@@ -19,9 +20,9 @@ use rebound_sim::scenario::ScenarioOverride;
 use rebound_sim::valkey::Behaviour;
 
 use crate::error::Error;
-use crate::memory_limit;
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder, available_threads};
+use crate::{files, memory_limit};
 use file::RegressionEntry;
 use new_seeds::NewSeedSearch;
 use selection::TaskSelection;
@@ -129,7 +130,7 @@ pub fn check(
 /// Real servers get a scenario's first expectation that names their release. Without one, they get
 /// those that name the modelled version nearest to theirs, and those that name no behaviour. A
 /// regression entry is for either the model or real servers. With overrides all entries are left
-/// out, because they pin runs of unchanged scenarios.
+/// out, because each has its own.
 ///
 /// # Errors
 /// As [`check`], and if an override does not fit a scenario.
@@ -177,7 +178,7 @@ pub fn check_subject(
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
     let file = regression_file(&options.folder);
-    let has_regressions = subject.overrides.is_empty();
+    let has_regressions = subject.overrides.is_empty() || subject.names_runs();
     let blesses = options.bless && has_regressions;
     let stored = if has_regressions {
         RegressionFile::read(&file)?
@@ -190,10 +191,16 @@ pub fn check_subject(
         &stored,
         subject,
     )?;
-    let mut selection = TaskSelection::new(pinned, &scenarios, subject)?;
-    selection.skip_other_entries(&file, &stored, subject);
+    let mut selection = TaskSelection::default();
+    if !subject.names_runs() {
+        selection = TaskSelection::new(pinned, &scenarios, subject)?;
+        selection.skip_other_entries(&file, &stored, subject);
+    }
     let mut entries = stored.clone();
     if blesses && (subject.has_real_software() || !subject.seeds_to_keep.is_empty()) {
+        if !options.folder.exists() {
+            files::prepare_folder(&options.folder)?;
+        }
         let mut search = NewSeedSearch {
             options,
             subject,

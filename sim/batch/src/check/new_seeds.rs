@@ -1,5 +1,6 @@
 //! The search for the seeds that `check --bless` adds to the regression file.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rebound_sim::results::{RunReport, Verdict};
@@ -19,7 +20,7 @@ use crate::error::{Error, RunError};
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
 use crate::verify::RunSpec;
-use crate::{files, memory_limit, saved_seed};
+use crate::{memory_limit, saved_seed};
 
 /// The most reports that are in memory at once.
 const BATCH: usize = 256;
@@ -36,6 +37,9 @@ pub(super) struct NewSeedSearch<'a, O> {
 impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
     /// Searches a scenario on the real servers, or else under each behaviour that it names.
     pub fn search(&mut self, scenario: &ScenarioTasks) -> Result<(), Error> {
+        if self.subject.names_runs() {
+            return self.keep_named(&scenario.plan);
+        }
         if let Some(reason) = self.subject.obstacle(&scenario.plan) {
             self.selection.skip(&scenario.plan.path, reason);
             return Ok(());
@@ -66,17 +70,49 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         Ok(())
     }
 
+    /// Keeps the runs that the caller has named, whatever their verdicts.
+    fn keep_named(&mut self, plan: &Arc<Plan>) -> Result<(), Error> {
+        let subject = self.subject;
+        if let Some(reason) = subject.obstacle(plan) {
+            return Err(Error::Input(format!("{}: {reason}", plan.path)));
+        }
+        let plan = subject.apply(plan)?;
+        let behaviour = subject
+            .servers
+            .or(subject.behaviour)
+            .unwrap_or(plan.behaviour);
+        for seed in BTreeSet::from_iter(subject.seeds_to_keep) {
+            let case = RunSpec::new(Arc::clone(&plan), behaviour, *seed);
+            if let Some(index) = self.find_entry(&case) {
+                self.select(index, case);
+            } else {
+                let run = case.run(&mut NoTrace)?;
+                self.add(
+                    RegressionEntry::new(&self.options.folder, subject, &plan, &run, None),
+                    case,
+                );
+            }
+        }
+        Ok(())
+    }
+
     /// Keeps the seed for which a scenario was saved, whatever its verdict: the build may have the
     /// fix already.
     fn keep_saved(&mut self, case: RunSpec, symptom: &str) -> Result<(), Error> {
-        if self.is_kept(&case) {
+        if self.find_entry(&case).is_some() {
             return Ok(());
         }
         match case.try_run(&mut NoTrace) {
             Ok((run, _)) => {
                 let symptom = Some(symptom).filter(|name| PinnedSymptom::is_name(name));
                 self.add(
-                    RegressionEntry::new(self.subject, &case.plan, &run, symptom),
+                    RegressionEntry::new(
+                        &self.options.folder,
+                        self.subject,
+                        &case.plan,
+                        &run,
+                        symptom,
+                    ),
                     case,
                 );
             }
@@ -104,7 +140,8 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
             let batch: Vec<RunSpec> = cases.by_ref().take(BATCH).collect();
             let runs = self.run_all(&batch)?;
             for (case, run) in batch.into_iter().zip(runs) {
-                let entry = RegressionEntry::new(self.subject, plan, &run, None);
+                let entry =
+                    RegressionEntry::new(&self.options.folder, self.subject, plan, &run, None);
                 let found = (entry.findings.clone(), entry.crashes.clone());
                 if run.verdict != Verdict::Flagged || seen.contains(&found) {
                     continue;
@@ -112,7 +149,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
                 if self.subject.seeds_to_keep.is_empty() {
                     seen.push(found);
                 }
-                if !self.is_kept(&case) {
+                if self.find_entry(&case).is_none() {
                     self.add(entry, case);
                 }
             }
@@ -143,25 +180,24 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         Ok(runs)
     }
 
-    fn is_kept(&self, case: &RunSpec) -> bool {
-        self.selection.pinned.iter().any(|PinnedTask { task, .. }| {
-            matches!(task.what, RegressionTaskKind::Seed(seed, _) if seed == case.seed)
-                && task.behaviour.name == case.behaviour.name
-                && files::are_same(task.plan.path.as_ref(), case.plan.path.as_ref())
+    fn find_entry(&self, case: &RunSpec) -> Option<usize> {
+        self.entries.iter().position(|entry| {
+            entry.applies_to(self.subject) && entry.pins(&self.options.folder, case)
         })
     }
 
     fn add(&mut self, entry: RegressionEntry, case: RunSpec) {
+        self.entries.push(entry);
+        self.select(self.entries.len() - 1, case);
+    }
+
+    fn select(&mut self, entry: usize, case: RunSpec) {
         let task = RegressionTask {
             plan: case.plan,
             behaviour: case.behaviour,
-            what: RegressionTaskKind::Seed(case.seed, entry.regression()),
+            what: RegressionTaskKind::Seed(case.seed, self.entries[entry].regression()),
             location: FileLocation::of(regression_file(&self.options.folder)),
         };
-        self.selection.pinned.push(PinnedTask {
-            entry: self.entries.len(),
-            task,
-        });
-        self.entries.push(entry);
+        self.selection.pinned.push(PinnedTask { entry, task });
     }
 }

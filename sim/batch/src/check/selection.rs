@@ -92,7 +92,7 @@ impl TaskSelection {
         if !subject.overrides.is_empty() && file.exists() {
             self.skip(
                 &path,
-                "regression seeds pin runs of unchanged scenarios".to_owned(),
+                "regression seeds have their own settings, and run without --set".to_owned(),
             );
         }
         for entry in entries.iter().filter(|entry| !entry.applies_to(subject)) {

@@ -1,12 +1,12 @@
 //! The software that `rebound check` tests: the model, real servers and programs.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::programs::{ALL_CLIENTS, OPERATOR};
-use rebound_sim::scenario::{Plan, ScenarioOverride, TimelineAction, quoted};
+use rebound_sim::scenario::{Plan, ScenarioOverride, TimelineAction, parse, quoted};
 use rebound_sim::valkey::Behaviour;
 
 use crate::error::Error;
@@ -26,15 +26,34 @@ pub struct CheckSubject<'a> {
     pub program_groups: BTreeSet<String>,
     /// Adds those programs to a scenario that has their groups.
     pub attach_programs: Option<&'a AttachPrograms<'a>>,
-    /// The seeds that blessing keeps where they are flagged. With none, it searches for some.
+    /// The seeds that blessing keeps: for each of `scenarios`, or else wherever they are flagged.
+    /// With none, it searches for some.
     pub seeds_to_keep: &'a [u64],
-    /// The only scenarios of the folder to check. If empty, all are checked.
+    /// The only scenarios to check. If empty, all of the folder are checked.
     pub scenarios: &'a [PathBuf],
+    /// The modelled version under which to keep seeds of `scenarios`, instead of their own.
+    pub behaviour: Option<&'static Behaviour>,
+    /// The name and text of each built-in scenario.
+    pub built_in: Vec<(&'a str, &'a str)>,
     /// If given, an item fails only if one of its runs is not clean for these owners.
     pub fail_on: Option<&'a [Owner]>,
 }
 
 impl CheckSubject<'_> {
+    /// Returns whether the caller has named the runs to keep, so that nothing else is checked.
+    pub(super) fn names_runs(&self) -> bool {
+        !self.scenarios.is_empty() && !self.seeds_to_keep.is_empty()
+    }
+
+    /// Loads the built-in scenario `name`, unless `folder` has a file of that name.
+    pub(super) fn load_built_in(&self, folder: &Path, name: &Path) -> Option<Arc<Plan>> {
+        let (name, text) = self
+            .built_in
+            .iter()
+            .find(|(own, _)| name == Path::new(own) && !folder.join(name).is_file())?;
+        parse(text, name).ok().map(Arc::new)
+    }
+
     pub(super) fn has_real_software(&self) -> bool {
         self.servers.is_some() || !self.program_groups.is_empty()
     }
@@ -54,6 +73,14 @@ impl CheckSubject<'_> {
     pub(super) fn obstacle(&self, plan: &Plan) -> Option<String> {
         if self.servers.is_none() && plan.needs_real_servers().is_some() {
             return Some("the model cannot run the scenario; pass --server PATH".to_owned());
+        }
+        let builds = self
+            .servers
+            .and_then(Behaviour::binaries)
+            .into_iter()
+            .flat_map(|binaries| binaries.builds());
+        if builds.filter(|build| build.node.is_none()).count() > 1 && !plan.changes_versions() {
+            return Some("the scenario has one version; pass --server PATH once".to_owned());
         }
         let exists = |name: &str| {
             [ALL_CLIENTS, OPERATOR].contains(&name)

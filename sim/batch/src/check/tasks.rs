@@ -158,7 +158,7 @@ pub(super) fn discover(
     let pinned = regression_tasks(folder, regressions, subject, &files, &mut problems);
     let scenarios = files
         .iter()
-        .filter_map(|path| expectation_tasks(path, seeds, &mut problems))
+        .filter_map(|path| expectation_tasks(path, seeds, subject, &mut problems))
         .collect();
     match problems.first_error {
         None => Ok((pinned, scenarios)),
@@ -184,9 +184,11 @@ fn regression_tasks(
     let mut items = Vec::new();
     for (number, regression) in regressions.iter().enumerate() {
         let path = folder.join(&regression.scenario);
-        let is_selected =
-            subject.scenarios.is_empty() || files.iter().any(|file| files::are_same(file, &path));
-        if !is_selected || !regression.applies_to(subject) {
+        let is_selected = subject.scenarios.is_empty()
+            || files
+                .iter()
+                .any(|file| regression.has_scenario(folder, file));
+        if !is_selected || subject.names_runs() || !regression.applies_to(subject) {
             continue;
         }
         let entry = format!("regressions[{number}]");
@@ -198,12 +200,24 @@ fn regression_tasks(
             let error = Error::Input(format!("{location}: {path}: {why}"));
             (location, error)
         };
-        let plan = load_scenario(&path).map_err(|(location, error)| {
-            if files.contains(&path) {
-                (location, error)
-            } else {
-                field_error("scenario", error.to_string())
-            }
+        let built_in = subject.load_built_in(folder, regression.scenario.as_ref());
+        let plan =
+            built_in
+                .map_or_else(|| load_scenario(&path), Ok)
+                .map_err(|(location, error)| {
+                    if files.contains(&path) {
+                        (location, error)
+                    } else {
+                        field_error("scenario", error.to_string())
+                    }
+                });
+        let plan = plan.and_then(|plan| {
+            let changed = regression
+                .overrides()
+                .and_then(|overrides| Ok(plan.with_overrides(&overrides)?));
+            changed
+                .map(Arc::new)
+                .map_err(|error| field_error("set", error.to_string()))
         });
         let seed = regression.seed.parse().map_err(|_| {
             let found = quoted(&regression.seed);
@@ -248,10 +262,12 @@ fn regression_tasks(
 fn expectation_tasks(
     path: &Path,
     seeds: u64,
+    subject: &CheckSubject<'_>,
     problems: &mut InputFileErrors,
 ) -> Option<ScenarioTasks> {
-    let plan = match load_with_all_errors(path) {
-        Ok(plan) => Arc::new(plan),
+    let built_in = subject.load_built_in(Path::new("."), path);
+    let plan = match built_in.map_or_else(|| load_with_all_errors(path).map(Arc::new), Ok) {
+        Ok(plan) => plan,
         Err(errors) => {
             for error in errors {
                 problems.add(FileLocation::of_error(&error), error.into());
