@@ -51,6 +51,17 @@ impl ActiveRun<'_> {
         }
     }
 
+    fn is_silent(&self, node: NodeId) -> bool {
+        let (plan, life) = (
+            &self.state.plan,
+            &self.state.nodes[usize::from(node.0)].life,
+        );
+        life.is_down()
+            || life.is_stopped()
+            || plan.clients() > 0
+                && self.is_blocked(plan.client_host(ClientId(0)), plan.node_host(node))
+    }
+
     fn route_proxy(&mut self, name: usize, check: ProxyHealthCheck, sched: &Scheduler) {
         let healthy = self
             .state
@@ -68,6 +79,16 @@ impl ActiveRun<'_> {
             .retain(|other| *other != address);
         if nodes.is_empty() {
             self.state.refusing_addresses.push(address);
+            // The refusal travels on the path to a node, which must therefore not be a silent one.
+            let own = self
+                .state
+                .proxy_backends
+                .iter()
+                .filter(|backend| backend.name == name);
+            let reachable = own
+                .min_by_key(|backend| self.is_silent(backend.node))
+                .map(|backend| backend.node);
+            self.repoint_name(name, reachable.as_slice(), sched);
         } else {
             self.repoint_name(name, &nodes, sched);
         }
@@ -78,17 +99,9 @@ impl ActiveRun<'_> {
         let ProxyBackend {
             name, node, check, ..
         } = self.state.proxy_backends[index as usize];
-        let (now, host, life) = (
-            sched.now(),
-            self.state.plan.node_host(node),
-            &self.state.nodes[usize::from(node.0)].life,
-        );
+        let (now, host) = (sched.now(), self.state.plan.node_host(node));
         let clients = (0..self.state.plan.clients()).map(ClientId);
-        let is_cut_off = clients
-            .clone()
-            .take(1)
-            .any(|client| self.is_blocked(self.state.plan.client_host(client), host));
-        let is_silent = life.is_down() || life.is_stopped() || is_cut_off;
+        let is_silent = self.is_silent(node);
         let listens = self.state.net.listening()[host.0 as usize];
         let fits = self
             .ready_role(node)
