@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
-use rebound_import::drill::{PROBE_THINK, START};
+use rebound_import::drill::{PROBE_THINK, START, is_probe};
 use rebound_sim::results::{CheckId, RunReport, StepReport};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::Behaviour;
@@ -187,26 +187,6 @@ impl DrillRun {
             .edited(|document| edit_fields(document, prolong))
     }
 
-    /// Returns the longest outage of one kind. That of a slower client would include its think time.
-    pub fn longest<'o>(
-        &self,
-        outages: &'o [ExplainedOutage],
-        of_writes: bool,
-    ) -> Option<&'o ExplainedOutage> {
-        let groups = self.plan.written["clients"].as_array()?;
-        let is_fast = |group: &&Value| {
-            duration(&group["workload"]["pace"]["closed"]["think"])
-                .is_some_and(|think| think <= PROBE_THINK)
-        };
-        outages.iter().find(|outage| {
-            outage.of_writes == of_writes
-                && groups
-                    .iter()
-                    .filter(is_fast)
-                    .any(|group| group["name"] == outage.group)
-        })
-    }
-
     /// Runs it with the seed that is `offset` after the default one.
     pub fn measure(
         &self,
@@ -229,7 +209,7 @@ impl DrillRun {
         };
         let longer = outages
             .iter()
-            .find(|outage| spans_repair(outage, 0))
+            .find(|outage| is_probe(&outage.group) && spans_repair(outage, 0))
             .and_then(|_| self.prolonged());
         let later = longer
             .as_ref()
@@ -242,13 +222,13 @@ impl DrillRun {
             .flatten()
             .any(|step| step["do"]["cut"].is_object());
         let [write_outage, read_outage] =
-            [true, false].map(|of_writes| match self.longest(&outages, of_writes) {
+            [true, false].map(|of_writes| match longest(&outages, of_writes) {
                 None => DrillOutage::Ns(0),
                 Some(outage) if !outage.ended => DrillOutage::NeverEnds,
                 Some(outage) if !spans_repair(outage, 0) => DrillOutage::Ns(outage.length_ns()),
                 Some(outage) => match later
                     .as_ref()
-                    .and_then(|outages| self.longest(outages, of_writes))
+                    .and_then(|outages| longest(outages, of_writes))
                 {
                     Some(whole) if whole.ended && !spans_repair(whole, PROLONGATION) => {
                         DrillOutage::Ns(whole.length_ns().max(outage.length_ns()))
@@ -291,4 +271,11 @@ pub fn is_complete(report: &RunReport) -> bool {
 pub fn why_real_servers(plan: &Plan) -> Option<String> {
     plan.unsimulated_setting()
         .or_else(|| Some(plan.unsimulated_step()?.1))
+}
+
+/// Returns the probes' longest outage of one kind. That of another client would include its think time.
+pub fn longest(outages: &[ExplainedOutage], of_writes: bool) -> Option<&ExplainedOutage> {
+    outages
+        .iter()
+        .find(|outage| outage.of_writes == of_writes && is_probe(&outage.group))
 }

@@ -11,7 +11,9 @@ use rebound_sim::results::{CheckId, Owner, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::harm::{DrillHarm, DrillOutage, DrillRun, SECOND, is_complete, why_real_servers};
+use super::harm::{
+    DrillHarm, DrillOutage, DrillRun, SECOND, is_complete, longest, why_real_servers,
+};
 use crate::arguments::check_model_can_run;
 use crate::exit::{Exit, Failure};
 use crate::render::text::format::{grouped, short_span};
@@ -186,7 +188,7 @@ impl DrillOutcome {
                 harm,
                 client_outage_ns: [true, false]
                     .into_iter()
-                    .filter_map(|of_writes| run.longest(&outages, of_writes))
+                    .filter_map(|of_writes| longest(&outages, of_writes))
                     .map(|outage| outage.owned_ns(Owner::Client))
                     .fold(0, u64::max),
                 findings: report.found().map(str::to_owned).collect(),

@@ -1,6 +1,7 @@
 //! The report of `rebound init`: the treatment of each setting, and the assumptions.
 
 use itertools::Itertools;
+use rebound_import::drill::is_probe;
 use rebound_import::report::{InitInputFileEntry, SettingImportReport, SettingTreatment};
 use rebound_sim::scenario::{escape, shell_path};
 use schemars::JsonSchema;
@@ -245,9 +246,10 @@ impl InitReport {
         let groups = scenario["clients"]
             .as_array()
             .map_or(&[][..], Vec::as_slice);
-        // Two probes for each group follow the groups.
-        let clients = groups[..groups.len() / 3]
+
+        let clients = groups
             .iter()
+            .filter(|group| !is_probe(&text(&group["name"])))
             .map(|group| {
                 format!(
                     "{} of {}",

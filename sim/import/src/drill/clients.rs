@@ -43,33 +43,23 @@ pub fn groups(
 ) -> Result<Vec<Value>, String> {
     let mut counts = BTreeMap::<&str, u32>::new();
     for (reported, count) in connections(deployment, options, notes) {
-        let renamed = REPORTED_NAMES
-            .iter()
-            .filter(|(pattern, _)| matches_glob(reported, pattern))
-            .map(|(_, name)| *name);
-        let policy = match (
-            &options.client,
-            renamed
-                .chain([reported])
-                .find_map(|name| preset_for(name, mode).ok()),
-        ) {
+        let policy = match (&options.client, reported_preset(reported, mode)) {
             (Some(library), _) => preset_for(library, mode)?,
             (None, Some(observed)) => observed,
             (None, None) => {
-                // A library that follows redirects would bypass a proxy.
-                let library = if deployment.proxy.is_some() {
-                    "go-redis"
+                let library = default_library(deployment);
+                let subject = if reported.is_empty() {
+                    "The clients use".to_owned()
                 } else {
-                    DEFAULT_LIBRARY
+                    format!("{reported} has no preset, and behaves like")
                 };
-                let text = if reported.is_empty() {
-                    format!("The clients use {library} (--client).")
-                } else {
-                    format!("{reported} has no preset, and behaves like {library} (--client).")
-                };
+                let text = format!(
+                    "{subject} {library} (--client). Outages are those of a client that retries \
+                     promptly."
+                );
                 notes.assume_within(
                     "the client library",
-                    ["jedis", "ioredis"].map(Variation::Library),
+                    [library, "ioredis"].map(Variation::Library),
                     text,
                 );
                 preset_for(library, mode)?
@@ -98,6 +88,54 @@ pub fn groups(
         left -= count;
     }
     Ok(groups)
+}
+
+/// A library that follows redirects would bypass a proxy.
+fn default_library(deployment: &ImportedDeployment) -> &'static str {
+    deployment
+        .proxy
+        .as_ref()
+        .map_or(DEFAULT_LIBRARY, |_| "go-redis")
+}
+
+fn reported_preset(reported: &str, mode: DeploymentMode) -> Option<&'static str> {
+    let renamed = REPORTED_NAMES
+        .iter()
+        .filter(|(pattern, _)| matches_glob(reported, pattern))
+        .map(|(_, name)| *name);
+    renamed
+        .chain([reported])
+        .find_map(|name| preset_for(name, mode).ok())
+}
+
+/// Returns the policy of the probes of a group whose `policy` is only assumed. The timeouts and the
+/// back-off of that library can add ten seconds, which would pose as the deployment's.
+fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Value> {
+    let name = policy.as_str()?;
+    let mode = DeploymentMode::of_preset(preset(name)?);
+    let mut reported = deployment
+        .client_lists
+        .iter()
+        .flat_map(|list| list.libraries.keys());
+    if preset_for(default_library(deployment), mode).ok()? != name
+        || reported.any(|library| reported_preset(library, mode) == Some(name))
+    {
+        return None;
+    }
+    let mut prompt = match mode {
+        DeploymentMode::Standalone if deployment.proxy.is_some() => {
+            json!({"preset": "no-capa", "on_readonly": "leave"})
+        }
+        DeploymentMode::Standalone => json!({"preset": "warm", "on_readonly": "leave"}),
+        DeploymentMode::Sentinel => {
+            json!({"preset": "sentinel-aware", "sentinel": {"on_switch": "0s"}})
+        }
+        DeploymentMode::Cluster => json!({"preset": "warm-cluster"}),
+    };
+    for timeout in ["command_timeout", "dial_timeout"] {
+        prompt[timeout] = "500ms".into();
+    }
+    Some(prompt)
 }
 
 /// Returns the number of clients by the library that they report.
@@ -193,15 +231,26 @@ pub fn add_pace(
 
 /// Returns a writer and a reader with the library of `group`. A client that hangs in a read sends no
 /// write, so only these two show each outage.
-pub fn probes(group: &Value) -> [Value; 2] {
+pub fn probes(
+    group: &Value,
+    deployment: &ImportedDeployment,
+    options: &ImportOptions,
+) -> [Value; 2] {
+    let prompt = prompt_policy(&group["policy"], deployment).filter(|_| options.client.is_none());
     [("writer", "set"), ("reader", "get")].map(|(role, command)| {
         let mut probe = group.clone();
         probe["name"] = format!("{}-{role}", group["name"].as_str().unwrap_or_default()).into();
         probe["count"] = 1.into();
+        probe["policy"] = prompt.as_ref().unwrap_or(&group["policy"]).clone();
         probe["workload"] =
             json!({"mix": {command: 1}, "pace": {"closed": {"workers": 1, "think": PROBE_THINK}}});
         probe
     })
+}
+
+/// Returns whether a group of clients is one of the probes.
+pub fn is_probe(group: &str) -> bool {
+    group.ends_with("-writer") || group.ends_with("-reader")
 }
 
 /// Returns the name of the preset that `library` has in `mode`.

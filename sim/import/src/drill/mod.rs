@@ -20,7 +20,7 @@ use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::Variation;
-pub use clients::PROBE_THINK;
+pub use clients::{PROBE_THINK, is_probe};
 use servers::DrillServers;
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -139,7 +139,7 @@ pub fn build(
     if drill.is_rolling() {
         rollout::note_pace(&parameters, notes);
     }
-    add_drill(&mut document, deployment, &plan, timeline, notes);
+    add_drill(&mut document, deployment, options, &plan, timeline, notes);
     Ok(ImportedDrill {
         plan: load(&document)?,
         repairs_at,
@@ -264,6 +264,7 @@ fn add_machine_times(
 fn add_drill(
     document: &mut Value,
     deployment: &ImportedDeployment,
+    options: &ImportOptions,
     plan: &Plan,
     timeline: DrillTimeline,
     notes: &mut ImportNotes,
@@ -306,6 +307,10 @@ fn add_drill(
     document["clients"] = groups
         .iter()
         .cloned()
-        .chain(groups.iter().flat_map(clients::probes))
+        .chain(
+            groups
+                .iter()
+                .flat_map(|group| clients::probes(group, deployment, options)),
+        )
         .collect();
 }
