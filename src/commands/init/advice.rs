@@ -100,10 +100,9 @@ pub fn conclude(
     rehearsal: &Rehearsal<'_>,
     harms: &[(FailoverDrill, DrillHarm)],
 ) -> Result<Vec<DrillAdvice>, Failure> {
-    // Of equal harms, that of the earlier drill counts, whose fault is the more common one.
+    // Of the drills that lose old data, the last is a quick restart, which no failover prevents.
     let loss = harms
         .iter()
-        .rev()
         .filter(|(_, harm)| harm.lost_writes > 0)
         .max_by_key(|(_, harm)| {
             if harm.loses_old_data {
@@ -112,6 +111,7 @@ pub fn conclude(
                 harm.lost_writes
             }
         });
+    // Of equal outages, that of the earlier drill counts, whose fault is the more common one.
     let outage = harms
         .iter()
         .rev()

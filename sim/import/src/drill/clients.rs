@@ -130,7 +130,10 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
         DeploymentMode::Sentinel => {
             json!({"preset": "sentinel-aware", "sentinel": {"on_switch": "0s"}})
         }
-        DeploymentMode::Cluster => json!({"preset": "warm-cluster"}),
+        // It dials every node, so a shorter wait would be a connection storm.
+        DeploymentMode::Cluster => {
+            json!({"preset": "warm-cluster", "dial_backoff": {"low": "250ms", "base": "250ms", "high": "250ms"}})
+        }
     };
     for timeout in ["command_timeout", "dial_timeout"] {
         prompt[timeout] = "500ms".into();
