@@ -10,7 +10,7 @@ pub struct ForestPlotRow<'a> {
     pub mean: f64,
     pub low: f64,
     pub high: f64,
-    /// `true` if the difference is too small to matter, which draws it grey.
+    /// `true` if the difference is too small or too uncertain to matter, which draws it grey.
     pub negligible: bool,
     /// The formatted mean.
     pub words: String,

@@ -7,7 +7,7 @@ use rebound_batch::compare::{
 
 use crate::render::html::chart::{ForestPlotRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
-use crate::render::text::comparison::conclusion::NEGLIGIBLE;
+use crate::render::text::comparison::conclusion::{NEGLIGIBLE, matters};
 use crate::render::text::comparison::rows::{
     against_first, change, difference, differing_metrics, spread,
 };
@@ -26,8 +26,8 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     }
     html.push(markup!(
         "<p>Mean difference of a run from the run with the same seed; the bar is the {}% interval \
-         ({}). Values left of the line are lower. A value is grey if its interval \
-         includes zero or it is at most {}% of the mean under {}.</p>\n<div class=\"panels\">\n",
+         ({}). Values left of the line are lower. A value is grey if chance could explain it \
+         among this many figures, or if it is at most {}% of the mean under {}.</p>\n<div class=\"panels\">\n",
         method.level_percent,
         method.method,
         NEGLIGIBLE * 100.0,
@@ -40,7 +40,7 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     let names = others.iter().map(|other| &other.behaviour);
     let mut table = Table::new(&caption).text("Figure").numbers(names);
     for metric in metrics {
-        html.push(render_panel(metric, others, spread(first, metric).mean));
+        html.push(render_panel(metric, others, first));
         let mut row = vec![Cell::text(metric.words())];
         for other in others {
             row.push(match against_first(other, metric) {
@@ -68,16 +68,23 @@ fn relative_change(ratio: f64) -> String {
     }
 }
 
-fn render_panel(metric: Metric, others: &[BehaviourResults], before: f64) -> Markup {
+fn render_panel(metric: Metric, others: &[BehaviourResults], first: &BehaviourResults) -> Markup {
+    let before = spread(first, metric).mean;
     let rows: Vec<ForestPlotRow<'_>> = others
         .iter()
-        .filter_map(|other| Some((other.behaviour.as_str(), against_first(other, metric)?)))
-        .map(|(name, d)| ForestPlotRow {
+        .filter_map(|other| {
+            Some((
+                other,
+                other.behaviour.as_str(),
+                against_first(other, metric)?,
+            ))
+        })
+        .map(|(other, name, d)| ForestPlotRow {
             name,
             mean: d.mean,
             low: d.low,
             high: d.high,
-            negligible: d.mean.abs() <= before * NEGLIGIBLE,
+            negligible: !matters(metric, other, first),
             words: match metric.unit() {
                 MetricUnit::Count | MetricUnit::Nanos if before > 0.0 && d.mean != 0.0 => {
                     format!(

@@ -10,7 +10,7 @@ use rebound_batch::compare::{
 };
 use rebound_sim::results::VerdictCounts;
 
-use super::rows::{ComparisonRow, change, spread, sum};
+use super::rows::{ComparisonRow, against_first, change, spread, sum};
 use crate::render::text::format::{count, counts, grouped};
 use crate::render::text::summary::step_count;
 
@@ -158,8 +158,18 @@ fn findings_only_in(column: &BehaviourResults, other: &BehaviourResults) -> Vec<
     own.map(describe).collect()
 }
 
-/// Lists the findings that the baseline lacks, and the costs that exceed the baseline's
-/// significantly and by more than [`NEGLIGIBLE`].
+/// Returns whether a metric differs from the baseline's significantly and by more than
+/// [`NEGLIGIBLE`]. The conclusion and the charts share this test, so that they agree.
+pub fn matters(metric: Metric, column: &BehaviourResults, first: &BehaviourResults) -> bool {
+    let all = column.against_first.iter().flatten();
+    let tests = all.filter(|(_, difference)| difference.is_noisy()).count();
+    against_first(column, metric).is_some_and(|difference| {
+        difference.is_significant(column.verdicts.total(), tests)
+            && difference.mean.abs() > spread(first, metric).mean * NEGLIGIBLE
+    })
+}
+
+/// Lists the findings that the baseline lacks, and each increase of a cost that [`matters`].
 fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String {
     let against = &first.behaviour;
     let mut costs = findings_only_in(column, first);
@@ -167,13 +177,8 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
         return format!("Its cost relative to {against} is unknown");
     }
     let increase = |metric: &Metric| {
-        let differences = column.against_first.as_ref()?;
-        let difference = differences.get(metric.name())?;
-        let tests = differences.values().filter(|it| it.is_noisy()).count();
-        let before = spread(first, *metric).mean;
-        let matters = difference.is_significant(column.verdicts.total(), tests)
-            && difference.mean > before * NEGLIGIBLE;
-        matters.then(|| {
+        let difference = against_first(column, *metric)?;
+        (difference.mean > 0.0 && matters(*metric, column, first)).then(|| {
             let more = change(*metric, difference.mean);
             match metric.unit() {
                 MetricUnit::Runs | MetricUnit::Nanos => format!("{} {more}", metric.words()),
@@ -188,7 +193,7 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
     let fixed = findings_only_in(first, column).join(", ");
     match (costs.is_empty(), fixed.is_empty()) {
         (false, _) => format!("Its cost relative to {against}: {}", costs.join(", ")),
-        (true, false) => format!("It costs no more than {against}, which alone has {fixed}"),
+        (true, false) => format!("No cost is significant. Only {against} has {fixed}"),
         (true, true) => format!("Its cost relative to {against}: none measured"),
     }
 }
