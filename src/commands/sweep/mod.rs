@@ -94,7 +94,9 @@ fn sweep_and_print(
         threads: arguments.jobs.threads(),
         resume: arguments.seeds.resume.clone(),
         verify: arguments.verify,
-        detail: arguments.detail,
+        // The page needs the detail for its charts, but a checkpoint must keep its own setting.
+        detail: arguments.detail
+            || (arguments.formats.has_page() && arguments.seeds.resume.is_none()),
         max_time: arguments.max_time,
     };
     let (result, owners) = progress::sweep(&options, out)?;

@@ -144,7 +144,9 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
 /// Renders the seeds with the longest chains, and the lowest flagged and inconclusive seeds.
 pub fn worst(report: &SweepReport) -> Markup {
     let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
-    if report.worst_seeds.is_empty() || report.hops.max_chain <= 1 {
+    // One redirect is how a failover should look.
+    let seeds = Vec::from_iter(report.worst_seeds.iter().filter(|seed| seed.max_chain > 1));
+    if seeds.is_empty() {
         section.push(markup!("<p>{}</p>\n", describe_short_chains(report)));
     } else {
         let mut table = Table::new("The seeds with the longest chains of redirects")
@@ -154,7 +156,7 @@ pub fn worst(report: &SweepReport) -> Markup {
             .sortable();
         let chains = report.worst_seeds.iter().map(|seed| seed.max_chain);
         let most = chains.fold(1, u64::max) as f64;
-        for seed in &report.worst_seeds {
+        for seed in seeds {
             table.row(vec![
                 seed_cell(&seed.seed),
                 Cell::count(seed.max_chain).bar(seed.max_chain as f64 / most),
