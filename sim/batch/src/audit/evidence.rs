@@ -7,6 +7,7 @@ use std::sync::Arc;
 use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_generate::setup;
+use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, portable_file_name, truncate};
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
@@ -195,6 +196,31 @@ pub(super) fn execute(
         Err(error) => return Err(error.into()),
     };
     Ok(RunOutcome::with_history(plan, report, history))
+}
+
+/// Returns the title of the known hazard that an audit would name for a run on real servers. Only a
+/// run that breaks a guarantee is repeated for that.
+///
+/// # Errors
+/// If the repeated run fails.
+pub fn recognize_hazard(case: &RunSpec, report: &RunReport) -> Result<Option<&'static str>, Error> {
+    let outcome = report
+        .real_servers
+        .as_ref()
+        .map(|_| RunOutcome::new(&case.plan, Ok(report.clone())));
+    let Some(outcome) =
+        outcome.filter(|outcome| outcome.finding_symptoms().any(Symptom::is_guarantee))
+    else {
+        return Ok(None);
+    };
+    let mut history = RunHistory {
+        deployment: Some(DeploymentState::new(&case.plan, case.behaviour)),
+        ..RunHistory::default()
+    };
+    case.run(&mut history)?;
+    let outcome = outcome.traced(&case.plan, history);
+    let hazard = outcome.finding_symptoms().find_map(Symptom::known_hazard);
+    Ok(hazard.map(|hazard| hazard.title))
 }
 
 /// The build that is suspected of being worse, and the other one.
@@ -415,7 +441,7 @@ impl BuildPair<'_> {
             if self.direction == AuditDirection::Better {
                 sides.reverse();
             }
-            let [server, baseline] = sides.map(|lines| lines.iter().map(quote).collect());
+            let [server, baseline] = sides.map(|lines| lines.into_iter().map(quote).collect());
             BuildStories { server, baseline }
         });
         let diverged_at = other_logs

@@ -70,27 +70,29 @@ impl ServerLogs {
             .collect()
     }
 
-    /// Returns the index of the first line that has no counterpart, apart from banners.
-    fn first_extra_line(&self, other: &ServerLogs) -> Option<usize> {
+    /// Returns the indices of the lines that have no counterpart, apart from banners.
+    fn extra_lines(&self, other: &ServerLogs) -> impl Iterator<Item = usize> {
         let (counterparts, banners) = (self.counterparts(other), self.banner_lines());
-        (0..self.0.len()).find(|index| counterparts[*index].is_none() && !banners.contains(index))
+        (0..self.0.len())
+            .filter(move |index| counterparts[*index].is_none() && !banners.contains(index))
     }
 
     /// Returns the time of the first line that only one of the logs has.
     pub(super) fn divergence_time(&self, other: &ServerLogs) -> Option<Time> {
         let sides = [(self, other), (other, self)].into_iter();
         sides
-            .filter_map(|(own, other)| Some(own.0[own.first_extra_line(other)?].0))
+            .filter_map(|(own, other)| Some(own.0[own.extra_lines(other).next()?].0))
             .min()
     }
 
-    /// Returns the lines of both logs from the last one before they diverge, if they do.
+    /// Returns the last line of each log before the two diverge, and then the lines that the other
+    /// log lacks. Shared lines would crowd those out.
     pub(super) fn divergence<'a>(
         &'a self,
         other: &'a ServerLogs,
-    ) -> Option<[&'a [TimedLogLine]; 2]> {
+    ) -> Option<[Vec<&'a TimedLogLine>; 2]> {
         let starts_before_extra = |own: &ServerLogs, other: &ServerLogs| {
-            let extra = own.first_extra_line(other)?;
+            let extra = own.extra_lines(other).next()?;
             let counterparts = own.counterparts(other);
             let last_shared = (0..extra)
                 .rev()
@@ -103,8 +105,13 @@ impl ServerLogs {
             .into_iter()
             .chain(by_other)
             .min()?;
-        let stories = [&self.0[ours..], &other.0[theirs..]];
-        Some(stories.map(|lines| &lines[..lines.len().min(STORY_LINES)]))
+        Some(
+            [(self, other, ours), (other, self, theirs)].map(|(own, other, start)| {
+                let extra = own.extra_lines(other).filter(|index| *index > start);
+                let indices = std::iter::once(start).chain(extra).take(STORY_LINES);
+                indices.filter_map(|index| own.0.get(index)).collect()
+            }),
+        )
     }
 
     /// Selects the lines that best explain a symptom at `until`: the first ones that the other
@@ -181,8 +188,9 @@ mod tests {
         };
         let theirs = log("a|offset 99|b|c|d|e|f|g|h|i");
         let stories = ours.divergence(&theirs).unwrap();
-        let starts = stories.map(|lines| [lines[0].2.as_str(), lines[1].2.as_str()]);
-        assert_eq!(starts, [["b", "full resync"], ["b", "c"]]);
+        let starts =
+            stories.map(|lines| Vec::from_iter(lines.iter().map(|line| line.2.clone())).join("|"));
+        assert_eq!(starts, ["b|full resync", "b"]);
         assert!(log("a|b 1").divergence(&log("b 2|a")).is_none());
         assert_eq!(excerpt(&theirs, None), "b|full resync|c|d|e|f");
         assert_eq!(

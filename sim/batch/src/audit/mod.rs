@@ -42,9 +42,9 @@ use rebound_sim::valkey::Behaviour;
 pub use coverage::{SourceFileCoverage, WatchedSourceFile};
 #[doc(hidden)]
 pub use diagram::{BuildDiagram, DiagramProcessState, ProcessStateLanes};
-#[doc(hidden)]
-pub use evidence::BuildStories;
 pub use evidence::{AuditEvidence, SeedComparison};
+#[doc(hidden)]
+pub use evidence::{BuildStories, recognize_hazard};
 pub use report::{AuditCoverage, AuditFinding, AuditReport, AuditVerdict};
 pub(crate) use state::AuditCheckpointState;
 #[doc(hidden)]
