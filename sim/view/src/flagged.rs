@@ -1,7 +1,7 @@
-//! Selects the client that a replay or a sequence diagram follows by default.
+//! Selects the finding and the client that a view shows by default.
 
 use rebound_sim::client::ClientId;
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{CheckId, Finding, RunReport};
 use rebound_sim::scenario::DisplayNames;
 
 /// Returns the first client that a finding of `report` names.
@@ -11,4 +11,12 @@ pub fn first_flagged(names: DisplayNames<'_>, report: &RunReport) -> Option<Clie
         let by_name = || names.client_named(finding.client.as_deref()?).ok();
         finding.client_id().or_else(by_name)
     })
+}
+
+/// Returns the finding that a report leads with: a program's failure, or else the most harmful one.
+pub fn main_finding(report: &RunReport) -> Option<&Finding> {
+    let findings = report.worst_first().into_iter();
+    findings
+        .filter(|finding| !finding.check.is_inconclusive())
+        .min_by_key(|finding| finding.check != CheckId::ProgramFailed)
 }

@@ -10,6 +10,8 @@
 //! For a cluster of more than 16 nodes, views show the shards in a [`ClusterFocus`] and summarize
 //! the others.
 
+#[doc(hidden)]
+pub mod chart;
 mod choice;
 mod compat;
 pub mod diagram;
@@ -43,5 +45,7 @@ pub use timeline::{
 
 #[doc(hidden)]
 pub use crate::compat::root::*;
+#[doc(hidden)]
+pub use flagged::main_finding;
 #[doc(hidden)]
 pub use format::join_names;

@@ -598,7 +598,10 @@ impl DiagramBuilder {
     fn add_net_event(&mut self, event: &TcpEvent<Message>, text: Option<EventDescription>) {
         match *event {
             TcpEvent::Dialled { from, to, .. } => {
-                let shown = self.filter.kinds.contains(&StoryKind::Connection);
+                // Sentinels keep dialling a dead node, which would crowd out the clients' rows.
+                let is_noise = self.filter.condensed
+                    && matches!(self.run.names().role(from), HostRole::Sentinel(_));
+                let shown = !is_noise && self.filter.kinds.contains(&StoryKind::Connection);
                 if let Some(line) = text.filter(|_| shown)
                     && let Some(dial) = self.run.links.dial
                 {
