@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rebound_batch::explain::{ExplainedRunReport, RunExplanation, WorstOutages};
+use rebound_batch::audit::recognize_hazard;
+use rebound_batch::explain::{ExplainedRunReport, RunExplanation};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
 use rebound_sim::results::{
@@ -13,12 +14,15 @@ use rebound_sim::results::{
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
+use rebound_view::chart::RunChart;
 
 use crate::arguments::{FailOnArgument, RunArguments, TimeWindowArguments, ci, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
+use crate::render::chart::ChartCollector;
 use crate::render::report::run::capture;
-use crate::render::report::{ReportDocument, page};
+use crate::render::report::{ReportDocument, command_line, page};
+
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, chain, events, figure_rows, finding_background, grouped,
     not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
@@ -27,7 +31,7 @@ use crate::render::text::summary::{
     Abbreviations, OneScreenReport, SummaryOpening, findings, model_limits, outages, owners,
     paragraph, traffic, warnings,
 };
-use crate::render::text::{executions, latency, programs, width};
+use crate::render::text::{audit, chart, executions, latency, programs, width};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -57,16 +61,23 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
     let case = out.with_spinner(&case.title(), || case.recorded())?;
-    let explained = out.with_spinner(&case.title(), || execute(arguments, &case))?;
+    let has_body = !out.json_wanted() && !out.quiet();
+    let (explained, chart) =
+        out.with_spinner(&case.title(), || execute(arguments, &case, has_body))?;
     let report = &explained.report;
     if out.json_wanted() {
         out.json(&explained)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
+        let hazard =
+            has_body.then(|| out.with_spinner(&case.title(), || recognize_hazard(&case, report)));
         let context = RunOutputExtras {
             replay: &replay,
-            next: next_command(&case, report),
+            next: next_command(&case, report, &replay),
+            keep: command_line::to_keep(&case, report),
+            hazard: hazard.transpose()?.flatten(),
+            chart: chart.map_or(String::new(), |chart| chart::rows(&chart, MAX_CHART_NODES)),
             warnings: &warnings::of_run(&case, requested, report),
             first_warning: model_limits::warning(&case.plan, &[case.behaviour]),
             extensions: explained.extensions.clone(),
@@ -87,7 +98,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 /// Executes and explains the run, and writes the requested files. The run is repeated if it has an
 /// outage, is flagged, or `--verify` is given.
-fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, Failure> {
+fn execute(
+    arguments: &Arguments,
+    case: &RunSpec,
+    wants_chart: bool,
+) -> Result<(ExplainedRunReport, Option<RunChart>), Failure> {
     let paths = [
         ("--record", &arguments.record),
         ("--history", &arguments.history),
@@ -103,15 +118,22 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
         .try_for_each(|(_, path)| files::probe(path))?;
     ci::check_distinct(&outputs)?;
     let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
-    let mut worst = WorstOutages::new(&case.plan, history.as_mut().map(|it| it as &mut dyn Sink));
-    let (report, extensions) = run_and_record(arguments, case, &mut worst)?;
+    let mut collector =
+        ChartCollector::new(case, history.as_mut().map(|sink| sink as &mut dyn Sink));
+    // The chart needs the trace, without which a run is faster.
+    let sink: &mut dyn Sink = if wants_chart {
+        &mut collector
+    } else {
+        &mut collector.outages
+    };
+    let (report, extensions) = run_and_record(arguments, case, sink)?;
     // The explanation of an outage repeats the run, and compares the two. It only replays
     // the traffic of programs.
-    let is_repeated = worst.needs_second_run(&report) && case.plan.programs().is_none();
+    let is_repeated = collector.outages.needs_second_run(&report) && case.plan.programs().is_none();
     if !is_repeated && (arguments.verify || report.verdict == Verdict::Flagged) {
         case.reproduce(&report)?;
     }
-    let explanation = RunExplanation::new(case, &report, &worst)?;
+    let (explanation, chart) = collector.finish(case, &report)?;
     if let Some((path, history)) = arguments.history.as_ref().zip(history) {
         files::write(path, history.edn().as_bytes())?;
     }
@@ -122,11 +144,8 @@ fn execute(arguments: &Arguments, case: &RunSpec) -> Result<ExplainedRunReport, 
             page(&ReportDocument::Run(Box::new(run)), &[]).as_bytes(),
         )?;
     }
-    Ok(ExplainedRunReport::extended(
-        report,
-        extensions,
-        explanation,
-    ))
+    let explained = ExplainedRunReport::extended(report, extensions, explanation);
+    Ok((explained, wants_chart.then_some(chart)))
 }
 
 /// Executes the run, and saves its schedule for `--record`.
@@ -152,25 +171,19 @@ fn replay_line(case: &RunSpec, schedule: Option<&Path>) -> String {
 }
 
 /// Suggests the command to run after this one.
-fn next_command(case: &RunSpec, report: &RunReport) -> Option<String> {
-    // A schedule or a session fixes the run, and only `replay` can follow it.
-    if case.schedule.is_some() || case.plan.session().is_some() {
-        return None;
-    }
-    let (path, behaviour) = (case.plan.arguments(), case.behaviour.options());
-    let run = format!("{path} --seed {} {behaviour}", case.seed);
+fn next_command(case: &RunSpec, report: &RunReport, replay: &str) -> Option<String> {
     match report.verdict {
-        Verdict::Flagged if case.plan.name == NO_SCENARIO => Some(format!(
-            "Next, keep its output and files:\n  rebound run {run} --keep-files reports/out\n"
-        )),
-        Verdict::Flagged => Some(format!(
-            "Next, see it in a diagram:\n  rebound report {run} --open\n"
-        )),
+        // A schedule or a session fixes the run, and only `replay` can follow it.
+        Verdict::Clean if case.schedule.is_some() || case.plan.session().is_some() => None,
         Verdict::Clean => Some(format!(
-            "Next, try other timings:\n  rebound sweep {path} --seeds 0..100 {behaviour}\n"
+            "Next, try other timings:\nrebound sweep {} --seeds 0..100 {}\n",
+            case.plan.arguments(),
+            case.behaviour.options()
         )),
         Verdict::Inconclusive if report.stopped.is_some() => None,
-        Verdict::Inconclusive => Some(format!("Next, see the events:\n  rebound replay {run}\n")),
+        Verdict::Flagged | Verdict::Inconclusive => {
+            Some(format!("Next, see the events:\n{replay}\n"))
+        }
     }
 }
 
@@ -181,6 +194,12 @@ pub struct RunOutputExtras<'a> {
     pub replay: &'a str,
     /// The command to try next, with its heading.
     pub next: Option<String>,
+    /// The command that keeps the run as a regression seed.
+    pub keep: Option<String>,
+    /// The title of the known hazard that the run looks like.
+    pub hazard: Option<&'static str>,
+    /// The rows of the chart, with which the table begins.
+    pub chart: String,
     /// Text that follows the figures.
     pub more: &'a str,
     pub warnings: &'a [String],
@@ -194,8 +213,11 @@ pub struct RunOutputExtras<'a> {
     pub fail_on: Option<&'a [Owner]>,
 }
 
-/// The most lines of a run's text without `--verbose`.
+/// The most lines of a run's text without `--verbose`, apart from its chart.
 const MAX_LINES: usize = 40;
+
+/// `replay --chart` has a row for every node.
+const MAX_CHART_NODES: usize = 3;
 
 /// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
 pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
@@ -214,7 +236,8 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
         .iter()
         .any(|cause| finding.cause == cause.name())
     });
-    if !out.quiet() && (out.verbose() || !lacks_setting) {
+    let has_body = !out.quiet() && (out.verbose() || !lacks_setting);
+    if has_body {
         add_body(&mut layout, out, report, context);
     } else if report.verdict == Verdict::Inconclusive {
         let caveats = SummaryOpening::of_run(report).caveats;
@@ -224,11 +247,21 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
                 .map_or(String::new(), |it| paragraph(it, "")),
         );
     }
-    if report.verdict == Verdict::Flagged {
+    if let Some(next) = context.next.as_ref().filter(|_| has_body) {
+        let keep = context
+            .keep
+            .as_ref()
+            .map(|keep| format!("To keep this seed for CI:\n{keep}\n"));
+        layout.required(format!("\n{}{next}", keep.unwrap_or_default()));
+    } else if report.verdict == Verdict::Flagged {
         let gap = if out.quiet() { "" } else { "\n" };
         layout.required(format!("{gap}{}\n", context.replay));
     }
-    layout.fit(if out.verbose() { usize::MAX } else { MAX_LINES })
+    layout.fit(if out.verbose() {
+        usize::MAX
+    } else {
+        MAX_LINES + context.chart.lines().count()
+    })
 }
 
 fn add_body(
@@ -239,6 +272,10 @@ fn add_body(
 ) {
     if let Some(warning) = &context.first_warning {
         layout.required(warnings::text(out, warning));
+    }
+    // Otherwise the first sentence could be that all commands were served.
+    if report.commands.issued > 0 && report.causes.contains_key(CheckId::ProgramFailed.name()) {
+        layout.required("A program failed.\n");
     }
     let opening =
         SummaryOpening::of_explained_run(report, &context.explanation, &context.extensions);
@@ -288,8 +325,11 @@ fn add_body(
         }
         layout.optional(2, executions::output_tail(&name, execution, out.verbose()));
     }
-    if let Some(next) = &context.next {
-        layout.required(format!("\n{next}"));
+    if let Some(title) = context.hazard {
+        layout.required(format!(
+            "\n{}",
+            paragraph(&audit::hazard_sentence(title), "")
+        ));
     }
     let others = context.warnings.iter();
     let mut others = (others.filter(|it| Some(*it) != context.first_warning.as_ref())).peekable();
@@ -299,7 +339,17 @@ fn add_body(
     for warning in others {
         layout.optional(0, warnings::text(out, warning));
     }
-    layout.required("\n");
+    add_table(layout, out, report, context);
+}
+
+/// Adds the chart and the figures.
+fn add_table(
+    layout: &mut OneScreenReport,
+    out: &Output,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) {
+    layout.required(format!("\n{}", context.chart));
     let figures = RunOrSweepMetrics::of_run(report)
         .explained(&context.explanation)
         .with_callers(&context.extensions);
@@ -312,16 +362,21 @@ fn add_body(
         layout.required(programs::approximations_row(&context.extensions.programs));
         layout.required(programs::processor_row(&context.extensions.programs));
         layout.required(verbose_details(report));
-    } else {
+    } else if outages::notable(&context.explanation).is_empty() {
         layout.optional(4, latency::outages(&report.groups));
     }
     layout.required(context.more);
     if out.verbose() {
         layout.required(format!("\n{}", row("scenario", &report.scenario_hash)));
     } else {
+        let more = if report.scenario == NO_SCENARIO {
+            "--keep-files DIR saves the files"
+        } else {
+            "`rebound report` writes a page"
+        };
         layout.optional(
             1,
-            wrapped_row("more", "--verbose prints all findings and figures"),
+            wrapped_row("more", &format!("--verbose prints everything; {more}")),
         );
     }
     let reproduced = if context.verified || report.verdict == Verdict::Flagged {

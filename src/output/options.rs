@@ -35,7 +35,7 @@ pub enum OutputFormat {
     Json,
     /// A sequence diagram to paste into an issue (replay only)
     Mermaid,
-    /// A sequence diagram as an image (replay only)
+    /// A sequence diagram or a chart as an image (replay only)
     Svg,
 }
 

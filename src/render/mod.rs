@@ -1,5 +1,6 @@
 //! Renderers that turn results into text, diagrams, HTML pages, the terminal viewer and CI formats.
 
+pub mod chart;
 pub mod ci;
 pub mod diagram;
 mod focus;

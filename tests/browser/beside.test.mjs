@@ -1,7 +1,7 @@
 // Runs under several behaviours in one page, and what only clusters have.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { holds, launch, make, open } from "./fixture.mjs";
+import { holds, launch, make, open, openTimeline } from "./fixture.mjs";
 
 let browser;
 let path;
@@ -15,7 +15,7 @@ test("two runs hold in every view", () => holds(browser, path, "beside"));
 
 test("they share time, clients and filter", async () => {
   const { page, complaints, close } = await open(browser, path);
-  await page.waitForSelector("html[data-drawn]");
+  await openTimeline(page);
   const pictures = page.locator(".picture canvas");
   assert.equal(await pictures.count(), 2);
   const [broken, cured] = await page.locator(".event").allTextContents();
@@ -46,7 +46,7 @@ test("a cluster says who is failing for whom", async () => {
   const cluster = make("cluster", "scenarios/cluster-partition.json");
   await holds(browser, cluster, "cluster");
   const { page, close } = await open(browser, cluster, { hash: "#t=5s&span=12s" });
-  await page.waitForSelector("html[data-drawn]");
+  await openTimeline(page);
   const key = await page.locator("[data-bands]:visible").allTextContents();
   assert.ok(key.includes("marked PFAIL or FAIL") && !key.includes("two writable primaries"), key.join());
   const a = page.locator("#states tr").first();

@@ -67,6 +67,12 @@ export async function open(browser, path, { width = 1280, scheme = "light", hash
   return { page, complaints, close: () => context.close() };
 }
 
+/** Opens a run's timeline, unless a link has, and waits until it is drawn. */
+export async function openTimeline(page) {
+  if (!page.url().includes("#t=")) await page.locator("#detail").click();
+  await page.waitForSelector("html[data-drawn]");
+}
+
 /** Leaves a picture of the whole page. */
 export async function picture(page, name) {
   await page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
@@ -132,6 +138,10 @@ export async function holds(browser, path, name) {
   for (const view of VIEWS) {
     const { page, complaints, close } = await open(browser, path, view);
     const where = `${name} at ${view.width}, ${view.scheme}`;
+    if (await page.locator("#detail").count()) {
+      assert.equal(await page.locator(".controls:visible").count(), 0, where);
+      await openTimeline(page);
+    }
     await picture(page, `${name}-${view.width}-${view.scheme}`);
     assert.equal(await overhang(page), 0, `${where}: the page scrolls sideways`);
     assert.deepEqual(await overlaps(page), [], where);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { folder, holds, launch, make, open, picture, run } from "./fixture.mjs";
+import { folder, holds, launch, make, open, openTimeline, picture, run } from "./fixture.mjs";
 
 const SLOW = "scenarios/handover-slow.json";
 let browser;
@@ -17,7 +17,7 @@ after(() => browser.close());
 /** Opens the page and waits until the diagram is drawn. */
 async function drawn(options = {}) {
   const opened = await open(browser, options.path ?? path, options);
-  await opened.page.waitForSelector("html[data-drawn]");
+  await openTimeline(opened.page);
   return opened;
 }
 

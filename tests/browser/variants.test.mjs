@@ -28,14 +28,12 @@ after(() => browser.close());
 test("a run's chart marks a step at its time, and commands fail after it", async () => {
   const path = make("drill-run", DRILL, "--set", "min-replicas-to-write=1");
   const { page, complaints, close } = await open(browser, path);
-  const figure = page.locator("figure", { hasText: "All clients" });
-  assert.deepEqual(await figure.locator("ol.steps li").allTextContents(),
-    ["10s: SENTINEL FAILOVER on sentinel/0"]);
-  const chart = figure.locator("svg.wide");
-  assert.equal(await chart.locator("line.step").getAttribute("x1"),
+  const chart = page.locator("figure svg.wide");
+  assert.equal(await chart.locator(".event-bar.is-step").textContent(), "SENTINEL FAILOVER on sentinel/0 at 10.0s");
+  assert.equal(await chart.locator(".event-bar.is-step").getAttribute("x"),
     await chart.locator("text", { hasText: /^10s$/ }).getAttribute("x"));
-  const rows = await cells(page, "All clients: commands per second");
-  const [firstFailure] = rows.find(([, , failed]) => failed !== "0");
+  const rows = await cells(page, "The run over time");
+  const [firstFailure] = rows.find(([, , values]) => /failed [1-9]/.test(values));
   // A row is named after the start of its bin.
   assert.match(firstFailure, /^(9\.9\d|10(\.\d)?)s$/);
   assert.deepEqual(complaints, []);

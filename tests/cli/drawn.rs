@@ -34,7 +34,12 @@ fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
     lab.write(SLOW, &lab.read(CLEAN));
     let ended = lab.run(&["report", "elsewhere/run.json", "--out", "beside.html"]);
     assert_eq!(ended.stdout, "wrote beside.html\n", "{}", ended.stderr);
-    assert!(own == lab.read("beside.html"), "the same bytes");
+    assert!(
+        own == lab
+            .read("beside.html")
+            .replace("check elsewhere/", "check scenarios/"),
+        "the same bytes"
+    );
 }
 
 /// The page starts with the finding and its diagram.
@@ -44,6 +49,9 @@ fn a_page_leads_with_the_answer() {
     lab.run(&["report", SLOW]);
     let page = lab.read(PAGE);
     let places: Vec<usize> = [
+        "clients were bounced",
+        "<dt>longest outage</dt>",
+        "Redirects per second",
         "The hand-over connection of a FAILOVER stalls",
         "<strong>bounce</strong> (app/7, GET #11): The command got 501 redirects in a row",
         "--client app/7</code>",

@@ -137,7 +137,11 @@ fn a_page_draws_the_phases_and_the_lost_writes() {
     let lab = Lab::empty();
     lab.run(&["report", &input("loading-primary"), "--out", "page.html"]);
     let page = lab.read("page.html");
-    for part in ["phase servers", "area lost", "loading primary as alive"] {
+    for part in [
+        "Longest outage, by owner",
+        "area lost",
+        "loading primary as alive",
+    ] {
         assert!(page.contains(part), "{part}");
     }
 }

@@ -2,6 +2,7 @@
 
 mod action;
 mod causes;
+mod charts;
 mod commands;
 mod comparisons;
 mod conform;

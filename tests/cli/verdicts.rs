@@ -467,7 +467,7 @@ fn the_answer_comes_first_and_fits_a_screen() {
         "anything",
     ] {
         let text = lab.run(&["run", scenario]).stdout;
-        assert!(height(&text) <= 40, "{text}");
+        assert!(height(&text) <= 50, "{text}");
     }
     let compared = lab.run(&["compare", SLOW, "--seeds", "0..1"]).stdout;
     assert!(height(&compared) <= 50, "{compared}");

@@ -1,4 +1,4 @@
-//! `rebound replay`: prints a run event by event, as a diagram, or as its state at an instant.
+//! `rebound replay`: prints a run event by event, as a diagram or a chart, or as its state at an instant.
 
 mod lines;
 mod state;
@@ -21,8 +21,10 @@ use crate::arguments::{SeededRunArguments, TimeWindowArguments, one_of};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
+use crate::render::chart::ChartCollector;
 use crate::render::diagram::{self, DiagramClientPicker, DiagramOptions};
-use crate::render::text::format::{count, grouped, wrap};
+use crate::render::text::format::{count, grouped, run_title, wrap};
+use crate::render::{html, text};
 
 /// Arguments of `rebound replay`.
 #[derive(Args)]
@@ -56,6 +58,9 @@ pub struct Arguments {
     /// Draw a sequence diagram in the terminal
     #[arg(long)]
     diagram: bool,
+    /// Draw commands, latency, faults and roles over time, as text or with --format svg
+    #[arg(long, conflicts_with_all = ["extent", "client", "node", "kind", "limit", "from", "until", "state", "diagram", "cause"])]
+    chart: bool,
     /// Width of a text diagram in columns [default: the terminal's, or 80]
     #[arg(long, value_name = "COLUMNS", value_parser = clap::value_parser!(u16).range(20..=2000),
           requires = "diagram")]
@@ -95,6 +100,9 @@ fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     let case = out.with_spinner(&case.title(), || case.recorded())?;
+    if arguments.chart {
+        return print_chart(&case, out);
+    }
     let mut filter = story_filter(arguments, &case)?;
     let drawn = match out.format() {
         OutputFormat::Text | OutputFormat::Json => arguments.diagram,
@@ -151,6 +159,28 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         out,
         |printed| check_identical(case.seed, &report, printed),
     )
+}
+
+fn print_chart(case: &RunSpec, out: &mut Output) -> Result<Exit, Failure> {
+    if matches!(out.format(), OutputFormat::Json | OutputFormat::Mermaid) {
+        return Err(Failure::usage(
+            "--chart has text and SVG output: use --format text or svg",
+        ));
+    }
+    let mut collector = ChartCollector::new(case, None);
+    let report = out.with_spinner(&case.title(), || case.run(&mut collector))?;
+    if !collector.outages.needs_second_run(&report) {
+        case.reproduce(&report)?;
+    }
+    let (_, chart) = out.with_spinner(&case.title(), || collector.finish(case, &report))?;
+    let title = format!("{}: {}", run_title(&report), report.verdict.name());
+    let drawn = if out.format() == OutputFormat::Svg {
+        html::chart::run_image(&chart, &title)
+    } else {
+        format!("{title}\n{}", text::chart::rows(&chart, usize::MAX))
+    };
+    out.text(&drawn)?;
+    Ok(Exit::of_run(&report))
 }
 
 /// A sink that chooses the client and the shards to show.

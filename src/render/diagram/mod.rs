@@ -114,6 +114,13 @@ fn omitted_rows_note(diagram: &SequenceDiagram) -> Option<String> {
     })
 }
 
+/// Returns the first client that stands for a program, or for a client of `rebound serve`.
+pub fn first_real_client(case: &RunSpec) -> Option<ClientId> {
+    (0..case.plan.clients())
+        .map(ClientId)
+        .find(|client| case.plan.is_external(*client))
+}
+
 /// A sink that picks a client to show when no client has a finding.
 #[derive(Default)]
 pub struct DiagramClientPicker {
@@ -122,10 +129,10 @@ pub struct DiagramClientPicker {
 }
 
 impl DiagramClientPicker {
-    /// Returns the first client that was redirected, or else the first that was postponed.
+    /// Returns the first client that was redirected, or else postponed, or else a real one.
     pub fn client(&self, case: &RunSpec) -> Option<ClientId> {
         let held = self.held.and_then(|host| case.plan.client_at(host));
-        self.redirected.or(held)
+        self.redirected.or(held).or_else(|| first_real_client(case))
     }
 }
 

@@ -4,7 +4,7 @@ use super::anchors::link_headings;
 use super::{Markup, markup};
 
 /// The colours, fonts and layout of all pages.
-const BASE_STYLE: &str = include_str!("base.css");
+const BASE_STYLE: &str = concat!(include_str!("palette.css"), include_str!("base.css"));
 
 /// The parts of an HTML page.
 pub struct HtmlPage<'a> {

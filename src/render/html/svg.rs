@@ -49,6 +49,10 @@ impl Svg {
         }
     }
 
+    pub fn with_height(self, height: f64) -> Svg {
+        Svg { height, ..self }
+    }
+
     /// Adds a rectangle, with a tooltip unless that is empty.
     pub fn rect(&mut self, class: &str, at: (f64, f64), size: (f64, f64), tooltip: &str) {
         self.marks.push(markup!(
@@ -103,6 +107,20 @@ impl Svg {
             anchor,
             text
         ));
+    }
+
+    /// Renders a file, which needs a style sheet and a background of its own.
+    pub fn render_file(mut self, name: &str, style: &'static str) -> String {
+        self.marks = markup!(
+            "<style>{}</style><rect class=\"paper\" width=\"100%\" height=\"100%\"/>{}",
+            Markup::fixed(style),
+            self.marks
+        );
+        let attributes = markup!(
+            " xmlns=\"http://www.w3.org/2000/svg\" class=\"chart\" width=\"{}\"",
+            coordinate(self.width)
+        );
+        self.render(name, &attributes).into_text()
     }
 
     /// Renders the `<svg>` element with `name` as its accessible label and with extra `attributes`.

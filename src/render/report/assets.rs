@@ -6,6 +6,7 @@ use crate::render::html::{HtmlPage, Markup};
 pub const STYLES: &[&str] = &[
     include_str!("assets/pages.css"),
     include_str!("assets/charts.css"),
+    include_str!("../html/chart/marks.css"),
 ];
 
 /// The scripts. Each does nothing on a page without the elements that it enhances.

@@ -61,7 +61,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         }
     }
     facts.extend(finding.replay.iter().map(|it| ("replay", command(it))));
-    let mut body = html::facts(&facts);
+    let mut body = Markup::default();
     if let Some(diagram) = &evidence.diagram {
         body.push(audit_diagram::render(diagram));
     }
@@ -71,10 +71,14 @@ fn render_finding(finding: &AuditFinding) -> Markup {
             .text(server)
             .text(baseline);
         for row in wording::story_rows(stories) {
-            table.row(row.map(Cell::text).into());
+            table.row(
+                row.map(|line| Cell::html(markup!("<code>{}</code>", line)))
+                    .into(),
+            );
         }
         body.push(table.render());
     }
+    body.push(html::facts(&facts));
     if evidence.suite_command.is_none() {
         let lines = Vec::from_iter(evidence.text().lines().map(|line| markup!("{}", line)));
         body.push(markup!("<details>\n<summary>The scenario, for seed {}</summary>\n<pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n", evidence.run_seed, Markup::joined(&lines, "\n")));

@@ -1,101 +1,93 @@
-//! The diagram of an audit's finding: the state of each process in both builds, side by side.
+//! The chart of an audit's finding: the processes whose roles differ between the two builds.
 
 use itertools::Itertools;
 use rebound_batch::audit::{BuildDiagram, DiagramProcessState};
+use rebound_view::chart::{ChartBand, ChartBandKind, ChartLane, RunChart};
 
-use crate::render::html::chart::{self, ChartTitleAndCaption, LaneBand, LanePanel};
-use crate::render::html::{Cell, Markup, Table, markup};
-use crate::render::text::audit::STORY_HEADINGS;
+use crate::render::html::chart::run_figure;
+use crate::render::html::{Markup, markup};
+use crate::render::text::format::short_span;
 
-/// Returns the CSS class and the name of a state.
-fn style(state: DiagramProcessState) -> (&'static str, &'static str) {
+/// One period of `serverCron`. Any two builds can be this far apart.
+const JITTER_NS: u64 = 100_000_000;
+
+fn band_kind(state: DiagramProcessState) -> ChartBandKind {
     match state {
-        DiagramProcessState::Primary => ("state-primary", "primary"),
-        DiagramProcessState::Replica => ("state-replica", "replica"),
-        DiagramProcessState::Unlinked => ("state-unlinked", "replica, link not up"),
-        DiagramProcessState::Sentinel => ("state-sentinel", "Sentinel"),
-        DiagramProcessState::Down => ("state-down", "down"),
+        DiagramProcessState::Primary => ChartBandKind::Primary,
+        DiagramProcessState::Replica => ChartBandKind::Replica,
+        DiagramProcessState::Unlinked => ChartBandKind::Unlinked,
+        DiagramProcessState::Sentinel => ChartBandKind::Sentinel,
+        DiagramProcessState::Down => ChartBandKind::Down,
     }
 }
 
-/// Formats a time as the quoted log lines do.
-fn seconds(nanos: u64) -> String {
-    format!("{:.3}s", nanos as f64 / 1e9)
-}
-
-fn bands(changes: &[(u64, DiagramProcessState)], end_ns: u64) -> Vec<LaneBand> {
-    let ends = changes.iter().skip(1).map(|(at, _)| *at).chain([end_ns]);
-    let to_band = |(&(from_ns, state), until_ns)| {
-        let (class, name) = style(state);
-        let tooltip = format!("{name} from {}", seconds(from_ns));
-        LaneBand {
-            from_ns,
-            until_ns,
-            class,
-            tooltip,
-        }
-    };
-    changes.iter().zip(ends).map(to_band).collect()
+/// Returns the periods in which a process has different roles, unless jitter explains them.
+fn differences(process: &str, [own, other]: &[ChartLane; 2]) -> Vec<ChartBand> {
+    let roles = [own, other].map(|lane| Vec::from_iter(lane.bands.iter().map(|band| band.kind)));
+    let tolerance = if roles[0] == roles[1] { JITTER_NS } else { 0 };
+    let pairs = own.bands.iter().cartesian_product(&other.bands);
+    Vec::from_iter(pairs.filter_map(|(own, other)| {
+        let (from_ns, until_ns) = (
+            own.from_ns.max(other.from_ns),
+            own.until_ns.min(other.until_ns),
+        );
+        (own.kind != other.kind && until_ns.saturating_sub(from_ns) > tolerance).then(|| {
+            ChartBand {
+                from_ns,
+                until_ns,
+                kind: ChartBandKind::Difference,
+                text: format!("{process}: {} instead of {}", own.text, other.text),
+            }
+        })
+    }))
 }
 
 pub fn render(diagram: &BuildDiagram) -> Markup {
-    let marks = [
-        (
-            diagram.diverged_ns,
-            "mark-divergence",
-            "The logs diverge",
-            "dashed",
-        ),
-        (
-            diagram.symptom_ns,
-            "mark-symptom",
-            "The finding is",
-            "solid",
-        ),
-    ];
-    let panels = [0, 1].map(|side| LanePanel {
-        title: STORY_HEADINGS[side],
-        lanes: Vec::from_iter(diagram.processes.iter().map(|process| {
-            let changes = [&process.server, &process.baseline][side];
-            (process.name.as_str(), bands(changes, diagram.ends_ns[side]))
-        })),
-        marks: marks
-            .iter()
-            .filter_map(|(at, class, ..)| at.zip(Some(*class)))
-            .collect(),
-    });
-    let name = "The processes in both builds.";
-    let mut table = Table::new(name)
-        .text("process")
-        .text(STORY_HEADINGS[0])
-        .text(STORY_HEADINGS[1]);
-    for ((process, own), (_, other)) in panels[0].lanes.iter().zip(&panels[1].lanes) {
-        let [own, other] =
-            [own, other].map(|bands| bands.iter().map(|band| &band.tooltip).join("; "));
-        table.row([*process, &own, &other].map(Cell::text).into());
-    }
-    let changes = diagram
-        .processes
-        .iter()
-        .flat_map(|process| process.server.iter().chain(&process.baseline));
-    let styles = changes.map(|(_, state)| style(*state)).unique();
-    let keys = styles
-        .map(|(class, name)| markup!("<li><span class=\"swatch {}\"></span>{}</li>", class, name));
-    let sentences = marks.into_iter().filter_map(|(at, _, subject, line)| {
-        Some(markup!("{} at {} ({} line). ", subject, seconds(at?), line))
-    });
-    let surroundings = ChartTitleAndCaption {
-        name,
-        caption: sentences.collect(),
-        table: &table,
-        below: markup!("<ul class=\"legend\">{}</ul>\n", keys.collect::<Markup>()),
-        id: None,
+    let mut chart = RunChart {
+        end_ns: diagram.ends_ns.into_iter().fold(1, u64::max),
+        ..RunChart::default()
     };
-    let end_ns = diagram.ends_ns[0].max(diagram.ends_ns[1]);
-    chart::figure(&surroundings, |width| {
-        (
-            chart::lane_panels(&panels, end_ns, width),
-            Markup::default(),
-        )
-    })
+    for process in &diagram.processes {
+        let lanes = [
+            (0, "audited", &process.server),
+            (1, "baseline", &process.baseline),
+        ]
+        .map(|(side, build, changes)| {
+            let changes =
+                Vec::from_iter(changes.iter().map(|(at, state)| (*at, band_kind(*state))));
+            ChartLane::of_changes(
+                format!("{} {build}", process.name),
+                &changes,
+                diagram.ends_ns[side],
+            )
+        });
+        let periods = differences(&process.name, &lanes);
+        if !periods.is_empty() {
+            chart.events.extend(periods);
+            chart.nodes.extend(lanes);
+        }
+    }
+    if chart.is_empty() {
+        return markup!(
+            "<p>Every process has the same roles in both builds, to within {}.</p>\n",
+            short_span(JITTER_NS)
+        );
+    }
+    for (at, kind, text) in [
+        (diagram.diverged_ns, ChartBandKind::Step, "the logs diverge"),
+        (diagram.symptom_ns, ChartBandKind::Finding, "finding"),
+    ] {
+        chart.events.extend(at.map(|at| ChartBand {
+            from_ns: at,
+            until_ns: at,
+            kind,
+            text: text.to_owned(),
+        }));
+    }
+    chart.events.sort_by_key(|event| event.from_ns);
+    run_figure(
+        &chart,
+        "Where the builds differ",
+        markup!("Processes with the same roles in both are left out."),
+    )
 }

@@ -1,6 +1,8 @@
-//! Builds the `rebound` command lines that HTML reports show for reproducing a seed.
+//! Builds the `rebound` command lines that reports show for reproducing a seed.
 
-use rebound_sim::results::SweepReport;
+use rebound_batch::verify::RunSpec;
+use rebound_sim::results::{RunReport, SweepReport, Verdict};
+use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use crate::render::text::format::{behaviour_options, scenario_file};
@@ -22,4 +24,19 @@ pub fn for_seed(command: &str, scenario: &str, seed: &str, behaviour: &str) -> S
         shell_word(seed),
         behaviour_options(behaviour)
     )
+}
+
+/// Returns the command that keeps a flagged run as a regression seed, if its scenario and its seed
+/// suffice to repeat it.
+pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
+    let plan = &case.plan;
+    let has_scenario = plan.name != NO_SCENARIO && plan.path != "-" && plan.session().is_none();
+    (report.verdict == Verdict::Flagged && has_scenario && case.schedule.is_none()).then(|| {
+        format!(
+            "rebound check {} --bless --seed {} {}",
+            plan.arguments(),
+            case.seed,
+            case.behaviour.options()
+        )
+    })
 }

@@ -5,7 +5,7 @@ mod audit;
 mod audit_diagram;
 mod baseline;
 mod check;
-mod command_line;
+pub mod command_line;
 mod commands_over_time;
 mod compare;
 mod document;

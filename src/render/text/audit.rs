@@ -95,6 +95,11 @@ pub fn title(finding: &AuditFinding) -> String {
     }
 }
 
+/// Names the known hazard that a single run looks like.
+pub fn hazard_sentence(title: &str) -> String {
+    format!("This looks like the known hazard \"{title}\".")
+}
+
 /// Says how often a finding occurred.
 pub fn frequency(finding: &AuditFinding) -> String {
     let (further, all) = (finding.evidence.seeds, finding.seeds);

@@ -94,7 +94,9 @@ pub fn in_verdict_colour(out: &Output, verdict: Verdict, text: &str) -> String {
 }
 
 /// The column at which the values of a summary start.
-const VALUE_COLUMN: usize = 15;
+pub(super) const VALUE_COLUMN: usize = 15;
+
+pub(super) const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// Returns one line of a summary.
 pub fn row(label: &str, value: &str) -> String {
@@ -187,6 +189,12 @@ impl<'a> RunOrSweepMetrics<'a> {
     pub fn with_callers(mut self, extensions: &RunExtensions) -> Self {
         (self.has_real_clients, self.calls) = (!extensions.traffic.is_empty(), extensions.calls);
         self
+    }
+
+    /// Returns the number of lost writes, unless a zero would only mean that they were not judged.
+    pub fn lost_writes(&self) -> Option<u64> {
+        Some(self.writes.lost)
+            .filter(|lost| *lost > 0 || (self.counts_lost_writes && !self.has_unjudged_parts))
     }
 
     fn describe_commands(&self) -> String {
@@ -304,7 +312,6 @@ pub fn unvalidated(what: &str) -> String {
 /// Returns a one-line histogram of redirects per command: bars on a logarithmic scale, then the
 /// counts.
 pub fn histogram(hops: &RedirectCounts) -> String {
-    const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let most = hops.histogram.iter().max().copied().unwrap_or(0);
     let used = (hops.histogram.iter().rposition(|n| *n > 0)).map_or(0, |last| last + 1);
     let bar = |n: u64| match n {

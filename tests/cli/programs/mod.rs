@@ -216,6 +216,25 @@ fn pages_show_output_as_text_and_stored_results_start_no_program() {
 }
 
 #[test]
+fn a_page_leads_with_a_programs_failure() {
+    let lab = lab_with(json!([]));
+    output(
+        &lab,
+        &format!("report s.json --out run.html -- bash -c '{ONE_READ}; exit 7'"),
+        0,
+    );
+    assert_in_order(
+        &lab.read("run.html"),
+        &[
+            "exited with code 7",
+            "No writes lost",
+            "calls failed</dt><dd>unknown",
+            "What happened to app",
+        ],
+    );
+}
+
+#[test]
 fn ci_formats_explain_the_findings_of_a_programs_clients() {
     let lab = lossy_failover();
     output(

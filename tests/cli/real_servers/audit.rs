@@ -89,7 +89,7 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
             .map(|change| &change[1]);
         assert_eq!(Vec::from_iter(states.take(2)), ["replica", "unlinked"]);
     }
-    assert!(read("a.html").contains("<title>replica, link not up from 0.2"));
+    assert!(read("a.html").contains("link-down instead of replica"));
     assert_eq!(workspace.servers_running(), 0);
 
     // The saved scenario becomes a regression seed that tells the builds apart.

@@ -196,3 +196,13 @@ fn a_crash_at_another_site_is_another_finding() {
         assert_eq!(text.contains("debugCommand"), !is_same, "{text}");
     }
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_run_names_a_known_hazard() {
+    let text = Workspace::new().text("run cluster-setslot-in-transaction", &server("9.1.0"));
+    assert!(
+        text.contains("known hazard \"`CLUSTER SETSLOT` in a"),
+        "{text}"
+    );
+}

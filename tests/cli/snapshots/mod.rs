@@ -106,7 +106,9 @@ commands! {
 
 /// Compares the part of a run's text that explains it.
 pub fn assert_explanation(name: &str, output: &str) {
-    assert_snapshot(name, output.split("\nNext, ").next().unwrap());
+    let ends = ["\n\nwarning: ", "\n\n  time "].map(|next| output.find(next));
+    let end = ends.into_iter().flatten().min();
+    assert_snapshot(name, &output[..end.unwrap_or(output.len())]);
 }
 
 #[test]

@@ -11,24 +11,11 @@ pub struct ServedAndFailedRates<'a> {
     pub served: &'a [f64],
     /// Commands failed per second, for each time bin.
     pub failed: &'a [f64],
-    /// Writes per second that were acknowledged and lost later, for each time bin, or nothing.
-    pub lost: &'a [f64],
-    /// The phases of the longest outage, if it is known.
-    pub phases: &'a [ChartPhase<'a>],
     /// The duration of a bin, in nanoseconds.
     pub step_ns: u64,
     /// The times of the marks in nanoseconds, in ascending order. They are numbered from 1.
     pub marks: &'a [u64],
     pub scale: CommandRateScale,
-}
-
-/// A phase of an outage.
-pub struct ChartPhase<'a> {
-    pub since_ns: u64,
-    pub length_ns: u64,
-    /// The party that was waited for: `servers`, `network`, `client` or `unexplained`.
-    pub class: &'static str,
-    pub why: &'a str,
 }
 
 /// The extent of the axes, which several charts can share.
@@ -44,35 +31,23 @@ const LEFT: f64 = 46.0;
 const MARKS: f64 = 16.0;
 /// The height of a plot's name.
 const NAME: f64 = 34.0;
-/// The height of the band of phases.
-const BAND: f64 = 20.0;
 /// Marks that are closer than this share a label, such as `10–12`.
 const LABEL_WIDTH: f64 = 44.0;
 
 /// Draws the chart. Failures are often rare, so they have a plot and a scale of their own.
 pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
     let right = width.units() - 4.0;
-    let mut plots = vec![
+    let plots = [
         ("served", of.served, of.scale.served, 72.0),
         ("failed", of.failed, of.scale.failed, 48.0),
     ];
-    let most_lost = of.lost.iter().copied().reduce(f64::max);
-    plots.extend(most_lost.map(|most| ("lost", of.lost, most, 48.0)));
-    let band = if of.phases.is_empty() {
-        0.0
-    } else {
-        NAME + BAND
-    };
-    let bottom = MARKS + plots.iter().map(|plot| NAME + plot.3).sum::<f64>() + band;
+    let bottom = MARKS + plots.iter().map(|plot| NAME + plot.3).sum::<f64>();
     let mut svg = Svg::new(width.units(), bottom + 24.0);
     let end_ns = of.scale.end_ns.max(1.0);
     let x = |ns: f64| LEFT + (ns / end_ns).min(1.0) * (right - LEFT);
     let mut floor = MARKS;
     for (class, values, max, height) in plots {
-        let name = match class {
-            "lost" => "writes per second that were lost later".to_owned(),
-            _ => format!("{class} per second"),
-        };
+        let name = format!("{class} per second");
         svg.text("axis-name", (0.0, floor + 21.0), TextAnchor::Start, &name);
         floor += NAME + height;
         let ticks = axis::linear(max, 2);
@@ -91,37 +66,12 @@ pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
         let start_of = |bin: usize| x(bin as f64 * of.step_ns as f64);
         draw_series(&mut svg, class, values, start_of, y);
     }
-    draw_phases(&mut svg, of.phases, floor, x);
     svg.line("axis", (LEFT, bottom), (right, bottom));
     let ticks = axis::time_ticks(end_ns, 6, LEFT, right);
     axis::draw_x_ticks(&mut svg, bottom, width.units(), &ticks);
     let marks: Vec<f64> = of.marks.iter().map(|at| x(*at as f64)).collect();
     draw_marks(&mut svg, &marks, bottom, right);
     svg
-}
-
-/// Draws the band of phases below `top`. Phases that are narrower than a pixel share one box.
-fn draw_phases(svg: &mut Svg, phases: &[ChartPhase<'_>], top: f64, x: impl Fn(f64) -> f64) {
-    if phases.is_empty() {
-        return;
-    }
-    let name = "phases of the longest outage";
-    svg.text("axis-name", (0.0, top + 21.0), TextAnchor::Start, name);
-    let mut drawn_to = 0.0;
-    for phase in phases {
-        let [left, right] =
-            [0, phase.length_ns].map(|it| x(phase.since_ns.saturating_add(it) as f64));
-        if right < drawn_to + 1.0 {
-            continue;
-        }
-        drawn_to = right;
-        let (class, width) = (format!("phase {}", phase.class), (right - left).max(1.0));
-        svg.rect(&class, (left, top + NAME), (width, BAND), phase.why);
-        if text_width(phase.class) + 8.0 <= width {
-            let at = (left + 4.0, top + NAME + 14.0);
-            svg.text("strong", at, TextAnchor::Start, phase.class);
-        }
-    }
 }
 
 /// Draws a line at each of `marks`, and a label for each group of close ones.

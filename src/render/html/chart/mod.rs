@@ -8,7 +8,7 @@ mod commands;
 mod heat;
 mod histogram;
 mod intervals;
-mod lanes;
+mod run;
 mod share;
 mod time_series;
 
@@ -19,11 +19,11 @@ use super::table::Table;
 use super::{Markup, markup};
 
 pub use axis::{AxisUnit, label};
-pub use commands::{ChartPhase, CommandRateScale, ServedAndFailedRates, command_rates};
+pub use commands::{CommandRateScale, ServedAndFailedRates, command_rates};
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{HistogramAxes, HistogramBin, HistogramSeries, histogram, range};
 pub use intervals::{ForestPlotRow, intervals};
-pub use lanes::{LaneBand, LanePanel, lane_panels};
+pub use run::{run_figure, run_image};
 pub use share::{BarSegment, share_bar};
 pub use time_series::{TimeSeriesChartData, time_series};
 

@@ -18,8 +18,6 @@ pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
     let activities = (report.scenarios.iter().zip(&variants.rows).zip(&rows)).filter_map(
         |((scenario, variant), row)| {
             Some(CommandRateChartInput {
-                lost: &[],
-                outage: None,
                 name: &row.label,
                 activity: scenario.behaviours.first()?.course.as_ref()?,
                 steps: &variant.steps,

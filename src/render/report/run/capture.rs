@@ -1,22 +1,25 @@
 //! Executes a run and collects the data for its HTML report.
 
 use rebound_batch::RootCauseReport;
-use rebound_batch::explain::{RunExplanation, WorstOutages};
+use rebound_batch::audit::recognize_hazard;
+use rebound_batch::explain::RunExplanation;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
-use rebound_sim::results::{RunExtensions, RunReport, Verdict};
+use rebound_sim::results::{CheckId, RunExtensions, RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{
     ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
 };
+use rebound_view::chart::RunChart;
 use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
-use super::activity::CommandRateCollector;
 use super::logs::RunLogs;
 use crate::exit::Failure;
+use crate::render::chart::ChartCollector;
 use crate::render::diagram::{self, DiagramClientPicker};
 use crate::render::focus;
+use crate::render::report::command_line;
 use crate::render::text::summary::{Abbreviations, warnings};
 use rebound_batch::verify::RunSpec;
 
@@ -62,8 +65,11 @@ pub struct RunPageDetails {
     pub focus: Option<ClusterFocus>,
     /// The logs of real servers.
     pub logs: RunLogs,
-    /// The commands and steps over time.
-    pub activity: CommandRateCollector,
+    pub chart: RunChart,
+    /// The title of the known hazard that the run looks like.
+    pub hazard: Option<&'static str>,
+    /// The command that keeps the run as a regression seed.
+    pub keep: Option<String>,
     pub names: Abbreviations,
 }
 
@@ -99,14 +105,15 @@ pub fn capture_with_focus(
         builder: TimelineBuilder::with_focus(&case.plan, case.behaviour, window, focus.as_ref()),
         affected: DiagramClientPicker::default(),
         logs: RunLogs::default(),
-        activity: CommandRateCollector::default(),
-        outages: WorstOutages::new(&case.plan, None),
+        chart: ChartCollector::new(case, None),
     };
     let (report, extensions) = case.run_extended(&mut sink)?;
-    let explanation = RunExplanation::new(case, &report, &sink.outages)?;
+    let (explanation, chart) = sink.chart.finish(case, &report)?;
     let worst = report.worst_first();
     let worst = worst.iter().find_map(|finding| finding.client_id());
-    let client = worst.or_else(|| sink.affected.client(case));
+    let has_failed = report.causes.contains_key(CheckId::ProgramFailed.name());
+    let program = diagram::first_real_client(case).filter(|_| has_failed);
+    let client = program.or(worst).or_else(|| sink.affected.client(case));
     let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
     let details = RunPageDetails {
         description: written("description"),
@@ -116,7 +123,9 @@ pub fn capture_with_focus(
         timeline: with_main_finding(case, sink.builder.finish(&report), &report, focus.as_ref())?,
         focus,
         logs: sink.logs,
-        activity: sink.activity,
+        chart,
+        hazard: recognize_hazard(case, &report)?,
+        keep: command_line::to_keep(case, &report),
         names: Abbreviations::of(&case.plan),
     };
     Ok(RunPageData {
@@ -200,14 +209,13 @@ pub fn story(
 /// The row limit of the sequence diagram. The timeline shows the rest.
 const STORY_ROWS: usize = 60;
 
-/// A sink that feeds the timeline, the choice of client, the server logs and the chart of commands.
+/// A sink that feeds the timeline, the choice of client, the server logs and the chart.
 struct RunPageCollector<'a> {
     names: DisplayNames<'a>,
     builder: TimelineBuilder,
     affected: DiagramClientPicker,
     logs: RunLogs,
-    activity: CommandRateCollector,
-    outages: WorstOutages<'a>,
+    chart: ChartCollector<'a>,
 }
 
 impl Sink for RunPageCollector<'_> {
@@ -218,19 +226,19 @@ impl Sink for RunPageCollector<'_> {
     fn record(&mut self, record: &Record) {
         self.builder.record(record);
         self.affected.record(record);
-        self.activity.record(record);
+        self.chart.record(record);
     }
 
     fn step(&mut self, at: Time, index: usize) {
-        self.activity.step(at, index);
+        self.chart.step(at, index);
     }
 
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        self.outages.outages(outages);
+        self.chart.outages(outages);
     }
 
     fn lost_writes(&mut self, lost: &LostWritesByTime) {
-        self.activity.lost_writes(lost);
+        self.chart.lost_writes(lost);
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {

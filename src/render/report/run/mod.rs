@@ -1,9 +1,9 @@
-//! The HTML page of a run: a summary, the timeline, the findings and the metrics.
+//! The HTML page of a run: an overview, a summary, the timeline, the findings and the metrics.
 
-mod activity;
 mod capture;
 mod cause;
 mod logs;
+mod overview;
 mod side_by_side;
 mod summary;
 mod timeline;
@@ -22,7 +22,7 @@ use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
-use crate::render::text::summary::{findings, outages};
+use crate::render::text::summary::findings;
 use crate::render::text::{executions, programs};
 
 /// Renders the page.
@@ -31,16 +31,16 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
     let details = run.details.as_ref();
     let title = format::run_title(report);
     let verdict = markup!(
-        "Run: <span class=\"verdict {0}\">{0}</span>{1}",
+        "<span class=\"verdict {0}\">{0}</span>{1}",
         report.verdict.name(),
         found_by(report)
     );
     let with_details =
         |part: &dyn Fn(&RunPageDetails) -> Markup| details.map(part).unwrap_or_default();
     let body = [
-        with_details(&|_| markup!("<a class=\"skip\" href=\"#diagram\">To the diagram</a>\n")),
+        with_details(&|_| markup!("<a class=\"skip\" href=\"#detail\">To the diagram</a>\n")),
         html::heading(&title, &verdict),
-        summary::answer(run),
+        overview::render(run),
         with_details(&|it| html::caveats(&it.warnings)),
         with_details(&scenario_section),
         summary::outages(run),
@@ -49,10 +49,6 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         run.cause
             .as_ref()
             .map_or_else(Markup::default, cause::section),
-        with_details(&|it| {
-            it.activity
-                .section(report, outages::notable(&run.explanation).first())
-        }),
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
         render_findings(run),

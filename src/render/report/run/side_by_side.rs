@@ -6,7 +6,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
 use super::capture::{RunPageData, capture_with_focus, story, verify_reproduces};
-use super::{labelled_metrics, scenario_section, summary, timeline, timeline_fragment};
+use super::{labelled_metrics, overview, scenario_section, summary, timeline, timeline_fragment};
 use crate::exit::Failure;
 use crate::render::focus;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -65,7 +65,7 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
         .unique()
         .collect_vec();
     let body = [
-        Markup::fixed("<a class=\"skip\" href=\"#diagram\">To the diagrams</a>\n"),
+        Markup::fixed("<a class=\"skip\" href=\"#detail\">To the diagrams</a>\n"),
         html::heading(
             &title,
             &markup!("The same scenario and seed under each behaviour."),
@@ -91,7 +91,7 @@ fn behaviour_section(run: &RunPageData) -> Markup {
         "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}</section>\n",
         report.behaviour,
         report.verdict.name(),
-        summary::answer(run),
+        overview::render(run),
         summary::causes(run),
         story.unwrap_or_default()
     )

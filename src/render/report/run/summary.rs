@@ -1,4 +1,4 @@
-//! The summary at the top of a run's page: one sentence per cause, and the sequence diagram of the
+//! The summary below the chart of a run's page: one sentence per cause, and the sequence diagram of the
 //! worst-affected client.
 
 use std::iter::once;
@@ -6,26 +6,17 @@ use std::iter::once;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use itertools::Itertools;
-use rebound_sim::results::{Finding, FindingsOfCause, Verdict};
+use rebound_sim::results::{CheckId, Finding, FindingsOfCause, Verdict};
 
 use super::capture::{RunPageData, StoryDiagram};
 use super::finding_fragment;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, finding_background, short_span};
 use crate::render::text::summary::outages::{self, SharedOutage};
-use crate::render::text::summary::{SummaryOpening, findings, owners, traffic};
+use crate::render::text::summary::{findings, owners, traffic};
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
-
-/// Renders the run's impact on the application.
-pub fn answer(run: &RunPageData) -> Markup {
-    let answer = SummaryOpening::of_explained_run(&run.report, &run.explanation, &run.extensions);
-    let longest = outages::distinct(&run.explanation).into_iter().next();
-    let sentences = [Some(answer.impact), longest.map(|outage| outage.headline())];
-    let impact = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
-    html::answer(&answer.caveats, &run.shorten(&impact))
-}
 
 /// Renders the phases of each client group's worst outage.
 pub fn outages(run: &RunPageData) -> Markup {
@@ -102,6 +93,17 @@ pub fn causes(run: &RunPageData) -> Markup {
         (true, Verdict::Clean | Verdict::Flagged) => markup!("<p>No check found anything.</p>\n"),
     };
     html.push(notes.map(|note| markup!("<p>{}</p>\n", note)).collect());
+    if let Some(keep) = run
+        .details
+        .as_ref()
+        .ok()
+        .and_then(|details| details.keep.as_ref())
+    {
+        html.push(markup!(
+            "<p>To keep this seed for CI: {}</p>\n",
+            command(keep)
+        ));
+    }
     html
 }
 
@@ -147,7 +149,12 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
 }
 
 fn finding_link(finding: &Finding) -> Markup {
-    let affected = finding.client.as_deref().unwrap_or("the servers");
+    let others = if finding.check == CheckId::ProgramFailed {
+        "the program"
+    } else {
+        "the servers"
+    };
+    let affected = finding.client.as_deref().unwrap_or(others);
     markup!(
         "<a href=\"{}\">{} {}</a>",
         finding_fragment(finding),

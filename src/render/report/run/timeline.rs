@@ -47,7 +47,8 @@ pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
             markup!(
                 "<p class=\"note\" id=\"no-diagram\" hidden></p>\n\
                  <noscript><p class=\"note\">The diagram needs scripts. Findings and figures are \
-                 below.</p></noscript>\n{}{}",
+                 below.</p></noscript>\n<details>\n\
+                 <summary id=\"detail\">Step through the events</summary>\n{}{}</details>\n",
                 Markup::fixed(include_str!("assets/diagram.html")),
                 left_out
             )

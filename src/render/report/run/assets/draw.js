@@ -76,6 +76,8 @@ class Drawing {
     for (const row of lanes.rows) if (row.kind === "client") this.commands(row);
     for (const band of this.run.bands) this.band(band, width);
     this.events(width);
+    // A Sentinel has so many messages that they would hide its state.
+    for (const band of this.run.bands) if (this.run.lanes[band.lane].kind === "sentinel") this.band(band, width);
     for (const band of this.run.bands) this.bandName(band, width);
     this.names();
     this.cursor(cursor, at, height);

@@ -528,17 +528,33 @@ function nameRuns(names) {
   document.querySelector("#states thead").append(row);
 }
 
+/** Resolves when the reader opens `details`, or follows a link into it. */
+function whenOpened(details) {
+  const followLink = () => {
+    const target = document.getElementById(location.hash.slice(1));
+    if (readLink(location.hash).at !== undefined || details.contains(target)) details.open = true;
+  };
+  window.addEventListener("hashchange", followLink);
+  followLink();
+  return details.open || new Promise((resolve) => details.addEventListener("toggle", resolve));
+}
+
 async function main() {
   const data = document.getElementById("data");
   const section = document.getElementById("happened");
   if (!data || !section) return;
+  const details = section.closest("details");
+  await whenOpened(details);
   try {
     const { pictures: packed } = JSON.parse(data.textContent);
     const pictures = await Promise.all(packed.map(async ([name, picture]) => [name, new Run(await unpacked(picture))]));
     section.hidden = false;
     const [first, ...others] = pictures;
     if (others.length) nameRuns(pictures.map(([name]) => name));
-    new Diagram(first, others);
+    const diagram = new Diagram(first, others);
+    // The window may have changed its size while the diagram was closed.
+    details.addEventListener("toggle", () => details.open && diagram.redraw());
+    if (readLink(location.hash).at !== undefined) diagram.box.focus({ preventScroll: true });
     document.documentElement.dataset.drawn = Math.round(performance.now());
   } catch (error) {
     const note = document.getElementById("no-diagram");

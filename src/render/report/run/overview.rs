@@ -1,0 +1,100 @@
+//! The first screen of a run's page: the failure, the key figures and the chart.
+
+use rebound_sim::results::CheckId;
+
+use super::capture::RunPageData;
+use crate::render::html::chart::run_figure;
+use crate::render::html::{self, Markup, markup};
+use crate::render::text::audit::hazard_sentence;
+use crate::render::text::format::{RunOrSweepMetrics, grouped, short_span};
+use crate::render::text::summary::{SummaryOpening, outages};
+
+pub fn render(run: &RunPageData) -> Markup {
+    let opening = SummaryOpening::of_explained_run(&run.report, &run.explanation, &run.extensions);
+    // The impact begins with the totals of these checks, which say more than one example.
+    let counted = [
+        CheckId::LostWrite,
+        CheckId::DuplicateWrite,
+        CheckId::Bounce,
+        CheckId::ErrorSurfaced,
+    ];
+    let failure =
+        rebound_view::main_finding(&run.report).filter(|finding| !counted.contains(&finding.check));
+    let failure = failure.map(|finding| {
+        markup!(
+            "<p class=\"failure\">{}</p>\n",
+            run.abbreviations().explanation(finding)
+        )
+    });
+    let details = run.details.as_ref().ok();
+    let hazard = details
+        .and_then(|details| details.hazard)
+        .map(|title| markup!("<p class=\"about\">{}</p>\n", hazard_sentence(title)));
+    let chart = details
+        .map(|details| &details.chart)
+        .filter(|chart| !chart.is_empty());
+    let chart = chart.map(|chart| {
+        let limit = (!run.extensions.traffic.is_empty())
+            .then_some(" Calls that fail inside a program are not drawn.");
+        run_figure(
+            chart,
+            "The run over time",
+            markup!("Faults are shaded.{}", limit),
+        )
+    });
+    markup!(
+        "{}{}{}{}{}",
+        failure,
+        html::answer(&opening.caveats, &run.shorten(&opening.impact)),
+        hazard,
+        key_figures(run),
+        chart
+    )
+}
+
+fn key_figures(run: &RunPageData) -> Option<Markup> {
+    let report = &run.report;
+    if report.commands.issued == 0 || report.causes.contains_key(CheckId::NotSimulated.name()) {
+        return None;
+    }
+    let failed = if run.extensions.traffic.is_empty() {
+        ("commands failed", Some(grouped(report.commands.failed)))
+    } else {
+        (
+            "calls failed",
+            run.extensions.calls.map(|calls| grouped(calls.failed)),
+        )
+    };
+    let mut figures = vec![
+        ("commands served", Some(grouped(report.commands.served))),
+        failed,
+        (
+            "writes lost",
+            RunOrSweepMetrics::of_run(report).lost_writes().map(grouped),
+        ),
+    ];
+    for (name, number) in [
+        ("never finished", report.commands.unfinished),
+        ("redirects", report.hops.total),
+    ] {
+        figures.extend((number > 0).then(|| (name, Some(grouped(number)))));
+    }
+    figures.extend(outages::notable(&run.explanation).first().map(|outage| {
+        let bound = if outage.ended { "" } else { "≥ " };
+        (
+            "longest outage",
+            (!outage.not_retried).then(|| format!("{bound}{}", short_span(outage.length_ns()))),
+        )
+    }));
+    let figures = figures.iter().map(|(name, value)| {
+        markup!(
+            "<div><dt>{}</dt><dd>{}</dd></div>\n",
+            name,
+            value.as_deref().unwrap_or("unknown")
+        )
+    });
+    Some(markup!(
+        "<dl class=\"key-figures\">\n{}</dl>\n",
+        figures.collect::<Markup>()
+    ))
+}
