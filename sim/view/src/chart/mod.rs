@@ -233,15 +233,11 @@ impl RunChart {
     pub fn main_nodes(&self, limit: usize) -> Vec<&ChartLane> {
         let mut ranked = Vec::from_iter(self.nodes.iter().enumerate());
         ranked.compact_sort_by_key(|(_, node)| {
-            let was_primary = node
-                .bands
-                .iter()
-                .any(|band| band.kind == ChartBandKind::Primary);
-            (
-                node.bands.len() <= 1,
-                !was_primary,
-                Reverse(node.bands.len()),
-            )
+            let roles = Vec::from_iter(node.bands.iter().map(|band| band.kind));
+            // A replica's first connection is no change.
+            let has_changed =
+                roles.len() > 1 && roles != [ChartBandKind::Unlinked, ChartBandKind::Replica];
+            Reverse(has_changed.then_some((roles.contains(&ChartBandKind::Primary), roles.len())))
         });
         ranked.truncate(limit);
         ranked.compact_sort_by_key(|(index, _)| *index);

@@ -6,7 +6,7 @@ use super::capture::RunPageData;
 use crate::render::html::chart::run_figure;
 use crate::render::html::{self, Markup, markup};
 use crate::render::text::audit::hazard_sentence;
-use crate::render::text::format::{RunOrSweepMetrics, grouped, short_span};
+use crate::render::text::format::{RunOrSweepMetrics, affected_suffix, grouped, short_span};
 use crate::render::text::summary::{SummaryOpening, outages};
 
 pub fn render(run: &RunPageData) -> Markup {
@@ -22,7 +22,9 @@ pub fn render(run: &RunPageData) -> Markup {
         rebound_view::main_finding(&run.report).filter(|finding| !counted.contains(&finding.check));
     let failure = failure.map(|finding| {
         markup!(
-            "<p class=\"failure\">{}</p>\n",
+            "<p class=\"failure\">{}{}: {}</p>\n",
+            finding.check.name(),
+            affected_suffix(finding),
             run.abbreviations().explanation(finding)
         )
     });
