@@ -11,8 +11,8 @@ const DEVELOPER_PAGES: &[&str] = &[
     "docs/development/extending.md",
     "docs/development/real-server-design.md",
     "docs/development/testing.md",
-    "docs/explanation/architecture.md",
-    "docs/explanation/determinism.md",
+    "docs/development/architecture.md",
+    "docs/appendix/determinism.md",
     "docs/explanation/performance.md",
 ];
 

@@ -413,7 +413,7 @@ pub(super) const CLUSTER: &[BehaviourRuleRow] = &[
 
 /// The footnotes of [`CLUSTER`].
 pub(super) const CLUSTER_NOTES: &str = "T is cluster-node-timeout. (*) The server crashes if T is \
-    below 30 ms. (2) Also if only the sender's epoch is newer. See docs/reference/server-model.md.";
+    below 30 ms. (2) Also if only the sender's epoch is newer. See docs/appendix/server-model.md.";
 
 pub(super) fn while_in_progress(behaviour: &Behaviour) -> &'static str {
     if !behaviour.gates.contains(&Gate::StandaloneRedirect) {

@@ -59,7 +59,7 @@ fn page_readme() {
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn page_check_against_real_servers() {
-    check_page("docs/how-to/check-against-real-servers.md");
+    check_page("docs/appendix/conformance.md");
 }
 
 #[test]
