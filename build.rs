@@ -1,7 +1,7 @@
-//! Build script that embeds the scenario library and the checks' manual pages in the binary, and
-//! finds the commit for `--version`.
+//! Build script that embeds the scenario library in the binary, and finds the commit for
+//! `--version`.
 //!
-//! Each table is generated from a directory listing, so a new file needs no registration.
+//! The table is generated from a directory listing, so a new file needs no registration.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -14,9 +14,7 @@ fn main() -> io::Result<()> {
         println!("cargo::rustc-env=REBOUND_BUILT_FROM={commit}");
     }
     let scenarios = embed("scenarios", ".json", "regressions")?;
-    fs::write(out.join("scenarios.rs"), scenarios)?;
-    let check_pages = embed("docs/checks", ".md", "README")?;
-    fs::write(out.join("check_pages.rs"), check_pages)
+    fs::write(out.join("scenarios.rs"), scenarios)
 }
 
 /// Returns the commit that is being built: `REBOUND_COMMIT`, or else that of the checkout.

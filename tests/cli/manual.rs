@@ -39,9 +39,7 @@ pages! {
     run_in_ci: "docs/how-to/run-in-ci.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
-    bounce: "docs/checks/bounce.md",
-    error_surfaced: "docs/checks/error-surfaced.md",
-    unvoted_election: "docs/checks/unvoted-election.md",
+    checks: "docs/checks/README.md",
 }
 
 /// A reader who types the commands of one page into a shell.

@@ -9,6 +9,8 @@ use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, read, sources};
 
 const LIBRARY: &str = "reports/scenarios.md";
+const CHECKS: &str = "docs/checks/README.md";
+const RULES: &str = "docs/appendix/check-rules.md";
 
 #[test]
 fn the_library_page_has_every_scenario() {
@@ -27,26 +29,36 @@ fn the_library_page_has_every_scenario() {
 }
 
 #[test]
-fn every_check_has_a_page() {
+fn the_manual_has_a_section_for_each_check_and_no_other() {
+    let checks: BTreeSet<&str> = CheckId::ALL.into_iter().map(CheckId::name).collect();
+    for (path, marker) in [(CHECKS, "### "), (RULES, "## ")] {
+        let page = read(path);
+        let headings = page.lines().filter_map(|line| line.strip_prefix(marker));
+        let names = headings.filter(|heading| heading.starts_with(char::is_lowercase));
+        assert_eq!(names.collect::<BTreeSet<_>>(), checks, "{path}");
+    }
+}
+
+/// SARIF files of earlier releases link to `docs/checks/NAME.md`.
+#[test]
+fn the_former_page_of_a_check_links_to_its_section() {
     let sources = sources("md");
-    let pages = names(&sources, "docs/checks/", ".md");
-    let pages = pages.into_iter().filter(|name| *name != "README").collect();
-    let checks = CheckId::ALL.into_iter().map(CheckId::name).collect();
-    let overview = read("docs/checks/README.md");
-    assert_none(check_pages(&checks, &pages, &overview));
+    for name in names(&sources, "docs/checks/", ".md") {
+        let page = read(&format!("docs/checks/{name}.md"));
+        let link = format!("](README.md#{name})");
+        assert!(name == "README" || page.contains(&link), "{name}");
+    }
 }
 
 #[test]
-fn every_cause_is_on_the_page_of_its_check() {
+fn every_cause_is_in_the_section_of_its_check() {
+    let page = read(RULES);
     let missing = Cause::all().filter_map(|cause| {
-        let page = format!("docs/checks/{}.md", cause.check().name());
-        let section = read(&page);
-        let causes = section
-            .split("\n## ")
-            .find(|part| part.starts_with("Causes\n"));
+        let heading = format!("{}\n", cause.check().name());
+        let section = page.split("\n## ").find(|part| part.starts_with(&heading));
         let named = format!("`{}`", cause.name());
-        let missing = !causes.is_some_and(|causes| causes.contains(&named));
-        missing.then(|| Complaint::new(page, 1, "no such cause", named))
+        let missing = !section.is_some_and(|section| section.contains(&named));
+        missing.then(|| Complaint::new(RULES, 1, "no such cause", named))
     });
     assert_none(missing.collect());
 }
@@ -93,27 +105,6 @@ fn library(page: &str, files: &BTreeSet<&str>) -> Vec<Complaint> {
     complaints
 }
 
-/// Compares the checks with their pages and with the links in the overview.
-fn check_pages(checks: &BTreeSet<&str>, pages: &BTreeSet<&str>, overview: &str) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
-    let mut complain = |page: &str, found: &str, expected: &str| {
-        let file = format!("docs/checks/{page}.md");
-        complaints.push(Complaint::new(file, 1, found, expected));
-    };
-    for page in pages.difference(checks) {
-        complain(page, "a page", "a check of that name");
-    }
-    for check in checks {
-        if !pages.contains(check) {
-            complain(check, "no page", "a page about the check");
-        }
-        if !overview.contains(&format!("]({check}.md)")) {
-            complain(check, "no link to it", "a link in docs/checks/README.md");
-        }
-    }
-    complaints
-}
-
 #[test]
 fn a_scenario_without_a_row_and_a_row_without_a_scenario_are_seen() {
     let page = "| scenario | what |\n|---|---|\n| [`a`](a) | x |\n| [`b`](b) | y |\n";
@@ -123,21 +114,6 @@ fn a_scenario_without_a_row_and_a_row_without_a_scenario_are_seen() {
     assert_eq!(found.len(), 2, "{found:?}");
     assert!(found[0].starts_with("reports/scenarios.md:4: found a row about `b`"));
     assert!(found[1].starts_with("scenarios/c.json:1: "), "{found:?}");
-}
-
-#[test]
-fn a_check_without_a_page_and_a_page_without_a_check_are_seen() {
-    let checks = BTreeSet::from(["bounce", "lost-write"]);
-    let overview = "[`bounce`](bounce.md), [`lost-write`](lost-write.md)";
-    assert!(check_pages(&checks, &checks, overview).is_empty());
-    let pages = BTreeSet::from(["bounce", "stale-read"]);
-    let found = check_pages(&checks, &pages, "[`bounce`](bounce.md)");
-    let files: Vec<&str> = found
-        .iter()
-        .map(|complaint| complaint.file.as_str())
-        .collect();
-    let expected = ["stale-read", "lost-write", "lost-write"];
-    assert_eq!(files, expected.map(|page| format!("docs/checks/{page}.md")));
 }
 
 #[test]

@@ -33,8 +33,10 @@ pub enum Severity {
     Warning,
 }
 
-/// The manual page of each check, by the check's name.
-const CHECK_PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/check_pages.rs"));
+/// The manual's explanation of each check, under a third-level heading.
+const CHECKS_PAGE: &str = include_str!("../../../docs/checks/README.md");
+/// The exact rule and the causes of each check, under a second-level heading.
+const RULES_PAGE: &str = include_str!("../../../docs/appendix/check-rules.md");
 
 impl CiRule {
     /// Returns every rule, in the order of SARIF's rule indices.
@@ -131,11 +133,14 @@ impl CiRule {
     }
 }
 
-/// Returns a check's manual page without its title.
+/// Returns a check's two sections of the manual, without their headings.
 fn check_help(check: CheckId) -> Option<String> {
-    let (_, page) = CHECK_PAGES.iter().find(|(name, _)| *name == check.name())?;
-    let (_title, body) = page.split_once('\n')?;
-    Some(strip_relative_links(body.trim()))
+    let name = check.name();
+    let (_, advice) = CHECKS_PAGE.split_once(&format!("\n### {name}\n"))?;
+    let advice = advice.split("\n##").next()?.trim();
+    let (_, rule) = RULES_PAGE.split_once(&format!("\n## {name}\n"))?;
+    let rule = rule.split("\n## ").next()?.trim();
+    Some(strip_relative_links(&format!("{advice}\n\n{rule}")))
 }
 
 /// Replaces each link into the manual with its text, because the target does not exist where the
