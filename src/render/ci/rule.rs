@@ -169,7 +169,7 @@ mod tests {
 
     #[test]
     fn the_documentation_has_every_rule_of_its_own() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/ci-formats.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/appendix/file-formats.md");
         let page = std::fs::read_to_string(path).expect("a page");
         for rule in CiRule::all() {
             let level = match rule.level() {

@@ -29,7 +29,7 @@ fn the_public_api_keeps_what_was_released() {
     let stable = stable_lines(&released, &current);
     let text: String = stable.iter().map(|line| format!("{line}\n")).collect();
     fs::write(folder.join("listing.txt"), text).expect("a writable folder");
-    let page = read("docs/stability.md");
+    let page = read("docs/appendix/rust-api.md");
     let catalogues = paths_in_table(&page, "Catalogue");
     let mut breaks = breaks(&released, &current, &catalogues);
     let entry_points = paths_in_table(&page, "Entry point");
@@ -39,14 +39,14 @@ fn the_public_api_keeps_what_was_released() {
             .map(|path| {
                 format!(
                     "new documented item: {path}; make it private or #[doc(hidden)], \
-                 or list it as an entry point in docs/stability.md"
+                 or list it as an entry point in docs/appendix/rust-api.md"
                 )
             }),
     );
     assert!(breaks.is_empty(), "\n{}\n", breaks.join("\n"));
 }
 
-/// Returns the paths in the stability page's table whose first column has `heading`.
+/// Returns the paths in the table of `page` whose first column has `heading`.
 fn paths_in_table<'p>(page: &'p str, heading: &str) -> Vec<&'p str> {
     let table = page
         .lines()
@@ -196,7 +196,7 @@ fn breaks(
             "variant" if was_exhaustive.contains(owner) && !catalogues.contains(owner) => {
                 breaks.push(format!(
                     "new variant of an exhaustive enum: {subject}; \
-                     only the catalogues in docs/stability.md may grow"
+                     only the catalogues in docs/appendix/rust-api.md may grow"
                 ));
             }
             "variant" | "field"
