@@ -34,6 +34,7 @@ pages! {
     tutorial: "docs/tutorial.md",
     check_a_history: "docs/how-to/check-a-history.md",
     compare_remedies: "docs/how-to/compare-remedies.md",
+    cookbook: "docs/how-to/cookbook.md",
     investigate_a_finding: "docs/how-to/investigate-a-finding.md",
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
     run_in_ci: "docs/how-to/run-in-ci.md",
