@@ -7,7 +7,7 @@
 //!   through its proxy.
 //! - Any other name is a client.
 //!
-//! See `docs/reference/recording-format.md`.
+//! See `docs/appendix/recording-format.md`.
 
 pub(crate) mod compaction;
 pub(crate) mod error;

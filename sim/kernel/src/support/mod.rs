@@ -187,7 +187,7 @@ mod tests {
         const MARKER: &str = "<!-- Below: generated from the kernel's table. -->\n";
         let path = concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/../../docs/reference/system-calls.md"
+            "/../../docs/appendix/system-calls.md"
         );
         let page = std::fs::read_to_string(path).unwrap();
         let (introduction, table) = page.split_once(MARKER).unwrap();

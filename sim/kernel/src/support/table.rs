@@ -1,4 +1,4 @@
-//! The table of system calls, flags and options. `docs/reference/system-calls.md` is made from it.
+//! The table of system calls, flags and options. `docs/appendix/system-calls.md` is made from it.
 
 use rustix::io::Errno;
 use syscalls::Sysno;

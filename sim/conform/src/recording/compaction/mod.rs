@@ -1,5 +1,5 @@
 //! Compaction of a recording, so that it is small enough for a repository and keeps all that a
-//! comparison reads. `docs/reference/recording-format.md` lists the rules.
+//! comparison reads. `docs/appendix/recording-format.md` lists the rules.
 //!
 //! Lines are kept or dropped, never changed.
 

@@ -11,7 +11,7 @@ use rebound_conform::ModelAgreement;
 
 use confirmed::ExistingEvidence;
 
-const MODEL_PAGE: &str = "docs/reference/server-model.md";
+const MODEL_PAGE: &str = "docs/appendix/server-model.md";
 const REPORT: &str = "reports/recordings.md";
 
 /// Renders the report, with a row for each script and a column for each server.

@@ -1,4 +1,4 @@
-//! Parses the rule tables of `docs/reference/server-model.md`.
+//! Parses the rule tables of `docs/appendix/server-model.md`.
 
 /// A row of a rule table.
 #[derive(Clone, Debug, PartialEq, Eq)]
