@@ -283,6 +283,27 @@ impl ServiceHistory {
         }
     }
 
+    /// Returns whether no operator assigns roles, so that only Sentinel can have given a wrong one.
+    fn are_roles_automatic(&self) -> bool {
+        let plan = &self.state.plan;
+        plan.sentinel.is_some()
+            && !plan.has_operator_program()
+            && plan
+                .operators_commands()
+                .all(|command| command.kind() != CommandKind::ReplicaOf)
+    }
+
+    /// Returns whether Sentinel has made a node its own replica, which no fault makes unavoidable.
+    pub fn has_own_replica(&self) -> bool {
+        self.are_roles_automatic()
+            && self.state.nodes().any(|(id, node)| {
+                node.is
+                    .primary
+                    .and_then(|address| self.state.resolve(address))
+                    == Some(id)
+            })
+    }
+
     /// Returns the owner of a bad state of a shard that lasts until the end of the run. Once a
     /// deployment has detected the state, it may take `repair_time` to correct it.
     pub fn owner_of_final_state(
@@ -358,6 +379,11 @@ impl ServiceHistory {
                 Owner::Client
             }
             Obstacle::Loop(..) if is_cluster => self.owner_of_slot_maps(),
+            Obstacle::Servers(ServerObstacle::ReplicationCycle(nodes))
+                if nodes.len() == 1 && self.are_roles_automatic() =>
+            {
+                Owner::Servers
+            }
             Obstacle::Servers(ServerObstacle::ReplicationCycle(_))
                 if of_span == Owner::Scenario =>
             {

@@ -27,6 +27,8 @@ struct PrimaryOutage {
     lasts_until_end: bool,
     /// A primary that was up throughout, but considered the cluster down.
     idle_primary: Option<NodeId>,
+    /// `true` if it began when Sentinel made the primary its own replica.
+    is_self_inflicted: bool,
 }
 
 pub(super) struct NoPrimaryCheck {
@@ -36,6 +38,8 @@ pub(super) struct NoPrimaryCheck {
     since: Vec<Option<Time>>,
     /// The outages that lasted longer than `allowed_duration`.
     outages: Vec<PrimaryOutage>,
+    /// The value of [`PrimaryOutage::is_self_inflicted`] for the current outage. Sentinel has one shard.
+    is_self_inflicted: bool,
 }
 
 impl Check for NoPrimaryCheck {
@@ -51,6 +55,7 @@ impl Check for NoPrimaryCheck {
             allowed_duration: plan.checks.no_primary.allowed_for,
             since,
             outages: Vec::new(),
+            is_self_inflicted: false,
         }
     }
 
@@ -59,7 +64,10 @@ impl Check for NoPrimaryCheck {
             return;
         };
         if state.primaries.lacks_primary(shard) {
-            self.since[shard].get_or_insert(now);
+            if self.since[shard].is_none() {
+                self.since[shard] = Some(now);
+                self.is_self_inflicted = state.service.has_own_replica();
+            }
         } else if let Some(since) = self.since[shard].take() {
             self.close_outage(shard, (since, now), false, state);
         }
@@ -105,6 +113,9 @@ impl Check for NoPrimaryCheck {
 
 impl PrimaryOutage {
     fn owner(&self, state: &CheckState) -> Owner {
+        if self.is_self_inflicted {
+            return Owner::Servers;
+        }
         if !self.lasts_until_end {
             return Owner::Scenario;
         }
@@ -135,6 +146,7 @@ impl NoPrimaryCheck {
                 since,
                 until,
                 lasts_until_end: lasts,
+                is_self_inflicted: self.is_self_inflicted,
                 idle_primary: its.find(|node| state.role_log.was_primary(*node, since, until)),
             });
         }
