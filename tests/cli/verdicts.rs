@@ -495,7 +495,7 @@ fn a_page_opens_with_the_answer_and_its_diagram_has_the_main_finding() {
     let page = lab.read("page.html");
     let position = |text| page.find(text).unwrap_or_else(|| panic!("no {text:?}"));
     assert!(position("acknowledged writes were lost") < position("What went wrong"));
-    let start = &page[position("The diagram has 500,000 events from ")..];
+    let start = &page[position("The diagram has ")..];
     let start = start
         .split(' ')
         .nth(6)

@@ -35,7 +35,13 @@ pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
     match timeline {
         Ok(timeline) => {
             let left_out = match timeline.left_out {
-                0 => Markup::default(),
+                0 if timeline.window.from == 0 => Markup::default(),
+                0 => markup!(
+                    "<p class=\"note\">The diagram has {} events from {} on. Select an earlier part \
+                     with --from.</p>\n",
+                    grouped(u64::from(timeline.events.len())),
+                    instant(timeline.window.from)
+                ),
                 n => markup!(
                     "<p class=\"note\">The diagram has {} events from {} on. {} more did not fit: \
                      select another part with --from and --until.</p>\n",
