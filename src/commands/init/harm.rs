@@ -6,7 +6,7 @@ use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_engine::Duration;
 use rebound_import::drill::{PROBE_THINK, START, is_probe};
-use rebound_sim::results::{CheckId, RunReport, StepReport};
+use rebound_sim::results::{CheckId, Owner, RunReport, StepReport};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
@@ -66,6 +66,8 @@ pub struct DrillHarm {
     pub write_outage: DrillOutage,
     /// The longest outage of reads.
     pub read_outage: DrillOutage,
+    /// The longest part of an outage in which a node could have served the client, in nanoseconds.
+    pub client_outage_ns: u64,
     /// The acknowledged writes that were lost.
     pub lost_writes: u64,
     /// Whether writes from long before the drill are among them.
@@ -244,6 +246,13 @@ impl DrillRun {
             DrillHarm {
                 write_outage,
                 read_outage,
+                client_outage_ns: later
+                    .iter()
+                    .flatten()
+                    .chain(&outages)
+                    .filter(|outage| is_probe(&outage.group))
+                    .map(|outage| outage.owned_ns(Owner::Client))
+                    .fold(0, u64::max),
                 lost_writes: report.writes.lost,
                 loses_old_data,
             },
@@ -274,7 +283,7 @@ pub fn why_real_servers(plan: &Plan) -> Option<String> {
 }
 
 /// Returns the probes' longest outage of one kind. That of another client would include its think time.
-pub fn longest(outages: &[ExplainedOutage], of_writes: bool) -> Option<&ExplainedOutage> {
+fn longest(outages: &[ExplainedOutage], of_writes: bool) -> Option<&ExplainedOutage> {
     outages
         .iter()
         .find(|outage| outage.of_writes == of_writes && is_probe(&outage.group))

@@ -11,9 +11,7 @@ use rebound_sim::results::{CheckId, Owner, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::harm::{
-    DrillHarm, DrillOutage, DrillRun, SECOND, is_complete, longest, why_real_servers,
-};
+use super::harm::{DrillHarm, DrillOutage, DrillRun, SECOND, is_complete, why_real_servers};
 use crate::arguments::check_model_can_run;
 use crate::exit::{Exit, Failure};
 use crate::render::text::format::{grouped, short_span};
@@ -95,8 +93,6 @@ pub struct DrillFigures {
     recovery_ns: Option<u64>,
     #[serde(flatten)]
     pub harm: DrillHarm,
-    /// The longest part of an outage in which a node could have served the client, in nanoseconds.
-    client_outage_ns: u64,
     /// The checks that have findings.
     findings: Vec<String>,
     /// The same by the findings' owners.
@@ -186,11 +182,6 @@ impl DrillOutcome {
                         .then(|| outage.until_ns.saturating_sub(START * SECOND))
                 }),
                 harm,
-                client_outage_ns: [true, false]
-                    .into_iter()
-                    .filter_map(|of_writes| longest(&outages, of_writes))
-                    .map(|outage| outage.owned_ns(Owner::Client))
-                    .fold(0, u64::max),
                 findings: report.found().map(str::to_owned).collect(),
                 owners,
                 is_conclusive: is_complete(&report)
@@ -243,8 +234,8 @@ impl DrillOutcome {
             .pad_using(1, |_| "as designed")
             .join("; ");
         // Any client may need this long to learn of a change.
-        let delay = (figures.client_outage_ns > 2 * SECOND && harm.outage().ends())
-            .then(|| format!("the client adds {}", short_span(figures.client_outage_ns)));
+        let delay = (harm.client_outage_ns > 2 * SECOND && harm.outage().ends())
+            .then(|| format!("the client adds {}", short_span(harm.client_outage_ns)));
         let result = [result].into_iter().chain(delay).join("; ");
         let reads = if harm.read_outage == harm.write_outage && !harm.read_outage.ends() {
             "the same".to_owned()
