@@ -5,6 +5,8 @@ use rebound_sim::scenario::{quoted, setting_name, split_config_line};
 use crate::source::{InputLine, InputPlace};
 use crate::template::{find_placeholder, join_placeholders};
 
+/// The beginning of a password's replacement.
+pub const MASK: &str = "password-";
 const RENDER: &str = "pass the rendered file, or write the value in its place";
 
 /// A line of a configuration file. It has no `Debug`, because an argument may be a password.

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use itertools::Itertools;
-use rebound_sim::scenario::decode_text;
+use rebound_sim::scenario::{decode_text, parse};
+use serde_json::json;
 
 /// The size of the largest input. The stock `valkey.conf` has about 130 KB.
 pub const MAX_BYTES: usize = 4 << 20;
@@ -178,4 +179,17 @@ pub fn matches_glob(text: &str, pattern: &str) -> bool {
 pub fn is_listed(text: &str, list: &str) -> bool {
     list.split_whitespace()
         .any(|pattern| matches_glob(text, pattern))
+}
+
+/// Returns the name in a scenario of the node at this address, if that is a valid name.
+pub fn node_name(host: &str, port: &str) -> Option<String> {
+    let is_ip = host.parse::<std::net::IpAddr>().is_ok();
+    let name = match port.parse::<u16>().ok()? {
+        0 => host.to_owned(),
+        6379 if !is_ip => host.to_owned(),
+        port if host.contains(':') => format!("[{host}]:{port}"),
+        port => format!("{host}:{port}"),
+    };
+    let scenario = json!({"name": "probe", "nodes": [{"name": name}]});
+    parse(&scenario.to_string(), "").is_ok().then_some(name)
 }

@@ -8,7 +8,7 @@
 )]
 
 mod cli;
-pub(crate) mod redact;
+mod redact;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_sim::scenario::{is_access_setting, quote_config_word, setting_name};
 
 use crate::catalog::{self, TOPOLOGY};
-use crate::directive::ConfigDirective;
+use crate::directive::{ConfigDirective, MASK};
 use crate::report::SettingTreatment;
 use crate::source::is_listed;
 
@@ -13,8 +13,6 @@ const INFO_FIELDS: &str = "*_version *_mode tcp_port configured_hz connected_cli
     repl_backlog_size cluster_enabled sentinel_masters";
 /// The settings that no run uses, but that decide whether processes can connect.
 const NETWORK_SETTINGS: &str = "bind protected-mode cluster-announce-ip";
-/// The beginning of a password's replacement.
-pub const MASK: &str = "password-";
 
 pub fn info(reply: &str) -> String {
     reply

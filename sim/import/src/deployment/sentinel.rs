@@ -7,12 +7,13 @@ use rebound_sim::scenario::{is_access_setting, is_sentinel_setting, quoted, sett
 use crate::catalog;
 use crate::deployment::access;
 use crate::deployment::settings::{
-    ImportedSettings, node_name, note_placeholder_address, warn_of_missing_file,
+    ImportedSettings, note_placeholder_address, warn_of_missing_file,
 };
 use crate::directive::{ConfigDirective, is_name};
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::report::SettingTreatment;
+use crate::source::node_name;
 
 /// The subcommands whose first argument is not the name of a monitored primary.
 const GLOBAL: [&str; 9] = [

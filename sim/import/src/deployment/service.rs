@@ -5,12 +5,13 @@ use rebound_host::info::member;
 use rebound_sim::scenario::{MONITORED, is_sentinel_setting, no_such, quoted};
 
 use crate::deployment::sentinel::{ImportedSentinel, services, services_with};
-use crate::deployment::settings::{ImportedSettings, node_name};
+use crate::deployment::settings::ImportedSettings;
 use crate::directive::ConfigDirective;
 use crate::files::{InfoOutput, InitInputs, SentinelReplyEntry};
 use crate::notes::ImportNotes;
 use crate::options::ImportOptions;
 use crate::process::ProcessConfig;
+use crate::source::node_name;
 
 /// A primary that Sentinels monitor.
 #[derive(Default)]

@@ -11,7 +11,7 @@ use crate::directive::ConfigDirective;
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, ProcessConfig};
 use crate::report::SettingTreatment;
-use crate::source::InputPlace;
+use crate::source::{InputPlace, node_name};
 use crate::template::find_placeholder;
 
 /// The settings of a server.
@@ -32,19 +32,6 @@ pub struct ImportedSettings {
     pub network: NetworkSettings,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
-}
-
-/// Returns the name in a scenario of the node at this address, if that is a valid name.
-pub fn node_name(host: &str, port: &str) -> Option<String> {
-    let is_ip = host.parse::<std::net::IpAddr>().is_ok();
-    let name = match port.parse::<u16>().ok()? {
-        0 => host.to_owned(),
-        6379 if !is_ip => host.to_owned(),
-        port if host.contains(':') => format!("[{host}]:{port}"),
-        port => format!("{host}:{port}"),
-    };
-    let scenario = json!({"name": "probe", "nodes": [{"name": name}]});
-    parse(&scenario.to_string(), "").is_ok().then_some(name)
 }
 
 /// Warns that `directive` has no effect on the drill, because its file is missing.

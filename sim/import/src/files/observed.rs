@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use rebound_sim::scenario::setting_name;
 
 use super::{InitInputs, SentinelReplyEntry};
-use crate::collect::redact::MASK;
-use crate::directive::ConfigDirective;
+
+use crate::directive::{ConfigDirective, MASK};
 use crate::notes::ImportNotes;
 use crate::process::{ProcessConfig, SecondStart};
 use crate::source::is_listed;

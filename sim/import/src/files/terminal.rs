@@ -7,8 +7,7 @@ use itertools::Itertools;
 use super::concatenation::split_lines;
 use super::detect::resembles_yaml;
 use crate::catalog::is_known;
-use crate::deployment::settings::node_name;
-use crate::source::InputLine;
+use crate::source::{InputLine, node_name};
 
 /// The beginnings of lines that `valkey-cli`, `kubectl` and `helm` print besides their output.
 const NOTICES: [&str; 5] = [

@@ -7,9 +7,10 @@ use rebound_sim::valkey::HASH_SLOTS;
 use super::ImportedNode;
 use super::containers::container_name;
 use crate::deployment::ImportedDeployment;
-use crate::deployment::settings::{ImportedSettings, node_name};
+use crate::deployment::settings::ImportedSettings;
 use crate::files::ClusterNodesEntry;
 use crate::notes::ImportNotes;
+use crate::source::node_name;
 use rebound_view::count;
 
 /// The fewest primaries with which a cluster fails over.

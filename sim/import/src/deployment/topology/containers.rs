@@ -6,9 +6,10 @@ use super::ImportedNode;
 use super::replicated::invent_replica_name;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::network::{is_host_name, is_loopback};
-use crate::deployment::settings::{ImportedSettings, node_name};
+use crate::deployment::settings::ImportedSettings;
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, SecondStart};
+use crate::source::node_name;
 use crate::template::{UNKNOWN_OUTPUT, find_placeholder, host_of, is_unknown};
 
 /// Returns the name of the server at `index`: that of its container, if that is valid and unique.

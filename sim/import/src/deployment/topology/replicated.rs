@@ -5,8 +5,9 @@ use rebound_sim::scenario::MAX_NODES;
 
 use super::ImportedNode;
 use crate::deployment::ImportedDeployment;
-use crate::deployment::settings::{ImportedSettings, node_name};
+use crate::deployment::settings::ImportedSettings;
 use crate::notes::ImportNotes;
+use crate::source::node_name;
 use crate::variation::Variation;
 
 /// Returns a primary, followed by its replicas.

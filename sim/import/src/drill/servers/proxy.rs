@@ -4,11 +4,11 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::DrillServers;
-use crate::deployment::settings::node_name;
 use crate::deployment::topology::find_by_name;
 use crate::drill::PROXY;
 use crate::files::ImportedProxy;
 use crate::notes::ImportNotes;
+use crate::source::node_name;
 
 impl DrillServers {
     /// Returns the entry of a scenario's `names`.
