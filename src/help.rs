@@ -41,7 +41,7 @@ const TASKS: [(&str, &str); 4] = [
     ),
     (
         "Rehearse a failover of your deployment",
-        "init valkey.conf sentinel.conf --drill all",
+        "init --cli 'valkey-cli -h HOST' --drill all",
     ),
 ];
 
@@ -76,7 +76,7 @@ const EXAMPLES: &[&str] = &[
     "audit --server src/valkey-server --seeds 0..200 sentinel-classic-crash",
     "init valkey.conf sentinel.conf --client lettuce --from 8.1 --to 9.1 --out upgrade.json",
     "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
-    "init compose.yml --drill all",
+    "init compose.yml --cli valkey-cli --drill all --max-outage 15s",
     "init --mode cluster > starter.json",
     "test --mode sentinel -- python3 worker.py",
     "test drill.json --max-outage 10s --junit rebound.xml -- pytest",
