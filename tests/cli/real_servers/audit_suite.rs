@@ -80,7 +80,8 @@ fn a_suite_shows_the_changed_reply_and_the_failed_test_but_no_random_reply() {
 #[ignore = "slow: audits generated setups twice"]
 fn a_corpus_carries_learned_commands_and_runs_to_the_next_audit() {
     let workspace = sending(&[]);
-    let (code, first) = audit(&workspace, "", "--seeds 1..2 --corpus kept", &SUITE);
+    // One setup in four replays nothing. Seed 5 is the first cluster that does.
+    let (code, first) = audit(&workspace, "", "--seeds 5..6 --corpus kept", &SUITE);
     assert_eq!((code, &first["changed_replies"]), (Some(0), &Value::Null));
     workspace.write("kept/damaged.json", "{");
     let (_, second) = audit(

@@ -603,6 +603,16 @@ const SENTENCES: &[Sentence] = &[
             Some(!operations.is_empty() && operations.iter().all(|one| *one == Some(true)))
         },
     ),
+    (
+        &[CheckId::ServerCrash],
+        r"{a} refused to start: its version cannot load its file of RDB version {n}\.",
+        |claim| {
+            // The trace does not show files, but the node must have run before and report no role now.
+            let (node, at) = (claim.node("a")?, Time(claim.finding.at_ns));
+            let (since, _) = claim.seen.since(node, claim.seen.end)?;
+            Some(claim.seen.plan.changes_versions() && since <= at)
+        },
+    ),
     (&[CheckId::BudgetExceeded], r".*", |_| Some(true)),
 ];
 
