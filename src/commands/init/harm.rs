@@ -104,8 +104,10 @@ impl DrillHarm {
         };
         let outage = match self.outage() {
             DrillOutage::Ns(0) => "has no outage".to_owned(),
-            outage if outage.ends() => format!("has an outage of {}", outage.cell()),
-            outage => format!("leaves the service {}", outage.cell()),
+            outage @ DrillOutage::Ns(_) => format!("has an outage of {}", outage.cell()),
+            outage @ (DrillOutage::UntilHealed
+            | DrillOutage::UntilRestarted
+            | DrillOutage::NeverEnds) => format!("leaves the service {}", outage.cell()),
         };
         format!("loses {lost}{old} and {outage}")
     }

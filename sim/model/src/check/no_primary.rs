@@ -282,6 +282,7 @@ mod tests {
     fn the_pronoun_agrees_with_the_number_of_idle_primaries() {
         let check = NoPrimaryCheck::new(&plan("{}"));
         let outage = |node| PrimaryOutage {
+            is_self_inflicted: false,
             shard: usize::from(node),
             since: Time::ZERO,
             until: Time(1),
