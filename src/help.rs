@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn every_task_has_a_valid_command() {
         for (_, line) in TASKS {
-            let words = ["rebound"].into_iter().chain(line.split(' '));
+            let words = shell_words::split(&format!("rebound {line}")).unwrap();
             cli::command().try_get_matches_from(words).expect(line);
         }
     }
