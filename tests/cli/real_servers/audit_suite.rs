@@ -53,7 +53,7 @@ fn a_suite_shows_the_changed_reply_and_the_failed_test_but_no_random_reply() {
     let changed = report["changed_replies"].as_object().unwrap();
     assert_eq!(
         Vec::from_iter(changed.keys()),
-        ["OBJECT ENCODING", "SELECT"]
+        ["INFO", "OBJECT ENCODING", "SELECT"]
     );
     assert_eq!(
         changed["OBJECT ENCODING"],
@@ -63,10 +63,9 @@ fn a_suite_shows_the_changed_reply_and_the_failed_test_but_no_random_reply() {
         (code, &report["regressions"][0]["symptom"]),
         (Some(1), &json!("failed-test"))
     );
-    assert!(
-        report["coverage"]["suite"]["varying_commands"]
-            .to_string()
-            .contains("INFO")
+    assert_eq!(
+        changed["INFO"],
+        "In the test \"statistics\", errorstat_ERR.count was 1 instead of absent. In the test \"statistics\", total_error_replies was 1 instead of 0."
     );
 
     let (code, error) = audit(&workspace, "", "pair.json --seeds 1", &["true"]);
@@ -114,6 +113,22 @@ fn a_changed_replicated_command_is_listed_although_all_replies_are_equal() {
     assert!(
         listed.contains("a replicated DEL k instead of UNLINK k."),
         "{report}"
+    );
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn a_changed_field_of_info_is_listed_although_other_fields_are_random() {
+    let (_, report) = audit(
+        &sending(&[(0, &["INFO"])]),
+        "--maxclients 77",
+        "pair.json --seeds 1",
+        &[],
+    );
+    let listed = report["changed_replies"]["INFO"].to_string();
+    assert!(
+        listed.contains("maxclients was 77") && listed.matches("instead of").count() == 1,
+        "{listed}"
     );
 }
 

@@ -15,6 +15,7 @@ mod evidence;
 mod hangs;
 mod hazards;
 mod history;
+mod info_fields;
 mod legacy_keys;
 mod logs;
 mod outline;

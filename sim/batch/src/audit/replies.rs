@@ -8,7 +8,8 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand};
 
 use super::history::RunHistory;
-use super::streams::StreamDifference;
+use super::info_fields::{FieldDifference, INFO, InfoFields};
+use super::streams::{StreamDifference, quote};
 
 /// A reply is missing only if the other build sent it at least this long before the run ended.
 const REPLY_MARGIN: Duration = Duration::secs(2);
@@ -28,11 +29,38 @@ impl ReplyDifference<'_> {
             || matches!(&self.exchange.outcome, ExchangeOutcome::Answered(own) if is_error(own)))
     }
 
-    /// Returns whether the other build has given the same reply in another of its runs.
-    pub(super) fn is_repeated_in(self, rerun: &[CommandExchange]) -> bool {
+    /// Returns the replies to the same command in another run of the other build.
+    fn replies_in(self, rerun: &[CommandExchange]) -> impl Iterator<Item = &RecordedReply> {
         let identity =
             |exchange: &CommandExchange| (exchange.host, exchange.sent_at, exchange.digest);
-        rerun.iter().any(|again| identity(again) == identity(self.exchange) && matches!(&again.outcome, ExchangeOutcome::Answered(reply) if reply.digest == self.other.digest))
+        let wanted = identity(self.exchange);
+        rerun
+            .iter()
+            .filter(move |again| identity(again) == wanted)
+            .filter_map(|again| {
+                if let ExchangeOutcome::Answered(reply) = &again.outcome {
+                    Some(reply)
+                } else {
+                    None
+                }
+            })
+    }
+
+    /// Returns whether the other build has given the same reply in another of its runs.
+    pub(super) fn is_repeated_in(self, rerun: &[CommandExchange]) -> bool {
+        self.replies_in(rerun)
+            .any(|reply| reply.digest == self.other.digest)
+    }
+
+    /// Returns whether it has at least repeated one field of `INFO`.
+    pub(super) fn is_field_repeated_in(
+        self,
+        field: &FieldDifference,
+        rerun: &[CommandExchange],
+    ) -> bool {
+        self.replies_in(rerun)
+            .filter_map(|reply| InfoFields::parse(INFO, reply.lines.as_deref()))
+            .any(|fields| fields.repeats(field))
     }
 
     pub(super) fn describe(self, plan: &Plan) -> String {
@@ -53,7 +81,10 @@ impl ReplyDifference<'_> {
             format!(
                 "{server} answered {text} at {} with {}.",
                 own.at,
-                contrast(&own.text, other)
+                contrast(
+                    [&own.text, other],
+                    [own.lines.as_deref(), self.other.lines.as_deref()]
+                )
             )
         } else {
             format!(
@@ -63,12 +94,19 @@ impl ReplyDifference<'_> {
     }
 }
 
-/// Contrasts the starts of two different replies.
-pub(super) fn contrast(own: &str, other: &str) -> String {
-    if own == other {
-        format!("a reply that differs after {own}")
-    } else {
-        format!("{own} instead of {other}")
+/// Contrasts the starts of two different replies or, if those are equal, the first different words of their `lines`.
+pub(super) fn contrast([own, other]: [&str; 2], lines: [Option<&str>; 2]) -> String {
+    if own != other {
+        return format!("{own} instead of {other}");
+    }
+    let [own_words, other_words] = lines.map(|text| text.unwrap_or_default().split_whitespace());
+    match own_words.zip(other_words).find(|(own, other)| own != other) {
+        Some((own, other)) => format!(
+            "a reply that has {} instead of {}",
+            quote(own.as_bytes()),
+            quote(other.as_bytes())
+        ),
+        None => format!("a reply that differs after {own}"),
     }
 }
 
@@ -79,6 +117,8 @@ pub(super) struct ReplyComparison<'a> {
     pub(super) compared: u64,
     /// The first differing reply to each command.
     pub(super) changed: BTreeMap<&'a str, ReplyDifference<'a>>,
+    /// The first difference in each field of `INFO`, by the field's name.
+    pub(super) info_fields: BTreeMap<String, (ReplyDifference<'a>, FieldDifference)>,
     /// A command that only the other build answered.
     pub(super) missing: Option<ReplyDifference<'a>>,
     /// A command that succeeded on the other build, and that this one admits to have failed.
@@ -190,6 +230,20 @@ impl<'a> ReplyComparison<'a> {
         let is_in_time = |difference: &ReplyDifference<'_>| difference.other.at <= diverged_at;
         self.missing = self.missing.or(missing.into_iter().find(is_in_time));
         for difference in changed.into_iter().filter(is_in_time) {
+            if let ExchangeOutcome::Answered(own) = &difference.exchange.outcome
+                && let Some(fields) = InfoFields::compare(
+                    &difference.exchange.name,
+                    own.lines.as_deref(),
+                    difference.other.lines.as_deref(),
+                )
+            {
+                for field in fields {
+                    self.info_fields
+                        .entry(field.name.clone())
+                        .or_insert((difference, field));
+                }
+                continue;
+            }
             if matches!(&difference.exchange.outcome, ExchangeOutcome::Answered(own) if own.is_server_error)
                 && difference.other.error_code.is_none()
                 && !difference.other.is_server_error
@@ -233,6 +287,7 @@ pub(super) mod tests {
             let answer = RecordedReply {
                 at,
                 text: reply.to_owned(),
+                lines: None,
                 digest: xxh3_64(reply.as_bytes()),
                 error_code: reply.strip_prefix('-').map(str::to_owned),
                 is_server_error: reply == "-ERR",
@@ -254,6 +309,15 @@ pub(super) mod tests {
             }
         };
         (0..).zip(script.split(' ')).map(parse).collect()
+    }
+
+    #[test]
+    fn a_late_difference_is_quoted() {
+        let lines = [Some("id=1 db=0 out=2\n"), Some("id=1 db=0 out=1\n")];
+        assert_eq!(
+            contrast(["id=1"; 2], lines),
+            "a reply that has out=2 instead of out=1"
+        );
     }
 
     #[test]

@@ -301,15 +301,20 @@ impl<'a> SetupSearch<'a> {
         seed: u64,
     ) -> Result<(), Error> {
         let ReplyComparison {
-            changed, streams, ..
+            changed,
+            streams,
+            info_fields,
+            ..
         } = replies;
         streams.retain(|(_, difference)| self.rerun_commands.insert(difference.label()));
         changed.retain(|name, difference| {
             !difference.may_be_chance() || self.rerun_commands.insert((*name).to_owned())
         });
+        info_fields.retain(|name, _| self.rerun_commands.insert(format!("INFO {name}")));
         for salt in 1..=RERUNS {
             let Some(baseline) = self.options.baseline.filter(|_| {
                 !streams.is_empty()
+                    || !info_fields.is_empty()
                     || changed
                         .values()
                         .any(|difference| difference.may_be_chance())
@@ -330,6 +335,8 @@ impl<'a> SetupSearch<'a> {
                 };
                 difference.other.is_none_or(has) && !difference.own.is_some_and(has)
             });
+            info_fields
+                .retain(|_, (reply, field)| reply.is_field_repeated_in(field, &rerun.exchanges));
             changed.retain(|_, difference| {
                 !difference.may_be_chance() || difference.is_repeated_in(&rerun.exchanges)
             });

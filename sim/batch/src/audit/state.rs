@@ -13,6 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::AuditOptions;
 use super::coverage::WatchedSourceFile;
 use super::evidence::{AuditEvidence, SeedComparison};
+use super::info_fields::{self, INFO};
 use super::replies::ReplyComparison;
 use super::setups::AuditSetups;
 use super::symptom::{RunOutcome, Symptom};
@@ -178,6 +179,16 @@ impl AuditTally {
             self.changed_replies
                 .entry(difference.label())
                 .or_insert(text);
+        }
+        let fields = replies.info_fields.values().map(|(reply, field)| {
+            format!(
+                "In seed {seed} at {} on {}, {field}.",
+                reply.other.at,
+                plan.names().host(reply.exchange.host)
+            )
+        });
+        if let Some(text) = info_fields::summarize(fields) {
+            self.changed_replies.entry(INFO.to_owned()).or_insert(text);
         }
         for (command, difference) in &replies.changed {
             let entry = self.changed_replies.entry((*command).to_owned());

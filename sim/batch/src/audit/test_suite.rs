@@ -17,6 +17,7 @@ use rebound_view::count;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::info_fields::{self, FieldDifference, INFO, InfoFields};
 use super::replies::contrast;
 use super::state::{AuditDirection, AuditTally};
 use super::streams::{StreamDifference, quote};
@@ -67,6 +68,8 @@ struct SuiteComparison {
     equal: BTreeSet<(String, u64)>,
     /// An example of each difference, after its key.
     changed: BTreeMap<TestCommand, (u64, String)>,
+    /// The first difference in each field of `INFO`, after its test and key. Those replies also count as `equal`.
+    info_fields: BTreeMap<String, ((String, u64), FieldDifference)>,
 }
 
 impl SuiteComparison {
@@ -91,12 +94,24 @@ impl SuiteComparison {
                 continue;
             };
             self.replies += 1;
+            let lines = [own.lines.as_deref(), other.lines.as_deref()];
+            if own.digest != other.digest
+                && let Some(fields) = InfoFields::compare(&own.name, lines[0], lines[1])
+            {
+                for field in fields {
+                    self.info_fields
+                        .entry(field.name.clone())
+                        .or_insert(((ours.name.clone(), *key), field));
+                }
+                add(*key, None);
+                continue;
+            }
             add(
                 *key,
                 (own.digest != other.digest).then(|| {
                     let [request, reply, expected] =
                         [&own.request, &own.text, &other.text].map(|text| quote(text));
-                    let how = contrast(&reply, &expected);
+                    let how = contrast([&reply, &expected], lines);
                     (own.name.clone(), format!("answered {request} with {how}."))
                 }),
             );
@@ -272,6 +287,7 @@ impl SuiteAudit<'_> {
             replies,
             replicated,
             mut changed,
+            mut info_fields,
             ..
         } = SuiteComparison::of(first[0], first[1]);
         (
@@ -283,10 +299,15 @@ impl SuiteAudit<'_> {
             .coverage
             .varying_commands
             .extend(changed.keys().map(|(_, label)| label.clone()));
+        result
+            .coverage
+            .varying_commands
+            .extend((!info_fields.is_empty()).then(|| INFO.to_owned()));
         let mut repeated = BTreeSet::new();
         // The first rerun keeps the seed, so that tests with random inputs repeat them.
         for offset in 0..=FURTHER_SEEDS {
-            if changed.is_empty() && (offset == 0 || suspects.is_empty()) {
+            if changed.is_empty() && info_fields.is_empty() && (offset == 0 || suspects.is_empty())
+            {
                 continue;
             }
             let skipped = usize::from(offset == 0);
@@ -294,6 +315,7 @@ impl SuiteAudit<'_> {
                 changed
                     .keys()
                     .map(|(test, _)| test)
+                    .chain(info_fields.values().map(|((test, _), _)| test))
                     .chain(suspects.iter().map(|((test, _), ..)| test)),
             );
             let last_test = first[0]
@@ -305,6 +327,8 @@ impl SuiteAudit<'_> {
             for (rerun, original) in reruns.iter().zip(&first[skipped..]) {
                 let noise = SuiteComparison::of(rerun, original);
                 changed.retain(|command, _| !noise.changed.contains_key(command));
+                // Among hundreds of fields, some would repeat in one test by chance, so noise in any test counts.
+                info_fields.retain(|name, _| !noise.info_fields.contains_key(name));
                 repeated.extend(noise.equal);
             }
             if let [ours, theirs] = &Vec::from_iter(reruns.iter().map(problems))[..] {
@@ -315,6 +339,14 @@ impl SuiteAudit<'_> {
             }
         }
         changed.retain(|(test, _), (key, _)| repeated.contains(&(test.clone(), *key)));
+        info_fields.retain(|_, (reply, _)| repeated.contains(reply));
+        let fields = info_fields
+            .values()
+            .map(|((test, _), field)| format!("{}, {field}.", place(test)));
+        if let Some(text) = info_fields::summarize(fields) {
+            result.coverage.varying_commands.remove(INFO);
+            result.tally.changed_replies.insert(INFO.to_owned(), text);
+        }
         // The earliest test is the least likely to differ only because an earlier one has.
         for test in &first[0].tests {
             for ((_, label), (_, text)) in

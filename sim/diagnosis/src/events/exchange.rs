@@ -43,6 +43,8 @@ pub struct RecordedReply {
     pub at: Time,
     /// The start of the reply.
     pub text: String,
+    /// The whole reply, if it is a text with lines, as that of `INFO` or `CLIENT LIST` is.
+    pub lines: Option<String>,
     /// A hash of the whole reply. It ignores an order that the server does not promise.
     pub digest: u64,
     /// The first word of an error.

@@ -61,6 +61,8 @@ pub struct SuiteReply {
     pub request: Vec<u8>,
     /// The start of the reply.
     pub text: Vec<u8>,
+    /// The whole reply, if it is a text with lines, as that of `INFO` or `CLIENT LIST` is.
+    pub lines: Option<String>,
     /// A hash of the whole reply.
     pub digest: u64,
 }

@@ -28,6 +28,8 @@ use crate::reply::Resp;
 const MAX_EXCHANGES: usize = 20_000;
 /// The most characters of a command or a reply that are quoted.
 const QUOTED_CHARS: usize = 120;
+/// The longest text that is kept whole. `INFO everything` fits.
+const MAX_KEPT_TEXT: usize = 64 << 10;
 
 /// The phrases with which an error blames the server, and not the request or the server's state.
 const INTERNAL_ERRORS: [&str; 6] = [
@@ -74,6 +76,12 @@ pub(crate) fn digest(value: impl Hash) -> u64 {
     let mut hasher = Xxh3Default::new();
     value.hash(&mut hasher);
     hasher.finish()
+}
+
+/// Returns a bulk string without its secrets, if it consists of lines and is not too long to keep.
+pub(crate) fn text_with_lines(bytes: &[u8]) -> Option<String> {
+    (bytes.ends_with(b"\n") && bytes.len() <= MAX_KEPT_TEXT)
+        .then(|| mask_secrets(&String::from_utf8_lossy(bytes)).into_owned())
 }
 
 fn reply_digest(reply: &Resp, is_unordered: bool) -> u64 {
@@ -281,6 +289,11 @@ impl ExchangeRecorder {
         exchange.outcome = ExchangeOutcome::Answered(RecordedReply {
             at: context.now,
             text: quote(&reply.json().to_string()),
+            lines: if let Resp::Bulk(bytes) = reply {
+                text_with_lines(bytes)
+            } else {
+                None
+            },
             digest: reply_digest(reply, open.is_unordered),
             error_code,
             is_server_error: is_server_error(reply),

@@ -8,7 +8,7 @@ use rebound_sim::scenario::can_send;
 use rebound_sim::scenario::wire_evidence::CommandCatalog;
 
 use super::summary::SuiteExchange;
-use crate::hosted::checks::exchanges::digest;
+use crate::hosted::checks::exchanges::{digest, text_with_lines};
 use crate::hosted::checks::streams::join_start;
 use crate::hosted::launch::command_table::ServerCommandTable;
 use crate::resp::{RawRespToken, RespFrameSplitter};
@@ -183,6 +183,10 @@ impl SuiteConnection {
                         .cloned()
                         .unwrap_or_default(),
                     request: join_start(words.iter()),
+                    lines: tokens
+                        .clone()
+                        .next()
+                        .and_then(|first| text_with_lines(first.text)),
                     text: join_start(tokens.map(show)),
                     digest: if has("nondeterministic_output_order") {
                         digests.fold(0, u64::wrapping_add)
