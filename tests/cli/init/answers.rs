@@ -82,6 +82,8 @@ fn a_rollout_proceeds_by_readiness() {
     };
     for (old, new, loses) in [
         ("- name: valkey", probe("ping"), true),
+        ("- name: valkey", probe("role | grep -v disconnected"), true),
+        ("- name: valkey", probe("ping || echo not connected"), true),
         (
             "- name: valkey",
             probe("info | grep -e role:master -e master_link_status:up"),

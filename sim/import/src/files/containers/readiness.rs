@@ -5,17 +5,25 @@ use super::spec::ContainerSpec;
 use crate::process::{PodReadiness, ProbedState};
 use crate::source::join_lines;
 
-/// The texts that a probe looks for, the strongest first. `valkey-cli ping` alone succeeds even if the
+/// The words that a probe looks for, the strongest first. `valkey-cli ping` alone succeeds even if the
 /// reply is an error such as `LOADING`.
-const EVIDENCE: [(&str, ProbedState); 7] = [
-    ("master_link_status", ProbedState::InSync),
-    ("connected", ProbedState::InSync),
-    ("cluster_state", ProbedState::ClusterHealthy),
-    ("pong", ProbedState::Loaded),
-    ("loading", ProbedState::Loaded),
-    ("ping", ProbedState::Listening),
-    ("nc -z", ProbedState::Listening),
+const EVIDENCE: [(&[&str], ProbedState); 7] = [
+    (&["master_link_status"], ProbedState::InSync),
+    (&["role", "connected"], ProbedState::InSync),
+    (&["cluster_state"], ProbedState::ClusterHealthy),
+    (&["pong"], ProbedState::Loaded),
+    (&["loading"], ProbedState::Loaded),
+    (&["ping"], ProbedState::Listening),
+    (&["nc"], ProbedState::Listening),
 ];
+
+/// Returns whether `word` stands by itself, unlike "connected" in "disconnected" or "connected_clients".
+fn has_word(text: &str, word: &str) -> bool {
+    let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
+    text.match_indices(word).any(|(start, _)| {
+        !text[..start].ends_with(is_in_word) && !text[start + word.len()..].starts_with(is_in_word)
+    })
+}
 
 impl PodReadiness {
     /// Adds the probes of a server's container, and the scripts in `files` that they name.
@@ -46,10 +54,11 @@ impl PodReadiness {
                 }
                 next += 1;
             }
-            let text = join_lines(&lines)
-                .to_ascii_lowercase()
-                .replace("connected_", "");
-            match EVIDENCE.iter().find(|(word, _)| text.contains(word)) {
+            let text = join_lines(&lines).to_ascii_lowercase();
+            match EVIDENCE
+                .iter()
+                .find(|(words, _)| words.iter().all(|word| has_word(&text, word)))
+            {
                 Some((_, state)) => self.state = self.state.max(*state),
                 None => self.opaque_probe = Some(lines[0].place.clone()),
             }
