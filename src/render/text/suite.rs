@@ -93,7 +93,7 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
         time(figures.outage_ns),
         figures.client_outage_ns.map_or("?".to_owned(), time),
         known(figures.failed_calls),
-        grouped(figures.lost_writes),
+        known(figures.lost_writes),
         known(figures.duplicates),
         grouped(figures.bounces),
     ]

@@ -84,8 +84,8 @@ pub struct FailoverFigures {
     pub recovered: bool,
     /// Failed calls. Null, which means unknown, unless the program writes `REBOUND_CALLS`.
     pub failed_calls: Option<u64>,
-    /// Acknowledged writes that were lost.
-    pub lost_writes: u64,
+    /// Acknowledged writes that were lost. Null if the run could not be judged for that.
+    pub lost_writes: Option<u64>,
     /// Commands that changed the data twice. Null if the traffic does not show it.
     pub duplicates: Option<u64>,
     /// Redirects back to a node that had already redirected the command.
@@ -140,7 +140,7 @@ impl FailoverFigures {
             client_outage_ns: larger(self.client_outage_ns, other.client_outage_ns),
             recovered: self.recovered && other.recovered,
             failed_calls: self.failed_calls.max(other.failed_calls),
-            lost_writes: self.lost_writes.max(other.lost_writes),
+            lost_writes: larger(self.lost_writes, other.lost_writes),
             duplicates: larger(self.duplicates, other.duplicates),
             bounces: self.bounces.max(other.bounces),
         }
