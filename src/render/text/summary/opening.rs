@@ -215,6 +215,9 @@ fn describe_stop(stop: &BudgetExhaustion) -> String {
     };
     let (setting, limit) = (&stop.setting, grouped(stop.limit));
     let advice = match stop.unexplained_events {
+        None if setting == "budget.max_reconnects" => format!(
+            "A server tried over {limit} times to connect to another ({setting}). Check their passwords and ACLs."
+        ),
         None => format!("Raise {setting} (now {limit}) or reduce the load."),
         Some(events) => format!(
             "It took {} events more than its load explains, so clients probably loop without a \
