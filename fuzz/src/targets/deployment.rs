@@ -54,6 +54,7 @@ fn body(text: &str) {
             &ImportOptions::default(),
             &mut notes.clone(),
         )
+        .map_err(|error| error.to_string())
         .and_then(|built| {
             assert!(notes.unknowns.is_empty() || built.plan.written["unknowns"].is_array());
             scripts::export(&deployment, &built)

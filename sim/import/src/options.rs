@@ -50,7 +50,7 @@ pub const MAX_CLIENTS: u32 = 100_000;
 
 /// An operation or a fault to rehearse.
 // Doc comments on the variants would switch the help to its long layout.
-#[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, strum::Display)]
 #[strum(serialize_all = "kebab-case")]
 pub enum FailoverDrill {
     PlannedFailover,

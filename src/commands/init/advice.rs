@@ -118,7 +118,7 @@ pub fn conclude(
         .filter(|(_, harm)| harm.outage() > DrillOutage::Ns(0))
         .max_by_key(|(_, harm)| harm.outage());
     let mut worst = [(HarmKind::Loss, loss), (HarmKind::Outage, outage)];
-    if outage.is_some_and(|(_, harm)| !harm.outage().ends())
+    if outage.is_some_and(|(_, harm)| harm.outage().needs_repair())
         && !loss.is_some_and(|(_, harm)| harm.loses_old_data)
     {
         worst.reverse();

@@ -1,5 +1,6 @@
 //! The harm that one run of a drill does to the application.
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 use rebound_batch::explain::{ExplainedOutage, run_with_phases};
@@ -21,12 +22,14 @@ pub const SECOND: u64 = 1_000_000_000;
 /// The seconds by which a fault is prolonged, to see whether an outage would end without the repair.
 const PROLONGATION: u64 = 45;
 
-/// The longest time without service. The variants are in the order of their severity.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+/// The longest time without service. A more severe outage is greater.
+#[derive(Copy, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DrillOutage {
     /// It ended by itself after this many nanoseconds.
     Ns(u64),
+    /// It lasted this many nanoseconds, but the drill does not show its whole length.
+    AtLeastNs(u64),
     /// It ended only because the drill healed its partition.
     UntilHealed,
     /// It ended only because the drill restarted a process or a host.
@@ -35,15 +38,46 @@ pub enum DrillOutage {
     NeverEnds,
 }
 
+impl Ord for DrillOutage {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let severity = |outage: &Self| match *outage {
+            DrillOutage::Ns(nanos) => (nanos, 0),
+            DrillOutage::AtLeastNs(nanos) => (nanos, 1),
+            DrillOutage::UntilHealed => (u64::MAX, 2),
+            DrillOutage::UntilRestarted => (u64::MAX, 3),
+            DrillOutage::NeverEnds => (u64::MAX, 4),
+        };
+        severity(self).cmp(&severity(other))
+    }
+}
+
+impl PartialOrd for DrillOutage {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 impl DrillOutage {
+    /// Returns the time for which it is known to last, or `None` if it lasts until a repair.
+    pub fn known_ns(self) -> Option<u64> {
+        match self {
+            DrillOutage::Ns(nanos) | DrillOutage::AtLeastNs(nanos) => Some(nanos),
+            DrillOutage::UntilHealed | DrillOutage::UntilRestarted | DrillOutage::NeverEnds => None,
+        }
+    }
+
+    pub fn needs_repair(self) -> bool {
+        self.known_ns().is_none()
+    }
+
     pub fn ends(self) -> bool {
         matches!(self, DrillOutage::Ns(_))
     }
 
     /// Returns whether it is shorter than `other` by more than a fifth, and by more than a second.
     pub fn is_clearly_below(self, other: DrillOutage) -> bool {
-        match (self, other) {
-            (DrillOutage::Ns(own), DrillOutage::Ns(other)) => own + SECOND.max(other / 5) < other,
+        match (self, other.known_ns()) {
+            (DrillOutage::Ns(own), Some(other)) => own + SECOND.max(other / 5) < other,
             _ => self.ends(),
         }
     }
@@ -52,6 +86,8 @@ impl DrillOutage {
         match self {
             DrillOutage::Ns(0) => "0".to_owned(),
             DrillOutage::Ns(nanos) => short_span(nanos),
+            DrillOutage::AtLeastNs(0) => "unknown".to_owned(),
+            DrillOutage::AtLeastNs(nanos) => format!("at least {}", short_span(nanos)),
             DrillOutage::UntilHealed => "down until healed".to_owned(),
             DrillOutage::UntilRestarted => "down until restarted".to_owned(),
             DrillOutage::NeverEnds => "down to the end".to_owned(),
@@ -79,6 +115,12 @@ impl DrillHarm {
         self.write_outage.max(self.read_outage)
     }
 
+    pub fn has_lower_bound(self) -> bool {
+        [self.write_outage, self.read_outage]
+            .iter()
+            .any(|outage| matches!(outage, DrillOutage::AtLeastNs(_)))
+    }
+
     pub fn agrees_on_loss(self, other: DrillHarm) -> bool {
         (self.lost_writes == 0, self.loses_old_data)
             == (other.lost_writes == 0, other.loses_old_data)
@@ -104,7 +146,9 @@ impl DrillHarm {
         };
         let outage = match self.outage() {
             DrillOutage::Ns(0) => "has no outage".to_owned(),
-            outage @ DrillOutage::Ns(_) => format!("has an outage of {}", outage.cell()),
+            outage @ (DrillOutage::Ns(_) | DrillOutage::AtLeastNs(_)) => {
+                format!("has an outage of {}", outage.cell())
+            }
             outage @ (DrillOutage::UntilHealed
             | DrillOutage::UntilRestarted
             | DrillOutage::NeverEnds) => format!("leaves the service {}", outage.cell()),
@@ -219,6 +263,7 @@ impl DrillRun {
             .as_ref()
             .map(execute)
             .transpose()?
+            .filter(|(report, _)| is_complete(report))
             .map(|(_, outages)| outages);
         let is_partition = self.plan.written["timeline"]
             .as_array()
@@ -227,8 +272,11 @@ impl DrillRun {
             .any(|step| step["do"]["cut"].is_object());
         let [write_outage, read_outage] =
             [true, false].map(|of_writes| match longest(&outages, of_writes) {
+                Some(outage) if !outage.ended && report.stopped.is_none() => DrillOutage::NeverEnds,
+                seen if !is_complete(&report) => {
+                    DrillOutage::AtLeastNs(seen.map_or(0, ExplainedOutage::length_ns))
+                }
                 None => DrillOutage::Ns(0),
-                Some(outage) if !outage.ended => DrillOutage::NeverEnds,
                 Some(outage) if !spans_repair(outage, 0) => DrillOutage::Ns(outage.length_ns()),
                 Some(outage) => match later
                     .as_ref()
@@ -237,8 +285,9 @@ impl DrillRun {
                     Some(whole) if whole.ended && !spans_repair(whole, PROLONGATION) => {
                         DrillOutage::Ns(whole.length_ns().max(outage.length_ns()))
                     }
-                    Some(_) | None if is_partition => DrillOutage::UntilHealed,
-                    Some(_) | None => DrillOutage::UntilRestarted,
+                    Some(_) if is_partition => DrillOutage::UntilHealed,
+                    Some(_) => DrillOutage::UntilRestarted,
+                    None => DrillOutage::AtLeastNs(outage.length_ns()),
                 },
             });
         let loses_old_data = report.findings.iter().any(|finding| {

@@ -15,6 +15,7 @@ mod sensitivity;
 use clap::ValueEnum;
 use itertools::Itertools;
 use rebound_batch::files;
+use rebound_import::drill::DrillError;
 use rebound_import::options::FailoverDrill;
 use serde_json::Value;
 
@@ -99,7 +100,7 @@ fn build(
         servers,
     };
     let mut script_files = None;
-    let mut prepare = |drill| -> Result<_, String> {
+    let mut prepare = |drill| -> Result<_, DrillError> {
         let (mut built, mut own) = rehearsal.build(drill, &[])?;
         if options.has_scripts {
             let scripted = rebound_import::scripts::export(&deployment, &built)?;
@@ -122,9 +123,10 @@ fn build(
             &[][..],
         ),
     };
-    let plan = first.map_err(Failure::usage)?.0.plan;
+    let refuse = |error: DrillError| Failure::usage(error.to_string());
+    let plan = first.map_err(refuse)?.0.plan;
     if arguments.to.is_some() {
-        prepare(FailoverDrill::RollingUpgrade).map_err(Failure::usage)?;
+        prepare(FailoverDrill::RollingUpgrade).map_err(refuse)?;
     }
     let (mut drills, mut varied) = (Vec::new(), Vec::new());
     for &drill in selected {
@@ -143,10 +145,11 @@ fn build(
             Ok(())
         })?;
     }
+    varied.retain(|assumption| !assumption.tried_drills.is_empty());
     let harms = selected
         .iter()
         .zip(&drills)
-        .filter_map(|(drill, outcome)| Some((*drill, outcome.figures.as_ref()?.harm)))
+        .filter_map(|(drill, outcome)| Some((*drill, outcome.whole_harm()?)))
         .collect_vec();
     let advice = out.with_spinner("trying changes", || advice::conclude(&rehearsal, &harms))?;
     notes.remove_repetitions();

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use clap::Args;
 use itertools::Itertools;
 use rebound_engine::Duration;
-use rebound_import::drill::START;
+use rebound_import::drill::{DrillError, START};
 use rebound_import::options::FailoverDrill;
+use rebound_sim::check::observed::REACTION_TIME;
 use rebound_sim::results::{CheckId, Owner, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::harm::{DrillHarm, DrillOutage, DrillRun, SECOND, is_complete, why_real_servers};
+use super::harm::{DrillHarm, DrillRun, SECOND, is_complete, why_real_servers};
 use crate::arguments::check_model_can_run;
 use crate::exit::{Exit, Failure};
 use crate::render::text::format::{grouped, short_span};
@@ -44,7 +45,11 @@ impl DrillLimits {
     fn exceeded_by(self, harm: DrillHarm) -> Vec<String> {
         let outage = self
             .max_outage
-            .filter(|limit| harm.outage() > DrillOutage::Ns(limit.as_nanos()))
+            .filter(|limit| {
+                harm.outage()
+                    .known_ns()
+                    .is_none_or(|nanos| nanos > limit.as_nanos())
+            })
             .map(|limit| format!("--max-outage {limit}"));
         let loss = self
             .max_lost_writes
@@ -97,6 +102,8 @@ pub struct DrillFigures {
     findings: Vec<String>,
     /// The same by the findings' owners.
     owners: BTreeMap<String, Vec<String>>,
+    /// False if the run stopped early or missed a step. The figures are then lower bounds.
+    is_complete: bool,
     /// False if the drill has unknowns, or did not finish.
     is_conclusive: bool,
     /// The limits that it exceeds, as options.
@@ -107,7 +114,7 @@ impl DrillOutcome {
     /// Runs `drill`. If `run` is an error, reports it as the reason for skipping.
     pub fn measure(
         drill: FailoverDrill,
-        run: Result<DrillRun, String>,
+        run: Result<DrillRun, DrillError>,
         limits: DrillLimits,
     ) -> Result<DrillOutcome, Failure> {
         let not_run = |verdict, reason: &str| {
@@ -120,14 +127,8 @@ impl DrillOutcome {
         };
         let run = match run {
             Ok(run) => run,
-            Err(reason) => {
-                return not_run(
-                    None,
-                    reason
-                        .trim_start_matches(&format!("{drill} "))
-                        .trim_end_matches(": choose another --drill"),
-                );
-            }
+            Err(DrillError::DoesNotFit(_, reason)) => return not_run(None, reason),
+            Err(DrillError::Input(reason)) => return not_run(None, &reason),
         };
         let (plan, behaviour) = (&run.plan, run.behaviour);
         if let Some(problems) = plan.describe_known_problems() {
@@ -150,7 +151,7 @@ impl DrillOutcome {
             (None, None) => check_model_can_run(plan, behaviour, None)?,
         }
         let (harm, report, outages) = run.measure(0)?;
-        let reason = SummaryOpening::of_run(&report).caveats.into_iter().next();
+        let reason = SummaryOpening::of_run(&report).caveats.into_iter().next().or_else(|| harm.has_lower_bound().then(|| "The outage lasted until the drill's own repair, and no longer run could confirm its end.".to_owned()));
         if report.stopped.is_some() && report.virtual_ns < START * SECOND {
             return not_run(
                 Some(report.verdict),
@@ -184,7 +185,9 @@ impl DrillOutcome {
                 harm,
                 findings: report.found().map(str::to_owned).collect(),
                 owners,
+                is_complete: is_complete(&report),
                 is_conclusive: is_complete(&report)
+                    && !harm.has_lower_bound()
                     && !report
                         .found()
                         .filter_map(CheckId::named)
@@ -192,6 +195,14 @@ impl DrillOutcome {
                 exceeds: limits.exceeded_by(harm),
             }),
         })
+    }
+
+    /// Returns the harm of a drill that ran to its end. A part of the harm is no basis for advice.
+    pub fn whole_harm(&self) -> Option<DrillHarm> {
+        self.figures
+            .as_ref()
+            .filter(|figures| figures.is_complete)
+            .map(|figures| figures.harm)
     }
 
     /// Returns whether the drill fits, but has no conclusive answer.
@@ -226,18 +237,21 @@ impl DrillOutcome {
             (!figures.is_conclusive, "inconclusive"),
             (harm.loses_old_data, "loses old data"),
             (!blamed.is_empty(), &blamed),
-            (blamed.is_empty() && !harm.outage().ends(), "needs a repair"),
+            (
+                blamed.is_empty() && harm.outage().needs_repair(),
+                "needs a repair",
+            ),
         ];
         let result = remarks
             .into_iter()
             .filter_map(|(applies, text)| applies.then_some(text))
             .pad_using(1, |_| "as designed")
             .join("; ");
-        // Any client may need this long to learn of a change.
-        let delay = (harm.client_outage_ns > 2 * SECOND && harm.outage().ends())
+
+        let delay = (harm.client_outage_ns > REACTION_TIME.as_nanos() && harm.outage().ends())
             .then(|| format!("the client adds {}", short_span(harm.client_outage_ns)));
         let result = [result].into_iter().chain(delay).join("; ");
-        let reads = if harm.read_outage == harm.write_outage && !harm.read_outage.ends() {
+        let reads = if harm.read_outage == harm.write_outage && harm.read_outage.needs_repair() {
             "the same".to_owned()
         } else {
             harm.read_outage.cell()
@@ -246,8 +260,67 @@ impl DrillOutcome {
             self.drill.clone(),
             harm.write_outage.cell(),
             reads,
-            grouped(harm.lost_writes),
+            match harm.lost_writes {
+                lost if figures.is_complete => grouped(lost),
+                0 => "unknown".to_owned(),
+                lost => format!("at least {}", grouped(lost)),
+            },
             result,
         ]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_sim::scenario::parse;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Crashes a lone server for 10 s.
+    fn crash(load_until: &str, budget: Value) -> (DrillOutcome, Exit) {
+        let scenario = json!({
+            "name": "drill", "nodes": [{"name": "a"}], "config": {"persistence": "everything"}, "budget": budget,
+            "clients": [{"name": "app-writer", "policy": "ioredis", "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "1s"}}}}],
+            "timeline": [{"at": "20s", "do": {"crash": {"node": "a", "restart_after": "10s"}}}],
+            "phases": {"faults_until": "31s", "load_until": load_until, "settle_within": "5s"},
+        });
+        let plan = parse(&scenario.to_string(), "drill").unwrap();
+        let run = DrillRun {
+            behaviour: plan.behaviour,
+            plan: plan.into(),
+            repairs_at: Some(30),
+        };
+        let limits = DrillLimits {
+            max_outage: Some(Duration::secs(60)),
+            max_lost_writes: None,
+        };
+        let outcome = DrillOutcome::measure(FailoverDrill::PrimaryCrash, Ok(run), limits).unwrap();
+        (outcome.clone(), limits.exit_code(&[outcome]))
+    }
+
+    #[test]
+    fn only_a_longer_run_shows_that_an_outage_needs_the_restart() {
+        let (outcome, exit) = crash("40s", json!({}));
+        assert_eq!(
+            (&*outcome.cells()[1], exit),
+            ("down until restarted", Exit::Flagged)
+        );
+        // No scenario may last over an hour.
+        let (outcome, exit) = crash("3590s", json!({}));
+        assert!(
+            outcome.cells()[1].starts_with("at least"),
+            "{:?}",
+            outcome.cells()
+        );
+        assert_eq!(exit, Exit::Inconclusive);
+    }
+
+    #[test]
+    fn a_drill_that_stops_early_has_no_zero_and_gets_no_advice() {
+        let (outcome, exit) = crash("3000s", json!({"max_events": 2000}));
+        assert_eq!(outcome.cells()[2..], ["unknown", "unknown", "inconclusive"]);
+        assert!(outcome.whole_harm().is_none());
+        assert_eq!(exit, Exit::Inconclusive);
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_import::deployment::ImportedDeployment;
-use rebound_import::drill::{self, ImportedDrill};
+use rebound_import::drill::{self, DrillError, ImportedDrill};
 use rebound_import::notes::ImportNotes;
 use rebound_import::options::{FailoverDrill, ImportOptions};
 use rebound_import::variation::Variation;
@@ -26,7 +26,7 @@ impl Rehearsal<'_> {
         &self,
         drill: FailoverDrill,
         variations: &[Variation],
-    ) -> Result<(ImportedDrill, ImportNotes), String> {
+    ) -> Result<(ImportedDrill, ImportNotes), DrillError> {
         let (mut options, mut notes) = (self.options.clone(), self.notes.clone());
         variations
             .iter()

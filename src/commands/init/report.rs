@@ -113,15 +113,25 @@ impl InitReport {
             .collect_vec();
         let open = self.assumptions.iter().filter(|text| {
             is_verbose
-                || !harmless
-                    .iter()
-                    .any(|varied| varied.assumptions.contains(*text))
+                || !harmless.iter().any(|varied| {
+                    varied.untried_drills.is_empty() && varied.assumptions.contains(*text)
+                })
         });
         let subjects = harmless.iter().map(|varied| varied.subject).join(", ");
+        let untried = harmless
+            .iter()
+            .flat_map(|varied| &varied.untried_drills)
+            .unique()
+            .join(", ");
+        let exception = if untried.is_empty() {
+            untried
+        } else {
+            format!(", but not all of them could be tried in {untried}")
+        };
         open.cloned()
             .chain(
                 (!subjects.is_empty())
-                    .then(|| format!("Other values change no answer for {subjects}.")),
+                    .then(|| format!("Other values change no answer for {subjects}{exception}.")),
             )
             .collect()
     }

@@ -18,13 +18,17 @@ const MAX_NODES: usize = 12;
 const SEEDS: u64 = 2;
 
 /// An assumption that was varied on the model.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Default, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VariedAssumption {
     /// A phrase such as "the boot time".
     pub subject: &'static str,
     /// Its entries in `assumptions`.
     pub assumptions: BTreeSet<String>,
+    /// The drills that rest on it, but could not run with another value.
+    pub untried_drills: Vec<String>,
+    /// The drills that ran with another value.
+    pub tried_drills: Vec<String>,
     /// The answers that change. Empty if none does.
     pub changes: Vec<ChangedAnswer>,
 }
@@ -85,6 +89,25 @@ fn on_model(run: &DrillRun) -> Result<Option<DrillHarm>, Failure> {
     .harm(0)
 }
 
+/// Returns the entry of `varied` for the subject of `range`, which is added if necessary.
+fn entry_for<'a>(
+    range: &AssumedRange,
+    varied: &'a mut Vec<VariedAssumption>,
+) -> &'a mut VariedAssumption {
+    let index = varied
+        .iter()
+        .position(|known| known.subject == range.subject)
+        .unwrap_or_else(|| {
+            varied.push(VariedAssumption {
+                subject: range.subject,
+                ..VariedAssumption::default()
+            });
+            varied.len() - 1
+        });
+    varied[index].assumptions.insert(range.text.clone());
+    &mut varied[index]
+}
+
 /// Adds the effects of `ranges` on `drill` to `varied`.
 pub fn vary(
     rehearsal: &Rehearsal<'_>,
@@ -101,6 +124,11 @@ pub fn vary(
     let Some((sketch, run)) =
         prepare(&[]).filter(|(sketch, _)| sketch.plan.nodes.len() <= MAX_NODES)
     else {
+        for range in ranges.iter().unique_by(|range| range.subject) {
+            entry_for(range, varied)
+                .untried_drills
+                .push(drill.to_string());
+        }
         return Ok(());
     };
     let (mut usual, mut assumed) = (Vec::new(), None);
@@ -138,20 +166,12 @@ pub fn vary(
                 varied,
             }));
         }
-        match varied
-            .iter_mut()
-            .find(|known| known.subject == range.subject)
-        {
-            _ if !has_result => {}
-            Some(known) => {
-                known.changes.extend(changes);
-                known.assumptions.insert(range.text.clone());
-            }
-            None => varied.push(VariedAssumption {
-                subject: range.subject,
-                assumptions: [range.text.clone()].into(),
-                changes,
-            }),
+        let entry = entry_for(range, varied);
+        entry.changes.extend(changes);
+        if has_result {
+            entry.tried_drills.push(drill.to_string());
+        } else {
+            entry.untried_drills.push(drill.to_string());
         }
     }
     Ok(())

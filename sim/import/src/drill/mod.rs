@@ -4,6 +4,7 @@
 //! then follow from that plan, with all defaults and overrides applied.
 
 mod clients;
+mod error;
 mod rollout;
 mod servers;
 mod steps;
@@ -21,6 +22,7 @@ use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::Variation;
 pub use clients::{PROBE_THINK, is_probe};
+pub use error::DrillError;
 use servers::DrillServers;
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -49,7 +51,7 @@ pub fn build(
     drill: FailoverDrill,
     options: &ImportOptions,
     notes: &mut ImportNotes,
-) -> Result<ImportedDrill, String> {
+) -> Result<ImportedDrill, DrillError> {
     let mode = deployment.mode(options, notes)?;
     let servers = DrillServers::new(deployment, mode, options, notes)?;
     let mut document = servers.to_json(deployment, drill, options, notes)?;

@@ -5,6 +5,7 @@ use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
+use super::error::DrillError;
 use crate::drill::rollout::{all_pods_restart, rolling_restart};
 use crate::drill::servers::ZONES;
 use crate::options::{FailoverDrill, RolloutPace};
@@ -61,7 +62,7 @@ pub fn timeline(
     drill: FailoverDrill,
     plan: &Plan,
     parameters: &DrillParameters,
-) -> Result<DrillTimeline, String> {
+) -> Result<DrillTimeline, DrillError> {
     let mut timeline = drill_steps(drill, plan, parameters)?;
     let down = running_sentinels(plan, parameters)..plan.sentinels().count();
     let lose =
@@ -80,15 +81,14 @@ fn drill_steps(
     drill: FailoverDrill,
     plan: &Plan,
     parameters: &DrillParameters,
-) -> Result<DrillTimeline, String> {
+) -> Result<DrillTimeline, DrillError> {
     let (primary, replica) = failover_pair(plan);
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
     let lasts = detection_seconds(plan) + OVERRUN;
     let span = format!("{lasts}s");
     let (what, action) = match drill {
         FailoverDrill::PlannedFailover => {
-            let replica =
-                replica.ok_or("planned-failover needs a replica: choose another --drill")?;
+            let replica = replica.ok_or(DrillError::DoesNotFit(drill, "needs a replica"))?;
             return Ok(planned_failover(plan, primary, replica));
         }
         FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
@@ -100,7 +100,7 @@ fn drill_steps(
             json!({"host_down": {"node": "zone/host", "lasts": span}}),
         ),
         FailoverDrill::ZoneLoss if replica.is_none() && plan.cluster.is_none() => {
-            return Err("zone-loss needs a second node: choose another --drill".to_owned());
+            return Err(DrillError::DoesNotFit(drill, "needs a second node"));
         }
         FailoverDrill::ZoneLoss => {
             let zone = plan.written["nodes"][usize::from(primary.0)]["zone"]
@@ -119,7 +119,7 @@ fn drill_steps(
             json!({"host_down": {"node": name, "lasts": span}}),
         ),
         FailoverDrill::Partition if plan.nodes.len() == 1 && plan.sentinel.is_none() => {
-            return Err("partition needs a second node: choose another --drill".to_owned());
+            return Err(DrillError::DoesNotFit(drill, "needs a second node"));
         }
         FailoverDrill::Partition => {
             let others =
@@ -146,7 +146,7 @@ fn crash(
     plan: &Plan,
     node: &NodePlan,
     parameters: &DrillParameters,
-) -> Result<DrillTimeline, String> {
+) -> Result<DrillTimeline, DrillError> {
     let (name, window) = (&node.name, detection_seconds(plan) + OVERRUN);
     let own = parameters
         .containers
@@ -156,9 +156,10 @@ fn crash(
     let is_quick = drill == FailoverDrill::QuickRestart;
     let delay = match own.map(|facts| facts.restart).unwrap_or_default() {
         RestartPolicy::Never | RestartPolicy::AfterSeconds(2..) if is_quick => {
-            return Err(
-                "quick-restart contradicts the restart policy: choose another --drill".to_owned(),
-            );
+            return Err(DrillError::DoesNotFit(
+                FailoverDrill::QuickRestart,
+                "contradicts the restart policy",
+            ));
         }
         RestartPolicy::Never => None,
         RestartPolicy::AfterSeconds(delay) => Some(delay.max(1)),

@@ -18,7 +18,7 @@ use crate::inspection::InspectedNodeState;
 use crate::trace::{ClientOutage, Record, Sink, TraceTape};
 
 pub use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
-pub use rebound_diagnosis::state::service::Demand;
+pub use rebound_diagnosis::state::service::{Demand, REACTION_TIME};
 
 /// The state of a stopped run that its report needs, apart from the nodes.
 #[derive(Clone, Debug)]

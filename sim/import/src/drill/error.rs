@@ -1,0 +1,20 @@
+//! The error of building a drill.
+
+use crate::options::FailoverDrill;
+
+/// The reason why a drill has no scenario.
+#[derive(Debug, thiserror::Error)]
+pub enum DrillError {
+    /// The deployment lacks what this drill needs. The drill is the subject of the text.
+    #[error("{0} {1}: choose another --drill")]
+    DoesNotFit(FailoverDrill, &'static str),
+    /// The files or the options are wrong.
+    #[error("{0}")]
+    Input(String),
+}
+
+impl From<String> for DrillError {
+    fn from(message: String) -> Self {
+        DrillError::Input(message)
+    }
+}
