@@ -67,7 +67,7 @@ impl InitReport {
         let warning = |text: &String| labelled("warning:", 9, &escape(text)) + "\n";
         let mut text: String = self.warnings.iter().map(warning).collect();
         if !out.quiet() {
-            text += &(self.summary() + "\n");
+            text += &(wrap(&self.summary(), "") + "\n");
         }
 
         text.extend(self.inputs.iter().map(|input| describe_input(input, out)));
@@ -276,14 +276,13 @@ impl InitReport {
                 "Each runs once, with seed 1.".to_owned(),
             )
         };
-        let summary = format!(
+        format!(
             "{}: {} of {}{sentinels} and {clients}. {}",
             escape(self.file.as_deref().unwrap_or(&name)),
             count(nodes, "server"),
             text(&scenario["behaviour"]),
             description,
-        );
-        wrap(&summary, "")
+        )
     }
 }
 

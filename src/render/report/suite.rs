@@ -13,15 +13,15 @@ pub fn page(report: &TestReport) -> String {
         report.verdict.name(),
         suite::verdict_word(report.verdict)
     );
-    let rows = suite::table(report);
-    let mut table = rows[0]
-        .iter()
-        .map(String::as_str)
-        .fold(
-            Table::new("The worst figures of each failover"),
-            Table::text,
-        )
-        .wide();
+    let mut rows = suite::table(report);
+    if report.programs.len() == 1 {
+        // The result comes before the figures, so that a narrow screen shows it without scrolling.
+        rows.iter_mut().for_each(|row| row[1..].rotate_right(1));
+    }
+    let mut table = rows[0].iter().map(String::as_str).fold(
+        Table::new("The worst figures of each failover"),
+        Table::text,
+    );
     for row in &rows[1..] {
         table.row(row.iter().map(|cell| Cell::text(cell)).collect());
     }

@@ -54,7 +54,8 @@ pub fn stated(
 /// Returns the version of servers that do not show theirs.
 pub fn assumed(drill: FailoverDrill, notes: &mut ImportNotes) -> Result<String, String> {
     if drill == FailoverDrill::RollingUpgrade {
-        let message = "rolling-upgrade needs the version that the servers run: pass --from, or the output of INFO";
+        let message =
+            "an upgrade needs the version that the servers run: pass --from, or the output of INFO";
         return Err(message.to_owned());
     }
     let latest = modelled("latest")?;
