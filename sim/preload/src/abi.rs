@@ -301,7 +301,8 @@ pub struct SharedMemoryLayout {
     pub epoll: AtomicU32,
     /// The result of `epoll_wait`.
     pub events: SharedByteBuffer<{ EPOLL_EVENT_BYTES * 4_096 }>,
-    /// Copies of the data that sockets have ready. The next call invalidates them.
+    /// Copies of the data that sockets have ready. The next call invalidates them, unless it only
+    /// switches threads.
     pub read_ahead: SharedByteBuffer<{ 1 << 20 }>,
     /// The calls that the guest has served since the last one that it forwarded. Each entry is a
     /// descriptor and a length, both `u32`, followed by the bytes unless the length has

@@ -65,6 +65,10 @@ impl EmulatedKernel {
     /// suspended or has ended.
     pub(super) fn serve(&mut self, delays: Delays<'_>) -> Result<Option<i64>, KernelError> {
         let call = self.thread().call;
+        // An I/O thread reads what the main thread has polled, so the copies outlast a switch.
+        if call.number != request::PREEMPTED && call.number != Sysno::futex as u64 {
+            self.end_read_ahead();
+        }
         // The numbers of requests lie above those of Linux.
         let result = match Sysno::new(call.number as usize) {
             Some(number) => self.serve_system_call(number, call.arguments, delays),

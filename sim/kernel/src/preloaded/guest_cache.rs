@@ -43,6 +43,7 @@ impl EmulatedKernel {
 
     /// Completes an `epoll_wait`: stores the events and copies of the readable data in the channel.
     pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Syscall) -> i64 {
+        self.end_read_ahead();
         self.files.list_events(epoll, &mut self.events);
         let ready = &self.events;
         let (events, read_ahead) = (&self.channel.events, &self.channel.read_ahead);
@@ -75,7 +76,7 @@ impl EmulatedKernel {
         ready.len().min(capacity) as i64
     }
 
-    /// Applies the calls that the guest has served itself, and ends the read-ahead.
+    /// Applies the calls that the guest has served itself.
     pub(super) fn replay_journal(&mut self, pid: u32) -> Result<(), KernelError> {
         let mut journal = std::mem::take(&mut self.journal);
         journal.resize(self.channel.journal.used(), 0);
@@ -101,12 +102,22 @@ impl EmulatedKernel {
             match self.file_at(fd as i32) {
                 Ok(id) if is_read => self.files.consume(id, count),
                 Ok(id) if length & JOURNAL_EPOLL != 0 => self.modify_interest(fd, id, payload),
-                // The guest had a permit, so the write cannot fail.
-                Ok(id) => drop(self.files.write(id, payload)),
+                Ok(id) => {
+                    if self.files.stream(id).is_some_and(|end| end.pipe.is_some()) {
+                        self.end_read_ahead();
+                    }
+                    // The guest had a permit, so the write cannot fail.
+                    let _ = self.files.write(id, payload);
+                }
                 Err(_) => {}
             }
         }
         self.journal = journal;
+        Ok(())
+    }
+
+    /// Discards the copies of the readable data, which the sockets may no longer match.
+    pub(super) fn end_read_ahead(&mut self) {
         self.channel.read_ahead.clear();
         for fd in self.read_ahead.drain(..) {
             let descriptor = &self.channel.descriptors[fd];
@@ -114,7 +125,6 @@ impl EmulatedKernel {
             descriptor.end.store(0, Relaxed);
             descriptor.drained.store(false, Relaxed);
         }
-        Ok(())
     }
 
     /// Applies a journaled `EPOLL_CTL_MOD` with its `struct epoll_event`.

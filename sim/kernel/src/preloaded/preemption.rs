@@ -40,6 +40,8 @@ pub(super) struct Preemption {
     longest_slice: u64,
     /// The readings that the running thread was given.
     slice: u32,
+    /// One bit for each slot whose thread has used up a time slice, and lets the others go first.
+    passed_over: u64,
     /// The polls that other threads may still make for the main thread in this turn.
     polls_left: u32,
     /// The times that the main thread was found spinning since its last system call.
@@ -54,8 +56,9 @@ impl Preemption {
     fn new(seed: u64) -> Preemption {
         let mut random = SeededEntropy::new(seed);
         Preemption {
-            longest_slice: 4 << random.below(5),
+            longest_slice: 8 << random.below(5),
             slice: 0,
+            passed_over: 0,
             polls_left: POLLS_PER_TURN,
             main_spins: 0,
             main_slices: 0,
@@ -95,10 +98,18 @@ impl EmulatedKernel {
         if self.preemption.is_none() {
             return ready.next();
         }
+        let (passed_over, threads) = (self.preemption.as_ref()?.passed_over, &self.threads);
         // Finding a spin again is slow, so a spinning thread waits for all the others.
-        let (spinning, others): (Vec<_>, Vec<_>) = ready.partition(|slot| matches!(&self.threads[*slot], Some(thread) if thread.wait == ThreadWait::Spinning));
-        let index = self.preemption.as_mut()?.random.below(others.len() as u64);
-        others.get(index as usize).or(spinning.first()).copied()
+        let rank = |slot: usize| {
+            let spins =
+                matches!(&threads[slot], Some(thread) if thread.wait == ThreadWait::Spinning);
+            (spins, passed_over >> slot & 1 == 1)
+        };
+        let mut ready = Vec::from_iter(ready);
+        let first_rank = ready.iter().map(|slot| rank(*slot)).min()?;
+        ready.retain(|slot| rank(*slot) == first_rank);
+        let index = self.preemption.as_mut()?.random.below(ready.len() as u64);
+        Some(ready[index as usize])
     }
 
     /// Ends the turn of an event loop that always has work, and returns whether it did. Its main
@@ -111,17 +122,27 @@ impl EmulatedKernel {
         is_busy
     }
 
+    /// Returns whether the thread in `slot` polls or spins, so that another's work can make it ready.
+    fn is_resting(&self, slot: usize) -> bool {
+        matches!(&self.threads[slot], Some(thread) if matches!(thread.wait, ThreadWait::Preempted | ThreadWait::Spinning))
+    }
+
     /// Gives the current thread a time slice.
     pub(super) fn begin_slice(&mut self) {
         if self.preemption.is_none() {
             return;
         }
-        let main_is_waiting = self.current_slot != 0 && !self.can_run(0);
+        // A switch is costly, and changes nothing unless it separates the main thread from another.
+        let is_unopposed = if self.current_slot == 0 {
+            !(1..self.threads.len()).any(|slot| self.can_run(slot) || self.is_resting(slot))
+        } else {
+            !self.can_run(0)
+        };
         let polled = self.thread().polled_readings;
         let Some(preemption) = &mut self.preemption else {
             return;
         };
-        preemption.slice = match (self.current_pid == self.server_pid, main_is_waiting) {
+        preemption.slice = match (self.current_pid == self.server_pid, is_unopposed) {
             (false, _) => 0,
             (_, true) => IDLE_READINGS,
             // The slices of a long loop grow, so that it does not pay for a switch at each reading.
@@ -143,6 +164,8 @@ impl EmulatedKernel {
             ) = (0, 0, None);
         }
         let has_acted = has_made_call || self.current_slot == 0;
+        // The main thread may run after any other. The others have polled in vain until one acts.
+        preemption.passed_over &= if has_acted { 0 } else { !1 };
         if has_made_call {
             self.thread().polled_readings = 0;
         }
@@ -170,10 +193,10 @@ impl EmulatedKernel {
                 return Err(KernelError::Spinning(SPIN_SECONDS).into());
             }
         }
-        let slice = self
-            .preemption
-            .as_ref()
-            .map_or(0, |preemption| preemption.slice);
+        let slice = self.preemption.as_mut().map_or(0, |preemption| {
+            preemption.passed_over |= 1 << self.current_slot;
+            preemption.slice
+        });
         let thread = self.thread();
         thread.polled_readings = thread.polled_readings.saturating_add(slice);
         let is_idle = thread.polled_readings >= IDLE_READINGS && self.current_slot != 0;

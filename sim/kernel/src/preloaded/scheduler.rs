@@ -117,6 +117,8 @@ impl EmulatedKernel {
         // Readings in the last turn may have moved the clock past `now`, and it must not go back.
         self.channel.now.fetch_max(UPTIME + now.nanos(), Relaxed);
         self.publish_disk_state();
+        // More input may have arrived since the last turn.
+        self.end_read_ahead();
         // Threads can finish their reads in any order, so the priority socket needs its own iteration.
         if self.preemption.is_some()
             && self.is_polling()

@@ -45,6 +45,7 @@ unsafe fn dispatch(shared: &SharedMemoryLayout, number: u64, arguments: Argument
             // Sentinel looks for finished scripts in each run of its timer.
             sys::WAIT4 if !shared.has_children.load(Relaxed) => -sys::ECHILD,
             sys::EXIT => scheduling::exit_thread(shared),
+            sys::FUTEX => scheduling::server_futex(shared, arguments),
             sys::RT_SIGACTION => signals::sigaction(arguments),
             sys::CLONE if first & sys::CLONE_VM == 0 => scheduling::fork(shared, arguments),
             sys::EPOLL_WAIT | sys::EPOLL_PWAIT => sockets::epoll_wait(shared, arguments),

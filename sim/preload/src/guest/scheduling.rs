@@ -1,7 +1,7 @@
 //! Forwards a server's system calls to the simulator, and creates threads and child processes.
 
 use core::ffi::c_void;
-use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
+use core::sync::atomic::{AtomicPtr, AtomicU64, Ordering::Relaxed};
 
 use super::{runtime, signals, start};
 use crate::abi::{HandOffFutex, MAX_THREADS, RESTART, SharedMemoryLayout, request::*};
@@ -59,6 +59,30 @@ pub(super) fn request<const N: usize>(
     // SAFETY: A request is valid with any arguments. The simulator reads through `/proc`, where a
     // bad address is an error.
     unsafe { call(shared, number, arguments(given)) }
+}
+
+/// The address of the `futex` call that each thread slot is in, or 0.
+static FUTEXES_IN_USE: [AtomicU64; MAX_THREADS] = [const { AtomicU64::new(0) }; MAX_THREADS];
+
+/// Carries out the server's `futex`. A thread that has waited for a mutex wakes the next waiter when
+/// it unlocks. There usually is none, which the guest can see without the simulator.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn server_futex(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
+    const WAKE_PRIVATE: u32 = 129;
+    let [address, operation, ..] = arguments;
+    let is_in_use = |futex: &AtomicU64| futex.load(Relaxed) == address;
+    if operation as u32 == WAKE_PRIVATE && !FUTEXES_IN_USE.iter().any(is_in_use) {
+        return 0;
+    }
+    let own = &FUTEXES_IN_USE[shared.thread.load(Relaxed) as usize];
+    // A signal handler may have interrupted another wait, which is repeated afterwards.
+    let interrupted = own.swap(address, Relaxed);
+    // SAFETY: The caller guarantees it.
+    let result = unsafe { call(shared, sys::FUTEX, arguments) };
+    own.store(interrupted, Relaxed);
+    result
 }
 
 /// Ends the run because the real machine failed with `errno`.
