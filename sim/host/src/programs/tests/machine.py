@@ -117,6 +117,20 @@ def stopped_child():
     yield child.wait()
 
 
+def oom_score():
+    child = subprocess.Popen(["sleep", "999"])
+    path = Path(f"/proc/{child.pid}/oom_score_adj")
+    path.write_text("999\n")
+    os.listdir("/proc")
+    yield path.read_text()
+    with path.open("r+") as file:
+        file.write("1000")
+    yield path.read_text()
+    child.kill()
+    script = "echo 998 > /proc/self/oom_score_adj; cat /proc/$$/oom_score_adj"
+    yield subprocess.check_output(["sh", "-c", script]), child.wait()
+
+
 def fork_server():
     with multiprocessing.get_context("forkserver").Pool(1) as pool:
         return pool.map(abs, [-1])

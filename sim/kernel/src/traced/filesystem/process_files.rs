@@ -1,5 +1,6 @@
 //! The directories below `/proc` that describe processes. Each file is written when it is looked up.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -9,6 +10,9 @@ use super::LastSymlink;
 use crate::procfs;
 use crate::traced::TracedKernel;
 use crate::traced::processes::TracedProcess;
+
+/// Valkey writes this file for `oom-score-adj`, and its tests read the value back.
+const OOM_SCORE_FILE: &str = "oom_score_adj";
 
 /// Removes the devices, inodes, real paths and random addresses from the text of `/proc/PID/maps`.
 fn anonymize_mappings(maps: &str) -> String {
@@ -32,6 +36,15 @@ impl TracedKernel {
     pub(in crate::traced) fn substitute_own_executable(&self, path: PathBuf) -> PathBuf {
         if path.as_os_str() == "/proc/self/exe" {
             self.process().executable.clone()
+        } else {
+            path
+        }
+    }
+
+    /// Returns the name under which other processes see the caller's only writable file in `/proc`.
+    pub(super) fn substitute_own_oom_score(&self, path: PathBuf) -> PathBuf {
+        if path.strip_prefix("/proc/self") == Ok(OOM_SCORE_FILE.as_ref()) {
+            format!("/proc/{}/{OOM_SCORE_FILE}", self.current_pid).into()
         } else {
             path
         }
@@ -63,6 +76,7 @@ impl TracedKernel {
                 self.list_numbers(path, process.descriptors.keys().map(|fd| *fd as u32), false)
             }
             ["task"] => self.list_numbers(path, threads, true),
+            [OOM_SCORE_FILE] => self.refresh_oom_score(pid),
             [name] | ["task", _, name] => {
                 if let Some(contents) =
                     self.describe_process(pid, process, threads.count(), name)?
@@ -77,6 +91,24 @@ impl TracedKernel {
         }
     }
 
+    /// Cuts the file to its first line, because a write may have left the end of a longer value.
+    fn refresh_oom_score(&self, pid: u32) -> io::Result<()> {
+        let path = PathBuf::from(format!("/proc/{pid}/{OOM_SCORE_FILE}"));
+        self.filesystem
+            .create_directories(&path.with_file_name(""))?;
+        let file = self.filesystem.resolve(&path, LastSymlink::Keep)?;
+        let text = match file.metadata {
+            Some(_) => fs::read_to_string(&file.real_path)?,
+            None => String::new(),
+        };
+        let value = format!("{}\n", text.lines().next().unwrap_or("0"));
+        if value != text {
+            self.filesystem
+                .write_machine_file(&path, value.as_bytes())?;
+        }
+        Ok(())
+    }
+
     /// Replaces the entries of a directory whose names are numbers.
     fn list_numbers(
         &self,
@@ -88,13 +120,18 @@ impl TracedKernel {
         let directory = self
             .filesystem
             .copy_up(&self.filesystem.resolve(path, LastSymlink::Follow)?)?;
+        let mut missing = BTreeSet::from_iter(numbers);
         for entry in fs::read_dir(&directory)?.flatten() {
-            if entry.file_name().to_string_lossy().parse::<u32>().is_ok() {
+            // The directory of a living process keeps what has been written to it.
+            if let Ok(number) = entry.file_name().to_string_lossy().parse()
+                && !missing.remove(&number)
+            {
                 fs::remove_file(entry.path()).or_else(|_| fs::remove_dir_all(entry.path()))?;
             }
         }
         self.filesystem.known_directories.borrow_mut().clear();
-        numbers
+        missing
+            .into_iter()
             .map(|number| directory.join(number.to_string()))
             .try_for_each(|entry| {
                 if are_directories {
