@@ -4,7 +4,9 @@ import socket
 import subprocess
 import time
 
-server = subprocess.Popen(["./valkey-server", "--save", ""], stdout=subprocess.DEVNULL)
+server = subprocess.Popen(
+    ["./valkey-server", "--save", ""], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
+)
 time.sleep(1)
 client = socket.create_connection(("127.0.0.1", 6379))
 
@@ -23,4 +25,7 @@ print("[ok]: a small hash (0 ms)")
 print("[ok]" if ask("SELECT 12") == b"+OK\r\n" else "[err]", "databases (0 ms)", sep=": ")
 ask("INFO")
 print("[ok]: statistics (0 ms)")
+# A clock that traps would make the suite slow, and a complaint would fail Sentinel's tests.
+assert b"monotonic_clock:POSIX" in ask("INFO server")
 server.terminate()
+assert server.communicate()[1] == b""

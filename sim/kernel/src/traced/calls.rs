@@ -44,6 +44,9 @@ fn handlers() -> Vec<CallHandler<TracedKernel>> {
 impl TracedKernel {
     /// Makes one attempt at the call in which the current thread is stopped.
     pub(super) fn serve_call(&mut self) -> CallResult {
+        if let Some(length) = self.clock_complaint() {
+            return returning(length as i64);
+        }
         let registers = self.thread().registers;
         match Sysno::new(registers.orig_rax as usize) {
             Some(number) => HANDLERS.serve(self, number, registers.arguments()),

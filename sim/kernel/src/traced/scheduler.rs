@@ -162,7 +162,9 @@ impl TracedKernel {
         }
         thread.calls_without_waiting += 1;
         let (may_stall, calls) = (now >= thread.no_stall_before, thread.calls_without_waiting);
-        let pause = Some(self.schedule.throttle(calls)).filter(|pause| *pause > 0);
+        // A server generates no load, and a test waits only seconds for it to write a snapshot.
+        let pause =
+            Some(self.schedule.throttle(calls)).filter(|pause| *pause > 0 && !self.is_in_server());
         let Some(stall) = pause.or_else(|| self.schedule.draw_preemption(may_stall)) else {
             return false;
         };
@@ -253,7 +255,17 @@ impl TracedKernel {
                         (registers, BlockedCallProgress::default());
                     (thread.has_left_call, thread.spins) = (false, 0);
                     let number = Sysno::new(registers.orig_rax as usize);
-                    (self.shared.clock).advance(self.costs.charge(number.unwrap_or(Sysno::getpid)));
+                    let charged = match number {
+                        // A server polls like this between two slices of a busy script. At the usual
+                        // cost, a test that waits for 200 ms would compute for a quarter of a minute.
+                        Some(Sysno::epoll_wait)
+                            if registers.arguments()[3] as i32 == 0 && self.is_in_server() =>
+                        {
+                            Sysno::sched_yield
+                        }
+                        number => number.unwrap_or(Sysno::getpid),
+                    };
+                    self.shared.clock.advance(self.costs.charge(charged));
                     self.process_mut().processor_time += self.clock() - start;
                     self.report_log_line();
                     return Ok(true);

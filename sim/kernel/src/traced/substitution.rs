@@ -99,6 +99,25 @@ impl TracedKernel {
         self.substitution.is_some() && self.process().role == ImageRole::Server
     }
 
+    /// Returns whether the current process is a server that must not find `path`. With that file,
+    /// Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than double a suite's cost.
+    pub(super) fn is_hidden_from_server(&self, path: &Path) -> bool {
+        self.is_in_server() && path.as_os_str() == "/proc/cpuinfo"
+    }
+
+    /// Returns the length of the current call's message, if a server complains about that file in it
+    /// (`monotonicInit_x86linux`, 9.1.2). Sentinel's tests fail on any output to standard error.
+    pub(super) fn clock_complaint(&mut self) -> Option<u64> {
+        const PREFIX: &[u8] = b"monotonic: x86";
+        let registers = self.thread().registers;
+        let [fd, buffer, count, ..] = registers.arguments();
+        let is_complaint = (registers.orig_rax, fd) == (Sysno::write.id() as u64, 2)
+            && self.is_in_server()
+            && count >= PREFIX.len() as u64
+            && self.memory().read(buffer, PREFIX.len()).ok()? == PREFIX;
+        is_complaint.then_some(count)
+    }
+
     pub(super) fn address_salt(&self) -> u64 {
         let state = self.substitution.as_ref().filter(|_| self.is_in_server());
         state.map_or(0, |state| state.substitute.salt)

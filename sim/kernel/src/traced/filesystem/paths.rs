@@ -50,6 +50,10 @@ impl TracedKernel {
     }
 
     pub(super) fn resolve(&self, path: PathBuf, last: LastSymlink) -> io::Result<ResolvedPath> {
+        if self.is_hidden_from_server(&path) {
+            return Err(Errno::NOENT.into());
+        }
+        let path = self.substitute_own_oom_score(path);
         self.refresh_process_files(&path)?;
         self.filesystem
             .resolve(&self.substitute_own_executable(path), last)
