@@ -82,6 +82,8 @@ fn a_corpus_carries_learned_commands_and_runs_to_the_next_audit() {
     // One setup in four replays nothing. Seed 5 is the first cluster that does.
     let (code, first) = audit(&workspace, "", "--seeds 5..6 --corpus kept", &SUITE);
     assert_eq!((code, &first["changed_replies"]), (Some(0), &Value::Null));
+    assert_eq!(first["coverage"]["suite"]["failure"], Value::Null);
+    assert_eq!(first["coverage"]["suite"]["tests"], 4);
     workspace.write("kept/damaged.json", "{");
     let (_, second) = audit(
         &workspace,
@@ -97,6 +99,20 @@ fn a_corpus_carries_learned_commands_and_runs_to_the_next_audit() {
             .unwrap()
             .contains("OBJECT ENCODING {f}learned")
     }));
+}
+
+#[test]
+#[ignore = "slow: audits two generated setups"]
+fn a_resumed_audit_does_not_mutate_the_runs_that_it_has_added_to_its_corpus() {
+    let workspace = sending(&[]);
+    let options = |seeds| format!("--seeds {seeds} --corpus kept --resume state.json");
+    let (_, first) = audit(&workspace, "", &options("0..1"), &[]);
+    assert_eq!(first["coverage"]["deployments"], json!({"standalone": 3}));
+    let (_, second) = audit(&workspace, "", &options("0..2"), &[]);
+    assert_eq!(
+        second["coverage"]["deployments"],
+        json!({"standalone": 3, "cluster": 1})
+    );
 }
 
 #[test]

@@ -82,8 +82,11 @@ pub(super) fn read_run(path: &Path) -> Option<CorpusRun> {
 
 impl AuditCorpus {
     /// Reads a folder, or creates it. A damaged file only costs its own inputs.
+    ///
+    /// Only the files named in `inputs` supply inputs. If it is `None`, it is set to all of them.
     pub(super) fn open(
         folder: &Path,
+        inputs: &mut Option<BTreeSet<String>>,
         watched: &[WatchedSourceFile],
         mut warn: impl FnMut(&str),
     ) -> Result<AuditCorpus, Error> {
@@ -93,14 +96,23 @@ impl AuditCorpus {
             ..AuditCorpus::default()
         };
         let (paths, mut runs) = (files::list(folder, &["json"])?, Vec::new());
+        let name_of = |path: &PathBuf| {
+            let name = path.file_name().unwrap_or_default();
+            name.to_string_lossy().into_owned()
+        };
+        let inputs = inputs.get_or_insert_with(|| paths.iter().map(name_of).collect());
         for path in &paths {
+            let is_input = inputs.contains(&name_of(path));
             match read(path) {
+                Ok(CorpusFile::Run(run)) if !is_input => corpus.features.extend(run.features),
+                Ok(CorpusFile::Tests { .. }) if !is_input => {}
                 Ok(CorpusFile::Run(run)) => {
                     let is_near_patch = watched.iter().any(|file| {
                         file.changed && run.features.iter().any(|name| file.has_line(name))
                     });
                     // The order changes as the corpus grows, so that short audits do not all mutate the same runs.
-                    let rank = xxh3_64(format!("{:?}{}", path.file_name(), paths.len()).as_bytes());
+                    let rank =
+                        xxh3_64(format!("{:?}{}", path.file_name(), inputs.len()).as_bytes());
                     runs.push(((!is_near_patch, rank), path.clone()));
                     corpus.features.extend(run.features);
                 }

@@ -175,7 +175,10 @@ pub fn audit(
     let state = AuditCheckpointState::new(options, &setups);
     let mut checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
     let corpus = options.corpus.as_ref().map(|folder| {
-        AuditCorpus::open(folder, &options.watched, |warning| observer.warn(warning))
+        let inputs = &mut checkpointer.state.corpus_inputs;
+        AuditCorpus::open(folder, inputs, &options.watched, |warning| {
+            observer.warn(warning)
+        })
     });
     let mut corpus = corpus.transpose()?;
     if !options.suite.is_empty() {

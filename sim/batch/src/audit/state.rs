@@ -314,6 +314,10 @@ pub(crate) struct AuditCheckpointState {
     /// Every shard and every resumption runs the suite, so its results are not summed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) suite: Option<SuiteResult>,
+    /// The files that the corpus had when the audit began. The audit adds others, which must not
+    /// change the meaning of its remaining seeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) corpus_inputs: Option<BTreeSet<String>>,
 }
 
 impl AuditCheckpointState {
@@ -331,6 +335,7 @@ impl AuditCheckpointState {
             finished: 0,
             tally: AuditTally::default(),
             suite: None,
+            corpus_inputs: None,
         }
     }
 
@@ -404,6 +409,7 @@ impl CheckpointedJobState for AuditCheckpointState {
             file.check_seeds(&saved.seeds, &self.seeds)?;
         }
         (self.finished, self.tally) = (saved.finished, saved.tally);
+        self.corpus_inputs = saved.corpus_inputs;
         Ok(())
     }
 
