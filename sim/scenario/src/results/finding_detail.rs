@@ -20,6 +20,8 @@ pub enum FindingDetail {
     EndlessLoop,
     /// This command failed. The name is the server's, such as `cluster|setslot`.
     FailedCommand(Cow<'static, str>),
+    /// An ACL rule refused a command of the append-only file.
+    DeniedWhileLoading,
     /// The finding is about this key.
     Key(String),
     /// Only the replica or the file has the key, in a slot that its node does not serve.

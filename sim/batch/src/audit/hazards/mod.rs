@@ -10,8 +10,9 @@ use std::ops::Range;
 use rebound_engine::Time;
 use rebound_sim::real::ServerBuild;
 use rebound_sim::results::FindingDetail::{
-    self, AssertionIn, AssertionOn, EarlierOdown, EmptyHash, EndlessLoop, ExtraExpiredFields,
-    ExtraUnservedKey, FailedCommand, IdleConsumers, NullDereference, OffsetZero, StackFrame,
+    self, AssertionIn, AssertionOn, DeniedWhileLoading, EarlierOdown, EmptyHash, EndlessLoop,
+    ExtraExpiredFields, ExtraUnservedKey, FailedCommand, IdleConsumers, NullDereference,
+    OffsetZero, StackFrame,
 };
 use rebound_sim::results::{Cause, Finding, RunReport};
 use rebound_sim::scenario::Plan;
@@ -308,6 +309,15 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
         needs: |run| {
             run.has_two_failovers(|first, second| run.first_primary(first) == Some(second))
         },
+    },
+    KnownHazard {
+        id: "aof-denied-transaction",
+        title: "A restricted default user loses the AOF's transactions",
+        releases: (7, 0, 0)..(9, 1, 2),
+        raises: &[(Cause::ReplicatedCommandFailed, Some(DeniedWhileLoading))],
+        damages_data: true,
+        // The server's own log line shows the mechanism.
+        needs: |_| true,
     },
     KnownHazard {
         id: "flushall-snapshot-offset",

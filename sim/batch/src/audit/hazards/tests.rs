@@ -184,6 +184,11 @@ fn cases() -> Vec<HazardCase> {
 fn further_cases() -> Vec<HazardCase> {
     vec![
         (
+            "aof-denied-transaction",
+            example(Cause::ReplicatedCommandFailed, &[DeniedWhileLoading], &[]),
+            |run| run.release = (9, 1, 2),
+        ),
+        (
             "cluster-vote-before-save",
             example(Cause::VoteOvertakesSave, &[], &[]),
             |run| run.cause = Cause::UnsavedVote,

@@ -66,8 +66,11 @@ pub(crate) fn broken_invariant(text: &str, is_writable_replica: bool) -> Option<
     (!is_expected).then_some(*cause)
 }
 
-/// Returns the command that a line of `afterErrorReply` names.
+/// Describes the failure in a line of `afterErrorReply`.
 pub(super) fn failed_command(text: &str) -> Option<FindingDetail> {
+    if text.contains("AOF-loading-client: '-NOPERM") {
+        return Some(FindingDetail::DeniedWhileLoading);
+    }
     let (_, name) = text.strip_suffix('\'')?.rsplit_once('\'')?;
     Some(FindingDetail::FailedCommand(name.to_owned().into()))
 }
