@@ -116,6 +116,21 @@ fn a_limit_fails_a_program_that_is_not_at_fault() {
 }
 
 #[test]
+fn an_outage_without_an_end_cannot_meet_a_limit() {
+    let lab = lab();
+    // The suite passes after its first failed request, so the run never shows a recovery.
+    lab.write(
+        "app.sh",
+        &format!(
+            "{ONE_READ}; for n in 1 2 3; do echo SET k$n v >&3; read <&3 || exit 0; sleep 0.1; done"
+        ),
+    );
+    let command =
+        format!("{TEST} --failover lost-reply --max-time 0 --max-outage 1h -- bash app.sh");
+    assert_in_order(&output(&lab, &command, 3), &["the limit may be exceeded"]);
+}
+
+#[test]
 fn a_short_suite_may_end_after_a_fault_but_a_service_may_not() {
     let lab = lab();
     for (requests, code, result) in [(3, 0, ": ok"), (50, 1, "FAILED: stopped-early")] {

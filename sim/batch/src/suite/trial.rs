@@ -57,6 +57,26 @@ impl HarmLimits {
             .into_iter()
             .filter_map(|(option, why)| Some((option, why?)))
     }
+
+    /// Returns the option and an explanation for each limit whose figure the run does not show.
+    fn unverified(self, figures: &FailoverFigures) -> impl Iterator<Item = (&'static str, String)> {
+        let limits = [
+            (
+                "--max-outage",
+                self.outage.is_some() && !figures.recovered,
+                "The outage had not ended with the run",
+            ),
+            (
+                "--max-lost-writes",
+                self.lost_writes.is_some() && figures.lost_writes.is_none(),
+                "Lost writes were not judged",
+            ),
+        ];
+        limits
+            .into_iter()
+            .filter(|(_, is_unknown, _)| *is_unknown)
+            .map(|(option, _, why)| (option, format!("{why}, so the limit may be exceeded.")))
+    }
 }
 
 /// The result of one placement.
@@ -308,6 +328,13 @@ pub(super) fn run(options: &TestOptions, placement: &Placement<'_>) -> Result<Tr
             .map(|(option, why)| found(option, why)),
     );
     if trial.failures.is_empty() {
+        let unverified = options
+            .limits
+            .unverified(&figures)
+            .filter(|_| missed.is_none());
+        trial
+            .doubts
+            .extend(unverified.map(|(option, why)| found(option, why)));
         trial.not_judged = missed;
     } else {
         case.reproduce(&report)?;
