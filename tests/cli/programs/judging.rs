@@ -43,6 +43,18 @@ fn stalls(run: &Value) -> (Vec<&str>, u64) {
 }
 
 #[test]
+fn a_served_publish_does_not_end_an_outage_of_writes() {
+    let require = |at, count| json!({"at": at, "do": {"command": {"node": "a", "run": [format!("CONFIG SET min-replicas-to-write {count}")]}}});
+    let run = run_script(
+        json!([require("1s", 1), require("1750ms", 0)]),
+        "say PING; for n in {1..100}; do for request in \"SET k $n\" \"PUBLISH c $n\"; do
+            echo $request >&3; read -r <&3; sleep 0.01
+        done; done",
+    );
+    assert_eq!(stalls(&run).1, 7);
+}
+
+#[test]
 fn a_consumer_is_stalled_only_while_its_program_runs() {
     let kill =
         json!([{"at": "1s", "do": {"command": {"node": "a", "run": ["CLIENT KILL TYPE normal"]}}}]);

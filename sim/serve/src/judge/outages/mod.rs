@@ -13,7 +13,7 @@ use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
 use rebound_sim::trace::ClientOutage;
-use rebound_sim::valkey::NodeId;
+use rebound_sim::valkey::{CommandKind, NodeId};
 
 use self::periods::{OutagePeriodFinder, UnservedPeriod};
 use super::commands::ClientCommands;
@@ -113,14 +113,15 @@ fn collect_commands(
 ) -> BTreeMap<(usize, Option<NodeId>), ShardCommands> {
     let facts = &all.facts;
     let mut by_shard: BTreeMap<_, ShardCommands> = BTreeMap::new();
+    // The clients and shards whose latest write of a key has failed.
+    let mut refused = BTreeSet::new();
     for (id, attempt) in (0..).zip(&facts.attempts) {
         let Some(command) = all.command_of(id) else {
             continue;
         };
         let [first, last] = [command.first, command.last].map(|id| facts.attempt(id));
-        let own = by_shard
-            .entry((all.owner_of(attempt), shard_of(plan, last)))
-            .or_default();
+        let scope = (all.owner_of(attempt), shard_of(plan, last));
+        let own = by_shard.entry(scope).or_default();
         let mut add_setback = |since, until| {
             let (kind, connection) = (SetbackKind::Command(id), Some(attempt.connection));
             own.setbacks[ReadOrWrite::of(attempt.kind) as usize].push(Setback {
@@ -133,7 +134,17 @@ fn collect_commands(
         if attempt.has_failed() || attempt.outcome == AttemptOutcome::Unanswered {
             add_setback(unserved_since(facts, attempt), attempt.ended);
         }
-        let Some(at) = served_at(attempt) else {
+        let is_publish = attempt.kind == CommandKind::Publish;
+        if !is_publish && ReadOrWrite::of(attempt.kind) == ReadOrWrite::Write {
+            if attempt.has_failed() {
+                refused.insert(scope);
+            } else if served_at(attempt).is_some() {
+                refused.remove(&scope);
+            }
+        }
+        // A replica serves `PUBLISH` while it refuses writes, so that does not end their outage.
+        let Some(at) = served_at(attempt).filter(|_| !(is_publish && refused.contains(&scope)))
+        else {
             continue;
         };
         if attempt.kind.is_blocking_pop() {
