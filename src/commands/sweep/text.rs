@@ -13,9 +13,9 @@ use rebound_sim::results::{
 use rebound_sim::scenario::Plan;
 
 use super::finished::FinishedSweep;
-use crate::arguments::stdin;
 use crate::commands::run;
 use crate::output::{Output, Style};
+use crate::render::report::command_line;
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
     short_span, unvalidated_row, verdict, wrapped_row,
@@ -79,10 +79,10 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {scenario} --seed {seed} {options}\n"
         );
-        if featured_seed(finished).is_some() && plan.path != stdin::ARGUMENT {
-            text += &format!(
-                "Keep it for CI:\n  rebound check {scenario} --bless --seed {seed} {options}\n"
-            );
+        if featured_seed(finished).is_some()
+            && let Some(keep) = command_line::to_keep_seed(plan, seed, finished.behaviour)
+        {
+            text += &format!("Keep it for CI:\n  {keep}\n");
         }
     }
     text += &render_warnings(out, finished);

@@ -3,7 +3,8 @@
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::{RunReport, SweepReport, Verdict};
 use rebound_sim::scenario::programs::NO_SCENARIO;
-use rebound_sim::scenario::{scenario_arguments, shell_word};
+use rebound_sim::scenario::{Plan, scenario_arguments, shell_word};
+use rebound_sim::valkey::Behaviour;
 
 use crate::render::text::format::{behaviour_options, scenario_file};
 
@@ -26,17 +27,18 @@ pub fn for_seed(command: &str, scenario: &str, seed: &str, behaviour: &str) -> S
     )
 }
 
-/// Returns the command that keeps a flagged run as a regression seed, if its scenario and its seed
-/// suffice to repeat it.
-pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
-    let plan = &case.plan;
+/// Returns the command that keeps a seed as a regression seed, if a file or the library has its
+/// scenario.
+pub fn to_keep_seed(plan: &Plan, seed: u64, behaviour: &Behaviour) -> Option<String> {
     let has_scenario = plan.name != NO_SCENARIO && plan.path != "-" && plan.session().is_none();
-    (report.verdict == Verdict::Flagged && has_scenario && case.schedule.is_none()).then(|| {
-        format!(
-            "rebound check {} --bless --seed {} {}",
-            plan.arguments(),
-            case.seed,
-            case.behaviour.options()
-        )
+    has_scenario.then(|| {
+        let (scenario, options) = (plan.arguments(), behaviour.options());
+        format!("rebound check {scenario} --bless --seed {seed} {options}")
     })
+}
+
+/// Returns that command for a flagged run, if its scenario and its seed suffice to repeat it.
+pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
+    to_keep_seed(&case.plan, case.seed, case.behaviour)
+        .filter(|_| report.verdict == Verdict::Flagged && case.schedule.is_none())
 }

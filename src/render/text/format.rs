@@ -376,11 +376,11 @@ pub fn commands(commands: &CommandCounts) -> String {
 
 /// Formats the numbers of lost and duplicated writes.
 fn writes(figures: &RunOrSweepMetrics<'_>) -> String {
-    let WriteCounts { lost, duplicated } = *figures.writes;
-    let lost = if figures.counts_lost_writes || lost > 0 {
-        format!("{} lost", grouped(lost))
-    } else {
-        "losses not judged".to_owned()
+    let duplicated = figures.writes.duplicated;
+    let lost = match figures.lost_writes() {
+        Some(lost) => format!("{} lost", grouped(lost)),
+        None if figures.counts_lost_writes => "losses not judged in full".to_owned(),
+        None => "losses not judged".to_owned(),
     };
     match (duplicated, figures.possible_duplicates) {
         (0, None) => format!("{lost}, duplicates not judged"),

@@ -110,6 +110,7 @@ fn labelled_metrics(run: &RunPageData) -> Vec<(&'static str, Markup)> {
     let code = |text: &str| markup!("<code>{}</code>", text);
     let mut facts = vec![("events", text(format::events(report)))];
     let totals = RunOrSweepMetrics::of_run(report)
+        .explained(&run.explanation)
         .with_callers(&run.extensions)
         .named()
         .into_iter();
