@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_batch::compare::{ScenarioVariant, candidate_changes};
 use rebound_import::options::{DeploymentMode, FailoverDrill, HostPlacement, RolloutPace};
 use rebound_import::variation::Variation;
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{Plan, ScenarioOverride};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -231,9 +231,9 @@ fn candidates(rehearsal: &Rehearsal<'_>, drill: FailoverDrill) -> Result<Vec<Can
         let settings = change
             .overrides
             .iter()
-            .filter_map(|text| text.rsplit(':').next())
+            .filter_map(|text| text.parse::<ScenarioOverride>().ok())
+            .map(|setting| format!("`{} {}`", setting.key(), setting.value()))
             .unique()
-            .map(|text| format!("`{}`", text.replace('=', " ")))
             .join(" and ");
         Some(Candidate {
             with: if change.timeline.is_empty() {

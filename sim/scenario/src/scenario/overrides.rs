@@ -141,6 +141,12 @@ impl ScenarioOverride {
         }
     }
 
+    /// Returns the key without its target.
+    #[doc(hidden)]
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+
     /// Returns the value as it was written.
     pub fn value(&self) -> &str {
         &self.value
