@@ -3,11 +3,16 @@
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
+use rebound_engine::{Duration, Time};
 use rebound_kernel::{FileId, OpenFileTable};
 
 use super::command_names::CommandNames;
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
+
+/// The pause after a connection has been closed twice within this time. Under `maxmemory-clients`, a
+/// server can evict each new connection at once.
+const RECONNECT_DELAY: Duration = Duration::millis(20);
 
 /// A pipelined loopback connection that reopens itself on demand. `T` says what a reply is for.
 pub(super) struct AdminConnection<T> {
@@ -25,6 +30,9 @@ pub(super) struct AdminConnection<T> {
     /// True if it connects even without a command. It then keeps its place under `maxclients`, and
     /// a command runs in the first turn.
     pub(super) stays_open: bool,
+    /// The time at which the server last closed it.
+    closed_at: Option<Time>,
+    is_backing_off: bool,
 }
 
 impl<T> AdminConnection<T> {
@@ -39,6 +47,8 @@ impl<T> AdminConnection<T> {
             awaited_replies: VecDeque::new(),
             monitors: None,
             stays_open: false,
+            closed_at: None,
+            is_backing_off: false,
         }
     }
 
@@ -98,7 +108,8 @@ impl<T> AdminConnection<T> {
 
     /// Delivers the queued commands, unless the server is not listening yet.
     pub(super) fn flush(&mut self, files: &mut OpenFileTable) {
-        if self.unsent.is_empty() && (self.socket.is_some() || !self.stays_open) {
+        let reopens = self.socket.is_none() && self.stays_open && !self.is_backing_off;
+        if self.unsent.is_empty() && !reopens {
             return;
         }
         if self.socket.is_none() {
@@ -140,6 +151,28 @@ impl<T> AdminConnection<T> {
         Ok(replies)
     }
 
+    fn was_just_closed(&self, now: Time) -> bool {
+        self.closed_at
+            .is_some_and(|at| (at..at + RECONNECT_DELAY).contains(&now))
+    }
+
+    /// Returns whether only a command makes it connect, because the server keeps closing it.
+    pub(super) fn is_backing_off(&self) -> bool {
+        self.is_backing_off
+    }
+
+    /// Ends that state if it has lasted long enough.
+    pub(super) fn begin_turn(&mut self, now: Time) {
+        self.is_backing_off &= self.was_just_closed(now);
+    }
+
+    /// Like [`reset`](Self::reset), for a connection that may stay open.
+    pub(super) fn on_closed(&mut self, now: Time) {
+        let is_repeated = self.was_just_closed(now);
+        self.reset();
+        (self.is_backing_off, self.closed_at) = (is_repeated, Some(now));
+    }
+
     /// Forgets the connection and its outstanding commands. `CLIENT KILL` and `timeout` close it.
     pub(super) fn reset(&mut self) {
         *self = AdminConnection {
@@ -147,5 +180,25 @@ impl<T> AdminConnection<T> {
             names: std::mem::take(&mut self.names),
             ..AdminConnection::new(self.port, self.login.take())
         };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_that_is_closed_again_and_again_pauses() {
+        let at = |millis| Time::ZERO + Duration::millis(millis);
+        let mut connection = AdminConnection::<()>::new(6379, None);
+        connection.on_closed(at(100));
+        assert!(!connection.is_backing_off());
+        connection.on_closed(at(101));
+        connection.begin_turn(at(120));
+        assert!(connection.is_backing_off());
+        connection.begin_turn(at(121));
+        assert!(!connection.is_backing_off());
+        connection.on_closed(at(122));
+        assert!(!connection.is_backing_off());
     }
 }

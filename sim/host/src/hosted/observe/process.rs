@@ -1,5 +1,6 @@
 //! The observer of one process: its loopback connection, and the state that it has reported.
 
+use rebound_engine::Time;
 use rebound_kernel::{EmulatedKernel, FileId, OpenFileTable};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
@@ -142,7 +143,14 @@ impl ProcessObserver {
     }
 
     pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
-        self.connection.flush(files);
+        // The log line about an eviction causes the next query, so queries must wait too.
+        if !self.connection.is_backing_off() {
+            self.connection.flush(files);
+        }
+    }
+
+    pub(crate) fn begin_turn(&mut self, now: Time) {
+        self.connection.begin_turn(now);
     }
 
     /// Takes bytes from the server and returns the replies that they complete.
@@ -151,11 +159,11 @@ impl ProcessObserver {
     }
 
     /// Forgets the connection, which the server has closed.
-    pub(crate) fn disconnect(&mut self) {
+    pub(crate) fn disconnect(&mut self, now: Time) {
         // The replies that are lost may have been those of a status.
         self.status_is_stale |= !self.is_idle();
         self.status_text.clear();
-        self.connection.reset();
+        self.connection.on_closed(now);
     }
 
     pub(crate) fn keep_reply(&mut self, reply: Resp) {

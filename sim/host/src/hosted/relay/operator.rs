@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_engine::Time;
 use rebound_kernel::{FileId, OpenFileTable};
 use rebound_sim::inspection::RawCommandReply;
 use rebound_sim::real::{Context, Effect};
@@ -186,6 +187,10 @@ impl OperatorConnections {
         connection.flush(&mut kernel.files);
     }
 
+    pub(crate) fn begin_turn(&mut self, now: Time) {
+        (self.0.values_mut()).for_each(|connection| connection.begin_turn(now));
+    }
+
     /// Delivers the commands that have waited for the server to listen.
     pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
         self.0
@@ -204,9 +209,9 @@ impl OperatorConnections {
     }
 
     /// Forgets a connection that the server has closed, and returns its number.
-    pub(crate) fn disconnect(&mut self, socket: FileId) -> Option<u8> {
+    pub(crate) fn disconnect(&mut self, socket: FileId, now: Time) -> Option<u8> {
         let (number, connection) = self.find(socket)?;
-        connection.reset();
+        connection.on_closed(now);
         Some(*number)
     }
 }

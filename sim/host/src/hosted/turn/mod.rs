@@ -106,6 +106,8 @@ impl Turn<'_> {
             return Ok(Duration::ZERO);
         }
         let index = self.index;
+        self.observer().begin_turn(context.now);
+        self.operator.begin_turn(context.now);
         self.exercise
             .begin_turn(self.servers, self.observers, index, context.now);
         for (connection, database, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
@@ -325,10 +327,10 @@ impl Turn<'_> {
             }
             KernelOutput::Closed(socket) if Some(socket) == observer => {
                 self.checks.observer_disconnected(self.index);
-                self.observer().disconnect();
+                self.observer().disconnect(context.now);
             }
             KernelOutput::Closed(socket) if self.operator.owns(socket) => {
-                if let Some(number) = self.operator.disconnect(socket) {
+                if let Some(number) = self.operator.disconnect(socket, context.now) {
                     self.checks.operator_disconnected(self.index, number);
                     deferred.closed.push(ExchangeConnection::Operator(number));
                 }
