@@ -131,8 +131,11 @@ impl WatchedServerState {
     /// looks like such a request only makes the rules more lenient.
     fn on_requests_arrived(&mut self, bytes: &[u8]) {
         let has = |word: &str| {
-            let mut lines = bytes.split(|byte| *byte == b'\n');
-            lines.any(|line| line.trim_ascii_end().eq_ignore_ascii_case(word.as_bytes()))
+            // A request can hold a large value, which `memchr` skips quickly.
+            let ends = memchr::memchr_iter(b'\n', bytes).chain([bytes.len()]);
+            let mut start = 0;
+            ends.map(|end| &bytes[std::mem::replace(&mut start, end + 1)..end])
+                .any(|line| line.trim_ascii_end().eq_ignore_ascii_case(word.as_bytes()))
         };
         self.context.shutting_down |= has("SHUTDOWN");
         if has("FAILOVER") {
