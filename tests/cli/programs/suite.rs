@@ -118,15 +118,14 @@ fn a_limit_fails_a_program_that_is_not_at_fault() {
 #[test]
 fn an_outage_without_an_end_cannot_meet_a_limit() {
     let lab = lab();
-    // The suite passes after its first failed request, so the run never shows a recovery.
+    // The program ends during the failover, so the run never shows a recovery.
     lab.write(
         "app.sh",
         &format!(
-            "{ONE_READ}; for n in 1 2 3; do echo SET k$n v >&3; read <&3 || exit 0; sleep 0.1; done"
+            "{ONE_READ}; for n in 1 2 3; do echo SET k$n v >&3; read -t 2 <&3 || exit 0; sleep 0.1; done"
         ),
     );
-    let command =
-        format!("{TEST} --failover lost-reply --max-time 0 --max-outage 1h -- bash app.sh");
+    let command = format!("{TEST} --failover planned --max-time 0 --max-outage 1h -- bash app.sh");
     assert_in_order(&output(&lab, &command, 3), &["the limit may be exceeded"]);
 }
 
