@@ -83,7 +83,7 @@ pub(super) fn read_run(path: &Path) -> Option<CorpusRun> {
 impl AuditCorpus {
     /// Reads a folder, or creates it. A damaged file only costs its own inputs.
     ///
-    /// Only the files named in `inputs` supply inputs. If it is `None`, it is set to all of them.
+    /// Only the files named in `inputs` are mutated or replayed. `None` is replaced by all names.
     pub(super) fn open(
         folder: &Path,
         inputs: &mut Option<BTreeSet<String>>,

@@ -10,8 +10,8 @@ use super::command_names::CommandNames;
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
 
-/// The pause after a connection has been closed twice within this time. Under `maxmemory-clients`, a
-/// server can evict each new connection at once.
+/// A connection that is closed twice within this time backs off for as long. Under
+/// `maxmemory-clients`, a server can evict each new connection at once.
 const RECONNECT_DELAY: Duration = Duration::millis(20);
 
 /// A pipelined loopback connection that reopens itself on demand. `T` says what a reply is for.
@@ -156,12 +156,12 @@ impl<T> AdminConnection<T> {
             .is_some_and(|at| (at..at + RECONNECT_DELAY).contains(&now))
     }
 
-    /// Returns whether only a command makes it connect, because the server keeps closing it.
+    /// Returns whether the connection backs off. It then reconnects only to send a command.
     pub(super) fn is_backing_off(&self) -> bool {
         self.is_backing_off
     }
 
-    /// Ends that state if it has lasted long enough.
+    /// Ends the backoff once [`RECONNECT_DELAY`] has passed.
     pub(super) fn begin_turn(&mut self, now: Time) {
         self.is_backing_off &= self.was_just_closed(now);
     }

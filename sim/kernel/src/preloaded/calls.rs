@@ -65,7 +65,7 @@ impl EmulatedKernel {
     /// suspended or has ended.
     pub(super) fn serve(&mut self, delays: Delays<'_>) -> Result<Option<i64>, KernelError> {
         let call = self.thread().call;
-        // An I/O thread reads what the main thread has polled, so the copies outlast a switch.
+        // An I/O thread reads what the main thread has polled, so a thread switch keeps the read-ahead.
         if call.number != request::PREEMPTED && call.number != Sysno::futex as u64 {
             self.end_read_ahead();
         }

@@ -103,6 +103,7 @@ impl EmulatedKernel {
                 Ok(id) if is_read => self.files.consume(id, count),
                 Ok(id) if length & JOURNAL_EPOLL != 0 => self.modify_interest(fd, id, payload),
                 Ok(id) => {
+                    // The read-ahead of the pipe's other end would lack these bytes.
                     if self.files.stream(id).is_some_and(|end| end.pipe.is_some()) {
                         self.end_read_ahead();
                     }

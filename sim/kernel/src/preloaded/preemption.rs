@@ -40,8 +40,8 @@ pub(super) struct Preemption {
     longest_slice: u64,
     /// The readings that the running thread was given.
     slice: u32,
-    /// One bit for each slot whose thread has used up a time slice, and lets the others go first.
-    passed_over: u64,
+    /// One bit for each slot whose thread has used up its time slice. Other ready threads run first.
+    expired_slices: u64,
     /// The polls that other threads may still make for the main thread in this turn.
     polls_left: u32,
     /// The times that the main thread was found spinning since its last system call.
@@ -58,7 +58,7 @@ impl Preemption {
         Preemption {
             longest_slice: 8 << random.below(5),
             slice: 0,
-            passed_over: 0,
+            expired_slices: 0,
             polls_left: POLLS_PER_TURN,
             main_spins: 0,
             main_slices: 0,
@@ -98,12 +98,12 @@ impl EmulatedKernel {
         if self.preemption.is_none() {
             return ready.next();
         }
-        let (passed_over, threads) = (self.preemption.as_ref()?.passed_over, &self.threads);
+        let (expired_slices, threads) = (self.preemption.as_ref()?.expired_slices, &self.threads);
         // Finding a spin again is slow, so a spinning thread waits for all the others.
         let rank = |slot: usize| {
             let spins =
                 matches!(&threads[slot], Some(thread) if thread.wait == ThreadWait::Spinning);
-            (spins, passed_over >> slot & 1 == 1)
+            (spins, expired_slices >> slot & 1 == 1)
         };
         let mut ready = Vec::from_iter(ready);
         let first_rank = ready.iter().map(|slot| rank(*slot)).min()?;
@@ -132,8 +132,8 @@ impl EmulatedKernel {
         if self.preemption.is_none() {
             return;
         }
-        // A switch is costly, and changes nothing unless it separates the main thread from another.
-        let is_unopposed = if self.current_slot == 0 {
+        // A context switch is costly, so slices are short only while the main thread and another compete.
+        let runs_alone = if self.current_slot == 0 {
             !(1..self.threads.len()).any(|slot| self.can_run(slot) || self.is_resting(slot))
         } else {
             !self.can_run(0)
@@ -142,7 +142,7 @@ impl EmulatedKernel {
         let Some(preemption) = &mut self.preemption else {
             return;
         };
-        preemption.slice = match (self.current_pid == self.server_pid, is_unopposed) {
+        preemption.slice = match (self.current_pid == self.server_pid, runs_alone) {
             (false, _) => 0,
             (_, true) => IDLE_READINGS,
             // The slices of a long loop grow, so that it does not pay for a switch at each reading.
@@ -164,8 +164,8 @@ impl EmulatedKernel {
             ) = (0, 0, None);
         }
         let has_acted = has_made_call || self.current_slot == 0;
-        // The main thread may run after any other. The others have polled in vain until one acts.
-        preemption.passed_over &= if has_acted { 0 } else { !1 };
+        // An idle poll restores only the main thread's priority. Any progress restores that of all.
+        preemption.expired_slices &= if has_acted { 0 } else { !1 };
         if has_made_call {
             self.thread().polled_readings = 0;
         }
@@ -194,7 +194,7 @@ impl EmulatedKernel {
             }
         }
         let slice = self.preemption.as_mut().map_or(0, |preemption| {
-            preemption.passed_over |= 1 << self.current_slot;
+            preemption.expired_slices |= 1 << self.current_slot;
             preemption.slice
         });
         let thread = self.thread();

@@ -257,7 +257,7 @@ impl TracedKernel {
                     let number = Sysno::new(registers.orig_rax as usize);
                     let charged = match number {
                         // A server polls like this between two slices of a busy script. At the usual
-                        // cost, a test that waits for 200 ms would compute for a quarter of a minute.
+                        // cost, a test that waits for 200 ms would compute for many real seconds.
                         Some(Sysno::epoll_wait)
                             if registers.arguments()[3] as i32 == 0 && self.is_in_server() =>
                         {

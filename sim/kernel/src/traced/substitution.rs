@@ -105,7 +105,7 @@ impl TracedKernel {
         self.is_in_server() && path.as_os_str() == "/proc/cpuinfo"
     }
 
-    /// Returns the length of the current call's message, if a server complains about that file in it
+    /// Returns the length of the current call's message, if it is a server's warning about its clock
     /// (`monotonicInit_x86linux`, 9.1.2). Sentinel's tests fail on any output to standard error.
     pub(super) fn clock_complaint(&mut self) -> Option<u64> {
         const PREFIX: &[u8] = b"monotonic: x86";

@@ -65,7 +65,7 @@ pub(super) fn request<const N: usize>(
 static FUTEXES_IN_USE: [AtomicU64; MAX_THREADS] = [const { AtomicU64::new(0) }; MAX_THREADS];
 
 /// Carries out the server's `futex`. A thread that has waited for a mutex wakes the next waiter when
-/// it unlocks. There usually is none, which the guest can see without the simulator.
+/// it unlocks. A wake-up without a waiter returns at once, which saves two context switches.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
