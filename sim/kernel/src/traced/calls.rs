@@ -44,7 +44,7 @@ fn handlers() -> Vec<CallHandler<TracedKernel>> {
 impl TracedKernel {
     /// Makes one attempt at the call in which the current thread is stopped.
     pub(super) fn serve_call(&mut self) -> CallResult {
-        if let Some(length) = self.clock_complaint() {
+        if let Some(length) = self.muted_length() {
             return returning(length as i64);
         }
         let registers = self.thread().registers;

@@ -27,6 +27,10 @@ pub struct ServerSubstitute {
     pub salt: u64,
     /// The distances of one-shot breakpoints from the entry point.
     pub breakpoints: Vec<i64>,
+    /// The absolute path of a file that does not exist for the servers.
+    pub hidden_file: &'static str,
+    /// The start of a message that is dropped if a server writes it to its standard error.
+    pub muted_warning: &'static str,
 }
 
 /// An event on a machine with a [`ServerSubstitute`].
@@ -99,28 +103,31 @@ impl TracedKernel {
         self.substitution.is_some() && self.process().role == ImageRole::Server
     }
 
-    /// Returns whether the current process is a server that must not find `path`. With that file,
-    /// Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than double a suite's cost.
-    pub(super) fn is_hidden_from_server(&self, path: &Path) -> bool {
-        self.is_in_server() && path.as_os_str() == "/proc/cpuinfo"
+    /// Returns the substitute, if the current process is one of its servers.
+    fn current_server(&self) -> Option<&ServerSubstitute> {
+        let state = self.substitution.as_ref().filter(|_| self.is_in_server())?;
+        Some(&state.substitute)
     }
 
-    /// Returns the length of the current call's message, if it is a server's warning about its clock
-    /// (`monotonicInit_x86linux`, 9.1.2). Sentinel's tests fail on any output to standard error.
-    pub(super) fn clock_complaint(&mut self) -> Option<u64> {
-        const PREFIX: &[u8] = b"monotonic: x86";
+    /// Returns whether the current process is a server that must not find `path`.
+    pub(super) fn is_hidden_from_server(&self, path: &Path) -> bool {
+        self.current_server()
+            .is_some_and(|server| path.as_os_str() == server.hidden_file)
+    }
+
+    /// Returns the length of the current call's message, if it is a server's muted warning.
+    pub(super) fn muted_length(&mut self) -> Option<u64> {
+        let prefix = self.current_server()?.muted_warning.as_bytes();
         let registers = self.thread().registers;
         let [fd, buffer, count, ..] = registers.arguments();
-        let is_complaint = (registers.orig_rax, fd) == (Sysno::write.id() as u64, 2)
-            && self.is_in_server()
-            && count >= PREFIX.len() as u64
-            && self.memory().read(buffer, PREFIX.len()).ok()? == PREFIX;
-        is_complaint.then_some(count)
+        let is_muted = (registers.orig_rax, fd) == (Sysno::write.id() as u64, 2)
+            && count >= prefix.len() as u64
+            && self.memory().read(buffer, prefix.len()).ok()? == prefix;
+        is_muted.then_some(count)
     }
 
     pub(super) fn address_salt(&self) -> u64 {
-        let state = self.substitution.as_ref().filter(|_| self.is_in_server());
-        state.map_or(0, |state| state.substitute.salt)
+        self.current_server().map_or(0, |server| server.salt)
     }
 
     fn report(&mut self, event: SubstituteEvent) {

@@ -46,6 +46,11 @@ fn start(binary: &VerifiedServerBinary, run: SuiteRun<'_>) -> Result<ProgramMach
             .is_ok_and(|path| path != binary.executable),
         salt: run.salt,
         breakpoints: breakpoints.collect(),
+        // With this file, Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than
+        // double a suite's cost.
+        hidden_file: "/proc/cpuinfo",
+        // `monotonicInit_x86linux` (9.1.2) then warns, and Sentinel's tests fail on any output.
+        muted_warning: "monotonic: x86",
     };
     ProgramMachine::start_with(&command, options, Some(substitute))
 }
