@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::suite::{
-    DeploymentMode, HarmLimits, SuiteFailover, TestDeployment, TestError, TestOptions,
+    DiscoveryMode, HarmLimits, SuiteFailover, TestDeployment, TestError, TestOptions,
 };
 use rebound_batch::{Shard, files};
 use rebound_engine::Duration;
@@ -44,8 +44,8 @@ pub struct Arguments {
     #[arg(conflicts_with = "mode")]
     drill: Option<PathBuf>,
     /// The way in which the program finds the primary; standalone is a pair that sends REDIRECT
-    #[arg(long, default_value = "dns", value_parser = one_of(DeploymentMode::ALL, |mode| mode.name().into()))]
-    mode: DeploymentMode,
+    #[arg(long, default_value = "dns", value_parser = one_of(DiscoveryMode::ALL, |mode| mode.name().into()))]
+    mode: DiscoveryMode,
     /// Run only these failovers [default: all that the deployment can have, except split-brain]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(SuiteFailover::ALL, |failover| failover.name().into()))]
     failover: Vec<SuiteFailover>,

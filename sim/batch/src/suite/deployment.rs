@@ -20,7 +20,7 @@ const DETECTION_TIME: Duration = Duration::secs(2);
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
-pub enum DeploymentMode {
+pub enum DiscoveryMode {
     /// The client knows one node, which redirects it.
     Standalone,
     /// A name leads to the primary.
@@ -31,15 +31,15 @@ pub enum DeploymentMode {
     Cluster,
 }
 
-impl DeploymentMode {
-    pub const ALL: [DeploymentMode; 4] =
+impl DiscoveryMode {
+    pub const ALL: [DiscoveryMode; 4] =
         [Self::Standalone, Self::Dns, Self::Sentinel, Self::Cluster];
 
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    pub(super) fn of(plan: &Plan) -> DeploymentMode {
+    pub(super) fn of(plan: &Plan) -> DiscoveryMode {
         if plan.cluster.is_some() {
             Self::Cluster
         } else if plan.sentinel.is_some() {
@@ -115,8 +115,8 @@ pub struct TestDeployment {
 }
 
 impl TestDeployment {
-    pub fn mode(&self) -> DeploymentMode {
-        DeploymentMode::of(&self.plan)
+    pub fn mode(&self) -> DiscoveryMode {
+        DiscoveryMode::of(&self.plan)
     }
 
     pub(super) fn detection_time(&self) -> Duration {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use strum::IntoStaticStr;
 
-use super::deployment::DeploymentMode::{Cluster, Dns, Sentinel, Standalone};
+use super::deployment::DiscoveryMode::{Cluster, Dns, Sentinel, Standalone};
 use super::deployment::TestDeployment;
 
 const PRIMARY: &str = "request/primary";

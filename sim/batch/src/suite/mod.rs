@@ -27,7 +27,7 @@ use crate::checkpoint::Checkpointer;
 use crate::pool::{JobResultCollector, Pool, ResultOrder};
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
-pub use deployment::{DeploymentMode, TestDeployment};
+pub use deployment::{DiscoveryMode, TestDeployment};
 pub use failover::SuiteFailover;
 use placement::{Placement, RequestKind};
 pub use report::{FailoverFigures, FailoverResult, TestFinding, TestReport, TestedProgram};

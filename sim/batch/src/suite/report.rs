@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{DeploymentMode, SuiteFailover};
+use super::{DiscoveryMode, SuiteFailover};
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -22,7 +22,7 @@ pub struct TestReport {
     /// The worst verdict of any failover.
     pub verdict: Verdict,
     /// The kind of deployment.
-    pub mode: DeploymentMode,
+    pub mode: DiscoveryMode,
     /// The build of the real servers, or the modelled version.
     pub behaviour: String,
     /// False if the servers were modelled.
