@@ -122,8 +122,13 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
 /// `millis`. The reload at the end of the run then tests that rewrite.
 fn rewrite_aof(scenario: &mut Value, millis: u64) {
     let config = &scenario["config"];
+    let mut nodes = scenario["nodes"].as_array().into_iter().flatten();
+    let persistence = nodes
+        .find(|node| node["name"] == "b")
+        .and_then(|node| node["config"].get("persistence"))
+        .unwrap_or(&config["persistence"]);
     let has_aof = config["appendonly"] == true
-        || config["persistence"] == "everything"
+        || persistence == "everything"
         || scenario["server_config"]["appendonly"] == "yes";
     let send = json!({"send": {"node": "b", "run": ["BGREWRITEAOF"]}});
     if let Some(timeline) = scenario["timeline"].as_array_mut().filter(|_| has_aof) {
@@ -204,6 +209,19 @@ mod tests {
 
     fn generated(number: u64, release: ValkeyRelease) -> Value {
         generate(number, release, &BuildInputs::default()).scenario
+    }
+
+    #[test]
+    fn a_nodes_own_persistence_decides_whether_it_rewrites_an_aof() {
+        for (shared, own, rewrites) in [("none", "everything", 1), ("everything", "none", 0)] {
+            let mut scenario = json!({
+                "config": {"persistence": shared},
+                "nodes": [{"name": "a"}, {"name": "b", "config": {"persistence": own}}],
+                "timeline": [],
+            });
+            rewrite_aof(&mut scenario, 1_000);
+            assert_eq!(scenario["timeline"].as_array().unwrap().len(), rewrites);
+        }
     }
 
     #[test]
