@@ -100,7 +100,15 @@ impl AuditCorpus {
             let name = path.file_name().unwrap_or_default();
             name.to_string_lossy().into_owned()
         };
-        let inputs = inputs.get_or_insert_with(|| paths.iter().map(name_of).collect());
+        let names: BTreeSet<String> = paths.iter().map(name_of).collect();
+        let inputs = inputs.get_or_insert_with(|| names.clone());
+        if let Some(missing) = inputs.difference(&names).next() {
+            warn(&format!(
+                "{} was in the corpus when this audit began, and is missing now, so the remaining \
+                 seeds run other setups; give the same --corpus as before, or start without --resume",
+                folder.join(missing).display()
+            ));
+        }
         for path in &paths {
             let is_input = inputs.contains(&name_of(path));
             match read(path) {
@@ -173,5 +181,24 @@ impl AuditCorpus {
         let identity = format!("{}{:?}", run.scenario, run.features);
         self.write("run", &identity, &CorpusFile::Run(run))
             .map(|()| true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_resumed_audit_warns_if_its_corpus_has_lost_a_file() {
+        let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let tests = r#"{"schema": "rebound.corpus-tests/1", "tests": []}"#;
+        std::fs::write(first.path().join("tests.json"), tests).unwrap();
+        let mut inputs = None;
+        for (folder, expected) in [(&first, 0), (&first, 0), (&second, 1)] {
+            let mut warnings = Vec::new();
+            let warn = |warning: &str| warnings.push(warning.to_owned());
+            AuditCorpus::open(folder.path(), &mut inputs, &[], warn).unwrap();
+            assert_eq!(warnings.len(), expected, "{warnings:?}");
+        }
     }
 }
