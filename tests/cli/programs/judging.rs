@@ -55,6 +55,22 @@ fn a_served_publish_does_not_end_an_outage_of_writes() {
 }
 
 #[test]
+fn a_publisher_that_abandons_one_write_has_recovered() {
+    let pause = json!({"command": {"node": "a", "run": ["CLIENT PAUSE 500 WRITE"]}});
+    let run = run_script(
+        json!([{"at": "1s", "do": pause}]),
+        "say 'PUBLISH c 0'; exec 4<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; sleep 1.1
+        echo 'SET k 1' >&4; read -r -t 0.2 <&4; exec 4>&-; sleep 0.3
+        for n in {1..30}; do echo \"PUBLISH c $n\" >&3; read -r <&3; sleep 0.1; done",
+    );
+    let (causes, outage) = stalls(&run);
+    assert!(
+        causes.is_empty() && (2..10).contains(&outage),
+        "{causes:?} {outage}"
+    );
+}
+
+#[test]
 fn a_consumer_is_stalled_only_while_its_program_runs() {
     let kill =
         json!([{"at": "1s", "do": {"command": {"node": "a", "run": ["CLIENT KILL TYPE normal"]}}}]);

@@ -49,6 +49,15 @@ struct ShardCommands {
     served: Vec<AttemptId>,
     /// By [`ReadOrWrite`].
     setbacks: [Vec<Setback>; 2],
+    /// Each `PUBLISH` that was served while writes of keys were failing, as a replica does.
+    published_while_failing: BTreeSet<AttemptId>,
+}
+
+impl ShardCommands {
+    /// Returns the kind of command that a served attempt shows to work.
+    fn proven_kind(&self, id: AttemptId, attempt: &RequestAttempt) -> Option<ReadOrWrite> {
+        (!self.published_while_failing.contains(&id)).then(|| ReadOrWrite::of(attempt.kind))
+    }
 }
 
 /// One client's connections, with the setbacks that may have held up any of its commands.
@@ -142,12 +151,12 @@ fn collect_commands(
                 refused.remove(&scope);
             }
         }
-        // A replica serves `PUBLISH` while it refuses writes, so that does not end their outage.
-        let Some(at) = served_at(attempt).filter(|_| !(is_publish && refused.contains(&scope)))
-        else {
+        let Some(at) = served_at(attempt) else {
             continue;
         };
-        if attempt.kind.is_blocking_pop() {
+        if is_publish && refused.contains(&scope) {
+            own.published_while_failing.insert(id);
+        } else if attempt.kind.is_blocking_pop() {
             if at.since(attempt.begun) > facts.healthy_latency(attempt.connection) {
                 add_setback(attempt.begun, at);
             }

@@ -74,7 +74,8 @@ impl OutagePeriodFinder<'_> {
             SetbackKind::Connecting | SetbackKind::IdleClose => None,
         });
         let served = self.commands.served.iter().copied();
-        let served = served.filter(|id| ReadOrWrite::of(facts.attempt(*id).kind) == self.kind);
+        let served = served
+            .filter(|id| self.commands.proven_kind(*id, facts.attempt(*id)) == Some(self.kind));
         let (mut periods, mut remaining) = (Vec::new(), &setbacks[..]);
         let (mut previous_id, mut usual_length) = (None, Duration::ZERO);
         for next_id in served.map(Some).chain([None]) {
@@ -320,12 +321,14 @@ impl OutagePeriodFinder<'_> {
         let is_before = |(at, _): &(Time, u32)| *at <= next_activity;
         let served = &self.commands.served;
         let first = served.partition_point(|id| served_at(facts.attempt(*id)) < Some(period.until));
-        let attempts = served[first..].iter().map(|id| facts.attempt(*id));
-        let uses = attempts
-            .filter_map(|attempt| Some(((served_at(attempt)?, attempt.connection), attempt.kind)));
+        let uses = served[first..].iter().filter_map(|id| {
+            let attempt = facts.attempt(*id);
+            let kind = self.commands.proven_kind(*id, attempt);
+            Some(((served_at(attempt)?, attempt.connection), kind))
+        });
         let other_command = uses
             .take_while(|(used, _)| is_before(used))
-            .find(|(used, kind)| works(used) || ReadOrWrite::of(*kind) == ReadOrWrite::Write)
+            .find(|(used, kind)| works(used) || *kind == Some(ReadOrWrite::Write))
             .map(|((at, _), _)| at);
         let established = &self.dials.established;
         let later = &established[established.partition_point(|(at, _)| *at < period.until)..];
