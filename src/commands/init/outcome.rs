@@ -8,7 +8,7 @@ use rebound_engine::Duration;
 use rebound_import::drill::{DrillError, START};
 use rebound_import::options::FailoverDrill;
 use rebound_sim::check::observed::REACTION_TIME;
-use rebound_sim::results::{CheckId, Owner, Verdict};
+use rebound_sim::results::{CheckId, JudgedExtent, Owner, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -104,6 +104,9 @@ pub struct DrillFigures {
     owners: BTreeMap<String, Vec<String>>,
     /// False if the run stopped early or missed a step. The figures are then lower bounds.
     is_complete: bool,
+    /// False if a count of zero lost writes would only mean that they were not judged.
+    #[serde(skip)]
+    knows_lost_writes: bool,
     /// False if the drill has unknowns, or did not finish.
     is_conclusive: bool,
     /// The limits that it exceeds, as options.
@@ -186,6 +189,9 @@ impl DrillOutcome {
                 findings: report.found().map(str::to_owned).collect(),
                 owners,
                 is_complete: is_complete(&report),
+                knows_lost_writes: JudgedExtent::of_run(CheckId::LostWrite, &report)
+                    .known(harm.lost_writes)
+                    .is_some(),
                 is_conclusive: is_complete(&report)
                     && !harm.has_lower_bound()
                     && !report
@@ -261,7 +267,7 @@ impl DrillOutcome {
             harm.write_outage.cell(),
             reads,
             match harm.lost_writes {
-                lost if figures.is_complete => grouped(lost),
+                lost if figures.is_complete && figures.knows_lost_writes => grouped(lost),
                 0 => "unknown".to_owned(),
                 lost => format!("at least {}", grouped(lost)),
             },

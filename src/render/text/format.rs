@@ -9,9 +9,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BounceCounts, CallCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding, MODEL,
-    RedirectChainHop, RedirectCounts, ResyncCounts, RunExtensions, RunReport, ScenarioTestTotals,
-    SweepReport, Verdict, WriteCounts,
+    BounceCounts, CallCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding,
+    JudgedExtent, MODEL, RedirectChainHop, RedirectCounts, ResyncCounts, RunExtensions, RunReport,
+    ScenarioTestTotals, SweepReport, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
@@ -136,11 +136,6 @@ pub(super) fn count_of_cause<T>(causes: &Causes<T>, cause: Cause) -> Option<&T> 
     causes.get(cause.check().name())?.get(cause.name())
 }
 
-fn was_judged<T>(check: CheckId, causes: &Causes<T>, real: Option<&RealServersReport>) -> bool {
-    !causes.contains_key(CheckId::NotSimulated.name())
-        && real.is_none_or(|real| !real.not_judged.contains(&check))
-}
-
 /// Returns `true` if a finding of the check with this name makes a run inconclusive.
 pub fn is_inconclusive(name: &str) -> bool {
     CheckId::named(name).is_some_and(CheckId::is_inconclusive)
@@ -163,8 +158,7 @@ pub struct RunOrSweepMetrics<'a> {
     bounces: &'a BounceCounts,
     pub(super) errors: BTreeMap<String, u64>,
     resyncs: &'a BTreeMap<String, ResyncCounts>,
-    /// False if lost writes were not judged.
-    counts_lost_writes: bool,
+    judged_losses: JudgedExtent,
     /// The writes that may or may not be duplicates, or `None` if duplicates were not judged.
     possible_duplicates: Option<u64>,
     /// True if a count of zero redirects may only mean that Rebound missed them.
@@ -193,8 +187,7 @@ impl<'a> RunOrSweepMetrics<'a> {
 
     /// Returns the number of lost writes, unless a zero would only mean that they were not judged.
     pub fn lost_writes(&self) -> Option<u64> {
-        Some(self.writes.lost)
-            .filter(|lost| *lost > 0 || (self.counts_lost_writes && !self.has_unjudged_parts))
+        self.judged_losses.known(self.writes.lost)
     }
 
     fn describe_commands(&self) -> String {
@@ -222,7 +215,7 @@ impl<'a> RunOrSweepMetrics<'a> {
     }
 
     pub fn of_run(report: &'a RunReport) -> RunOrSweepMetrics<'a> {
-        let is_judged = |check| was_judged(check, &report.causes, report.real_servers.as_ref());
+        let extent = |check| JudgedExtent::of_run(check, report);
         RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
@@ -231,12 +224,13 @@ impl<'a> RunOrSweepMetrics<'a> {
             bounces: &report.bounces,
             errors: report.errors.clone(),
             resyncs: &report.resyncs,
-            counts_lost_writes: !report.checks_off.contains(&CheckId::LostWrite)
-                && is_judged(CheckId::LostWrite),
-            possible_duplicates: is_judged(CheckId::DuplicateWrite).then(|| {
-                count_of_cause(&report.causes, Cause::IdenticalRequests)
-                    .map_or(0, |count| count.findings)
-            }),
+            judged_losses: extent(CheckId::LostWrite),
+            possible_duplicates: (extent(CheckId::DuplicateWrite) != JudgedExtent::Nothing).then(
+                || {
+                    count_of_cause(&report.causes, Cause::IdenticalRequests)
+                        .map_or(0, |count| count.findings)
+                },
+            ),
             has_unjudged_parts: has_unjudged_parts(&report.findings_total),
             has_real_clients: false,
             calls: None,
@@ -244,7 +238,7 @@ impl<'a> RunOrSweepMetrics<'a> {
     }
 
     pub fn of_sweep(report: &'a SweepReport) -> RunOrSweepMetrics<'a> {
-        let is_judged = |check| was_judged(check, &report.causes, report.real_servers.as_ref());
+        let extent = |check| JudgedExtent::of_sweep(check, report);
         RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
@@ -253,12 +247,13 @@ impl<'a> RunOrSweepMetrics<'a> {
             bounces: &report.bounces,
             errors: report.errors.clone(),
             resyncs: &report.resyncs,
-            counts_lost_writes: !report.checks_off.contains(&CheckId::LostWrite)
-                && is_judged(CheckId::LostWrite),
-            possible_duplicates: is_judged(CheckId::DuplicateWrite).then(|| {
-                count_of_cause(&report.causes, Cause::IdenticalRequests)
-                    .map_or(0, |count| count.findings)
-            }),
+            judged_losses: extent(CheckId::LostWrite),
+            possible_duplicates: (extent(CheckId::DuplicateWrite) != JudgedExtent::Nothing).then(
+                || {
+                    count_of_cause(&report.causes, Cause::IdenticalRequests)
+                        .map_or(0, |count| count.findings)
+                },
+            ),
             has_unjudged_parts: has_unjudged_parts(&report.findings),
             has_real_clients: super::programs::options(&report.overrides).is_some(),
             calls: None,
@@ -379,7 +374,9 @@ fn writes(figures: &RunOrSweepMetrics<'_>) -> String {
     let duplicated = figures.writes.duplicated;
     let lost = match figures.lost_writes() {
         Some(lost) => format!("{} lost", grouped(lost)),
-        None if figures.counts_lost_writes => "losses not judged in full".to_owned(),
+        None if figures.judged_losses == JudgedExtent::Part => {
+            "losses not judged in full".to_owned()
+        }
         None => "losses not judged".to_owned(),
     };
     match (duplicated, figures.possible_duplicates) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::results::{Cause, CheckId, Finding, Owner, RunReport, StepOutcome};
+use rebound_sim::results::{Cause, CheckId, Finding, JudgedExtent, Owner, RunReport, StepOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use serde::{Deserialize, Serialize};
@@ -152,16 +152,6 @@ fn why_missed(report: &RunReport) -> Option<String> {
     })
 }
 
-/// Returns whether the run would have shown a lost write.
-fn judges_lost_writes(report: &RunReport) -> bool {
-    let not_judged = report.real_servers.iter().flat_map(|real| &real.not_judged);
-    report.stopped.is_none()
-        && !report.causes.contains_key(CheckId::NotSimulated.name())
-        && not_judged
-            .chain(&report.checks_off)
-            .all(|check| *check != CheckId::LostWrite)
-}
-
 /// Executes a run once. Explaining it only replays its trace.
 fn measure(case: &RunSpec) -> Result<(RunSpec, RunReport, FailoverFigures), RunError> {
     let case = case.try_recorded()?;
@@ -187,8 +177,7 @@ fn measure(case: &RunSpec) -> Result<(RunSpec, RunReport, FailoverFigures), RunE
             .filter(|known| *known >= longest_part(Owner::Unknown)),
         recovered: outages.iter().all(|outage| outage.ended),
         failed_calls: extensions.calls.map(|calls| calls.failed),
-        lost_writes: Some(report.writes.lost)
-            .filter(|lost| *lost > 0 || judges_lost_writes(&report)),
+        lost_writes: JudgedExtent::of_run(CheckId::LostWrite, &report).known(report.writes.lost),
         duplicates: Some(count(Cause::EffectAgain))
             .filter(|certain| *certain > 0 || count(Cause::IdenticalRequests) == 0),
         bounces: report.bounces.total,

@@ -8,6 +8,7 @@ mod extensions;
 mod finding_data;
 mod finding_detail;
 mod identity;
+mod judged;
 mod latencies;
 mod owner;
 mod real_servers;
@@ -47,6 +48,8 @@ pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects
 pub use finding_detail::FindingDetail;
 #[doc(hidden)]
 pub use identity::FindingIdentity;
+#[doc(hidden)]
+pub use judged::JudgedExtent;
 pub use latencies::{LatencyHistogram, LatencyReport};
 #[doc(hidden)]
 pub use owner::{OwnedCause, Owner, OwnerTally};

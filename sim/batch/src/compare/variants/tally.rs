@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::CompactSort;
-use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::results::{CheckId, JudgedExtent, RunReport};
 
 use super::ScenarioVariant;
 use super::report::{
@@ -25,6 +25,7 @@ pub(in crate::compare) struct VariantTally<'a> {
     values: Vec<Vec<i64>>,
     /// The sum of the times at which each step ran, and the number of those runs.
     step_times: BTreeMap<usize, (u128, u64)>,
+    /// True if a run has lost a write, or has shown that it lost none.
     counts_lost_writes: bool,
 }
 
@@ -35,7 +36,7 @@ impl<'a> VariantTally<'a> {
             comparison: ComparisonAccumulator::new(&[variant.behaviour]),
             values: vec![Vec::new(); Metric::ALL.len()],
             step_times: BTreeMap::new(),
-            counts_lost_writes: true,
+            counts_lost_writes: false,
         }
     }
 
@@ -51,7 +52,8 @@ impl<'a> VariantTally<'a> {
             *sum += u128::from(at.nanos());
             *runs += 1;
         }
-        self.counts_lost_writes &= !report.checks_off.contains(&CheckId::LostWrite);
+        let judged = JudgedExtent::of_run(CheckId::LostWrite, report);
+        self.counts_lost_writes |= judged.known(report.writes.lost).is_some();
     }
 
     fn has_metric(&self, metric: Metric) -> bool {
