@@ -49,7 +49,8 @@ impl JudgedExtent {
             let of_check = causes.get(cause.check().name());
             of_check.is_some_and(|of_check| of_check.contains_key(cause.name()))
         };
-        if checks_off.contains(&check)
+        // A run counts duplicates even if their check is off.
+        if (check != CheckId::DuplicateWrite && checks_off.contains(&check))
             || causes.contains_key(CheckId::NotSimulated.name())
             || real.is_some_and(|real| real.not_judged.contains(&check))
         {
@@ -64,5 +65,25 @@ impl JudgedExtent {
     /// Returns `count`, unless it is a zero that the check could not establish.
     pub fn known(self, count: u64) -> Option<u64> {
         (count > 0 || self == JudgedExtent::Whole).then_some(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_cause_that_can_hide_a_lost_write_makes_zero_unknown() {
+        for (cause, expected) in [
+            (Cause::Untouched, Some(0)),
+            (Cause::IdenticalRequests, Some(0)),
+            (Cause::NoCommands, None),
+            (Cause::UnknownInput, None),
+        ] {
+            let counts = [(cause.name().to_owned(), 1)].into();
+            let causes = [(cause.check().name().to_owned(), counts)].into();
+            let extent = JudgedExtent::of(CheckId::LostWrite, &[], &causes, None, false);
+            assert_eq!((extent.known(0), extent.known(2)), (expected, Some(2)));
+        }
     }
 }
