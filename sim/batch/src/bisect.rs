@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rebound_sim::results::{CheckId, FindingSignature, RunReport, Verdict};
+use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, BehaviourRuleAccessor, Remedy};
 use rebound_sim::world::ScenarioRunner;
@@ -79,7 +79,7 @@ impl BehaviourFindingRate {
         }
     }
 
-    fn add(&mut self, report: &RunReport, same: Option<&FindingSignature>) {
+    fn add(&mut self, report: &RunReport, same: Option<&FindingIdentity>) {
         self.runs += u64::from(same.is_some_and(|same| same.find(report).is_some()));
         self.inconclusive += u64::from(report.verdict == Verdict::Inconclusive);
     }
@@ -135,7 +135,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let mut count = |_: usize, report: RunReport| {
         if same.is_none() {
             let finding = select_finding(&report, options.check).ok();
-            same = finding.map(FindingSignature::of);
+            same = finding.map(FindingIdentity::of);
         }
         under.add(&report, same.as_ref());
     };
@@ -143,7 +143,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let bisection = Bisection {
         options,
         pool,
-        signature: same.as_ref(),
+        finding: same.as_ref(),
     };
     let (versions, turns, remedies) = match same {
         None => Default::default(),
@@ -161,7 +161,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         scenario: options.plan.name.clone(),
         under,
         seeds: options.seeds.count(),
-        same,
+        same: same.map(|finding| finding.signature),
         versions,
         turns,
         remedies,
@@ -172,7 +172,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
 struct Bisection<'a> {
     options: &'a BisectOptions,
     pool: Pool,
-    signature: Option<&'a FindingSignature>,
+    finding: Option<&'a FindingIdentity>,
 }
 
 impl Bisection<'_> {
@@ -185,10 +185,7 @@ impl Bisection<'_> {
             let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
             let mut runs = BehaviourFindingRate::without_runs(behaviour);
             for seed in self.options.seeds.0.clone() {
-                runs.add(
-                    &try_run(plan, behaviour, &mut runner, seed)?,
-                    self.signature,
-                );
+                runs.add(&try_run(plan, behaviour, &mut runner, seed)?, self.finding);
             }
             Ok(runs)
         })

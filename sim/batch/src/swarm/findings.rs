@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use rebound_engine::CompactSort;
-use rebound_sim::results::FindingSignature;
+use rebound_sim::results::{FindingIdentity, FindingSignature};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::FaultSearchOptions;
-use super::fuzzer::{ExecutedFaultTrial, Fuzzer, finding_signatures};
+use super::fuzzer::{ExecutedFaultTrial, Fuzzer, finding_identities};
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
 use crate::pool::StopFlag;
@@ -31,7 +31,7 @@ pub struct FaultSearchFinding {
     /// The first seed of the search that had it, as a decimal string.
     pub first_seed: String,
     /// Its trigger sets, at least one, smallest first. None contains another, except that the empty
-    /// set can stand beside others.
+    /// set can stand beside others, and that each site of a crash has its own sets.
     pub ways: Vec<MinimalFaultSet>,
 }
 
@@ -57,7 +57,13 @@ impl FaultSearchFinding {
     /// Returns the relative path for one of its trigger sets, such as
     /// `two-primaries-one-written/reset.json`.
     pub fn path(&self, way: &MinimalFaultSet) -> PathBuf {
-        self.folder().join(way.name() + ".json")
+        // Crashes at different sites can need the same kinds of injection.
+        let earlier = self.ways.iter().take_while(|other| *other != way);
+        let name = match earlier.filter(|other| other.needs == way.needs).count() {
+            0 => format!("{}.json", way.name()),
+            count => format!("{}-{}.json", way.name(), count + 1),
+        };
+        self.folder().join(name)
     }
 
     /// Returns the folder for its trigger sets.
@@ -143,7 +149,7 @@ fn makes_redundant(set: &FaultKindSet, needs: &FaultKindSet) -> bool {
 
 /// The findings of a search so far.
 #[derive(Default)]
-pub(super) struct FaultSearchFindings(BTreeMap<FindingSignature, FindingFaultSets>);
+pub(super) struct FaultSearchFindings(BTreeMap<FindingIdentity, FindingFaultSets>);
 
 struct FindingFaultSets {
     first_seed: u64,
@@ -197,8 +203,8 @@ impl FindingFaultSets {
     }
 }
 
-/// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
-pub(super) struct FindingsWithMinimalTrial(Vec<(FindingSignature, Option<FaultSearchTrial>)>);
+/// The identities of a run's findings, each with a minimal trial if that may be a new trigger set.
+pub(super) struct FindingsWithMinimalTrial(Vec<(FindingIdentity, Option<FaultSearchTrial>)>);
 
 impl FaultSearchFindings {
     /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
@@ -213,7 +219,7 @@ impl FaultSearchFindings {
         executed: &ExecutedFaultTrial,
         stop: &StopFlag,
     ) -> Result<FindingsWithMinimalTrial, Error> {
-        let found = finding_signatures(&executed.report);
+        let found = finding_identities(&executed.report);
         if found.iter().any(|same| !self.0.contains_key(same)) {
             let again = fuzzer.report(&executed.trial)?.trace_hash;
             check_trace(
@@ -226,7 +232,7 @@ impl FaultSearchFindings {
         }
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(executed.trial.clone(), found.clone())];
-        let mut reproduces = |trial: &FaultSearchTrial, same: &FindingSignature| {
+        let mut reproduces = |trial: &FaultSearchTrial, same: &FindingIdentity| {
             let known = smaller
                 .iter()
                 .position(|(one, _)| one.injections == trial.injections);
@@ -265,13 +271,16 @@ impl FaultSearchFindings {
 
     /// Adds the run of a seed. Seeds must be added in ascending order.
     pub(super) fn add(&mut self, seed: u64, examined: FindingsWithMinimalTrial) {
+        let mut counted = BTreeSet::new();
         for (same, least) in examined.0 {
+            // A run with crashes at two sites counts once.
+            let is_new_run = counted.insert(same.signature.clone());
             let known = self.0.entry(same).or_insert_with(|| FindingFaultSets {
                 first_seed: seed,
                 runs: 0,
                 sets: BTreeMap::new(),
             });
-            known.runs += 1;
+            known.runs += u64::from(is_new_run);
             let Some(trial) = least else { continue };
             let needs = fault_kinds(&trial);
             // An earlier seed of the same round may have added a set that explains this one.
@@ -289,7 +298,8 @@ impl FaultSearchFindings {
     ) -> Vec<FaultSearchFinding> {
         let mut all: Vec<_> = self.0.iter().collect();
         all.compact_sort_by_key(|(_, known)| known.first_seed);
-        let finds = all.into_iter().map(|(same, known)| {
+        let mut finds: Vec<FaultSearchFinding> = Vec::new();
+        for (same, known) in all {
             let ways = known
                 .sets
                 .iter()
@@ -299,21 +309,29 @@ impl FaultSearchFindings {
                     run_seed: trial.seed.to_string(),
                     scenario: annotate(
                         fuzzer.trial_scenario(trial),
-                        Some(same),
+                        Some(&same.signature),
                         trial.seed,
                         options,
                     ),
                 });
-            let mut ways: Vec<MinimalFaultSet> = ways.collect();
-            ways.compact_sort_by_key(|set| set.needs.len());
-            FaultSearchFinding {
-                same: same.clone(),
-                runs: known.runs,
-                first_seed: known.first_seed.to_string(),
-                ways,
+            // The report has one entry for a signature, with the trigger sets of all its sites.
+            match finds.iter_mut().find(|find| find.same == same.signature) {
+                Some(find) => {
+                    find.runs += known.runs;
+                    find.ways.extend(ways);
+                }
+                None => finds.push(FaultSearchFinding {
+                    same: same.signature.clone(),
+                    runs: known.runs,
+                    first_seed: known.first_seed.to_string(),
+                    ways: ways.collect(),
+                }),
             }
-        });
-        finds.collect()
+        }
+        for find in &mut finds {
+            find.ways.compact_sort_by_key(|set| set.needs.len());
+        }
+        finds
     }
 }
 
@@ -361,11 +379,11 @@ mod tests {
         let draw = &mut Draw::of(0, "test");
         let faulty = trial(generator.blind(FaultTimingStrategy::Anywhere, draw));
         let plain = trial(Vec::new());
-        let same = FindingSignature {
+        let same = FindingIdentity::from(FindingSignature {
             check: CheckId::StuckClient,
             cause: "ended-late".to_owned(),
             hops: None,
-        };
+        });
         for order in [[&plain, &faulty], [&faulty, &plain]] {
             let mut findings = FaultSearchFindings::default();
             for (seed, least) in (0..).zip(order) {
@@ -377,5 +395,30 @@ mod tests {
             }
             assert_eq!(findings.0[&same].sets.len(), 2);
         }
+    }
+
+    #[test]
+    fn a_crash_does_not_hide_one_at_another_site() {
+        let options = options("0..1", FaultSearchStrategy::Nothing);
+        let mut findings = FaultSearchFindings::default();
+        for (seed, sites) in [(0, &["db.c"][..]), (1, &["aof.c", "db.c"])] {
+            let trial = FaultSearchTrial {
+                injections: Vec::new(),
+                seed,
+                entry: None,
+            };
+            let examined = sites
+                .iter()
+                .map(|site| (FindingIdentity::of_crash(site), Some(trial.clone())));
+            findings.add(seed, FindingsWithMinimalTrial(examined.collect()));
+        }
+        let fuzzer = Fuzzer::new(&options.plan, options.behaviour, options.guide, 1, 0..2);
+        let [find] = &findings.report(&options, &fuzzer)[..] else {
+            panic!("the crashes have one signature");
+        };
+        assert_eq!((find.runs, find.first_seed.as_str()), (2, "0"));
+        let files = Vec::from_iter(find.ways.iter().map(|way| find.path(way)));
+        let expected = ["nothing.json", "nothing-2.json"].map(|name| find.folder().join(name));
+        assert_eq!(files, expected);
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rebound_generate::Draw;
 use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy, SwarmFaultKind};
-use rebound_sim::results::{FindingSignature, RunReport, SweepTally};
+use rebound_sim::results::{FindingIdentity, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -45,11 +45,11 @@ pub(crate) struct ExecutedFaultTrial {
     has_late_pause: bool,
 }
 
-/// Returns the signatures of a run's findings, except exceeded budgets.
-pub(super) fn finding_signatures(report: &RunReport) -> BTreeSet<FindingSignature> {
+/// Returns the identities of a run's findings, except exceeded budgets.
+pub(super) fn finding_identities(report: &RunReport) -> BTreeSet<FindingIdentity> {
     let findings = report.findings.iter();
     let findings = findings.filter(|finding| !finding.check.is_inconclusive());
-    findings.map(FindingSignature::of).collect()
+    findings.map(FindingIdentity::of).collect()
 }
 
 /// The state of a fault search.
@@ -65,7 +65,7 @@ pub(crate) struct Fuzzer {
     done: usize,
     pub(super) coverage: CoveragePointSet,
     corpus: Corpus,
-    found_signatures: BTreeSet<FindingSignature>,
+    found: BTreeSet<FindingIdentity>,
     /// The watched source lines that real servers have reached.
     lines: BTreeSet<u32>,
 }
@@ -93,7 +93,7 @@ impl Fuzzer {
             done: 0,
             coverage: CoveragePointSet::default(),
             corpus: Corpus::default(),
-            found_signatures: BTreeSet::new(),
+            found: BTreeSet::new(),
             lines: BTreeSet::new(),
         }
     }
@@ -176,7 +176,7 @@ impl Fuzzer {
     /// If the model panics.
     pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, RunError> {
         let executed = self.run_once(trial)?;
-        if !executed.has_late_pause || finding_signatures(&executed.report).is_empty() {
+        if !executed.has_late_pause || finding_identities(&executed.report).is_empty() {
             return Ok(executed);
         }
         let mut fewer = trial.clone();
@@ -218,16 +218,16 @@ impl Fuzzer {
         RunSpec::new(self.plan(trial)?, self.behaviour, trial.seed).run(&mut NoTrace)
     }
 
-    /// Executes a trial and returns the signatures of its findings. It has none if the run fails,
+    /// Executes a trial and returns the identities of its findings. It has none if the run fails,
     /// or if an injected pause reaches into the quiet period.
-    pub(super) fn find(&self, trial: &FaultSearchTrial) -> BTreeSet<FindingSignature> {
+    pub(super) fn find(&self, trial: &FaultSearchTrial) -> BTreeSet<FindingIdentity> {
         let Ok(plan) = self.plan(trial) else {
             return BTreeSet::new();
         };
         let mut sink = self.watch_pauses(&plan, NoTrace);
         let report = RunSpec::new(Arc::clone(&plan), self.behaviour, trial.seed).run(&mut sink);
         match report {
-            Ok(report) if !sink.has_late_pause => finding_signatures(&report),
+            Ok(report) if !sink.has_late_pause => finding_identities(&report),
             Ok(_) | Err(_) => BTreeSet::new(),
         }
     }
@@ -252,12 +252,11 @@ impl Fuzzer {
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point, a new kind
     /// of finding, or a new source line.
     pub(crate) fn add_run(&mut self, executed: &ExecutedFaultTrial) -> bool {
-        let known = self.found_signatures.len() + self.lines.len();
+        let known = self.found.len() + self.lines.len();
         self.lines.extend(&executed.coverage.servers.lines);
-        self.found_signatures
-            .extend(finding_signatures(&executed.report));
+        self.found.extend(finding_identities(&executed.report));
         let is_new = self.coverage.add(&executed.coverage.points)
-            || self.found_signatures.len() + self.lines.len() > known;
+            || self.found.len() + self.lines.len() > known;
         self.corpus
             .add(&executed.trial, &executed.coverage.route, is_new);
         is_new
@@ -311,8 +310,10 @@ mod tests {
         };
         let generator = FaultInjectionGenerator::for_real_servers(&plan, 1);
         let pause = (SwarmFaultKind::ClientPause, FaultTargetSelector::First);
-        let is_stuck = |found: BTreeSet<FindingSignature>| {
-            found.iter().any(|same| same.check == CheckId::StuckClient)
+        let is_stuck = |found: BTreeSet<FindingIdentity>| {
+            found
+                .iter()
+                .any(|same| same.signature.check == CheckId::StuckClient)
         };
         let (mut blamed, mut kept) = (0, 0);
         for seed in 0..30 {
@@ -322,7 +323,7 @@ mod tests {
                 entry: None,
             };
             let executed = strict.run(&trial).expect("a run");
-            assert!(!is_stuck(finding_signatures(&executed.report)), "{seed}");
+            assert!(!is_stuck(finding_identities(&executed.report)), "{seed}");
             assert!(!is_stuck(strict.find(&trial)), "{seed}");
             blamed += usize::from(is_stuck(lenient.find(&trial)));
             kept += executed.trial.injections.len();
