@@ -5,7 +5,7 @@
 //! become the schema's descriptions.
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::action::ActionKind;
 use super::check_id::CheckId;
@@ -401,7 +401,7 @@ pub struct SentinelInstanceSection {
 
 /// A timeline step: `do` an action `at` a time, `when` a trigger fires, or `then`, after the
 /// previous step.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a timeline step, which is an object")]
 #[serde(rename = "Item")]
 pub struct StepSpec {
@@ -428,7 +428,7 @@ pub struct StepSpec {
 }
 
 /// A state that a step waits for.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
     expecting = "a state to wait for, which is an object"
@@ -443,7 +443,7 @@ pub struct WaitSpec {
 }
 
 /// A trigger: a node or a Sentinel, and exactly one of the other fields.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a trigger, which is an object")]
 #[serde(rename = "When")]
 pub struct TriggerSpec {
@@ -474,7 +474,7 @@ pub struct TriggerSpec {
 }
 
 /// A failover state, as `INFO` names it.
-#[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "FailoverPhase", rename_all = "kebab-case")]
 pub enum FailoverStateName {
     /// None.
@@ -486,7 +486,7 @@ pub enum FailoverStateName {
 }
 
 /// A role.
-#[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RoleName {
     /// A primary.
@@ -496,7 +496,7 @@ pub enum RoleName {
 }
 
 /// An action: an object with exactly one key.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Act", rename_all = "snake_case", deny_unknown_fields)]
 pub enum ActionSpec {
     /// The operator runs commands on a node's own machine, one after the other.
@@ -695,6 +695,7 @@ pub enum ActionSpec {
 }
 
 impl ActionSpec {
+    /// Returns the action without its fields.
     pub const fn kind(&self) -> ActionKind {
         match self {
             ActionSpec::Command { .. } => ActionKind::Command,
@@ -756,7 +757,7 @@ impl ActionSpec {
 }
 
 /// A command for a real server.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     expecting = "expected a command as one string, or as a list of strings"
@@ -772,7 +773,7 @@ pub enum RawCommandSpec {
 pub type ServerConfig = serde_json::Map<String, serde_json::Value>;
 
 /// Paths that are cut or clogged.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
 #[serde(rename = "Between")]
 pub struct PathOutageSpec {
@@ -790,7 +791,7 @@ pub struct PathOutageSpec {
 }
 
 /// A direction of a path.
-#[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Heading", rename_all = "kebab-case")]
 pub enum PathDirection {
     /// From the host that opens connections to the one that accepts them.

@@ -5,12 +5,12 @@ use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::codec::MONITORED;
 use rebound_server::valkey::{Addr, Behaviour};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Plan, TimelineAction};
 
 /// A state that a step can wait for.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum AwaitedState {
@@ -59,7 +59,7 @@ pub struct StepWait {
 }
 
 /// The fate of connection attempts to an address that a node has left.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 #[serde(rename = "VacatedAddress")]

@@ -41,6 +41,8 @@ mod resolve;
 mod schema;
 mod server_expectation;
 mod shards;
+#[doc(hidden)]
+pub mod steps;
 mod string_or_object;
 mod syntax;
 mod unknowns;

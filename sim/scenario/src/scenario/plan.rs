@@ -16,7 +16,7 @@ use rebound_server::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, HashSlot, NodeId,
 };
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
@@ -258,7 +258,7 @@ pub enum Trigger {
 }
 
 /// A message of the hand-over.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "HandoverMessage", rename_all = "kebab-case")]
 pub enum TriggerMessage {
     /// `PING` of the handshake.

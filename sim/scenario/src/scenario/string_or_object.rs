@@ -171,9 +171,12 @@ impl JsonSchema for ClientStartWindow {
 }
 
 /// One name or a list of names.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(untagged)]
 pub enum NameList {
+    /// A string.
     One(String),
+    /// A list.
     Several(Vec<String>),
 }
 
@@ -209,6 +212,15 @@ impl<'de> Deserialize<'de> for NameList {
 /// The hosts at one end of a set of paths: the union of one or more names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PathEndHosts(pub Vec<String>);
+
+impl serde::Serialize for PathEndHosts {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match &self.0[..] {
+            [name] => name.serialize(to),
+            names => names.serialize(to),
+        }
+    }
+}
 
 impl<'de> Deserialize<'de> for PathEndHosts {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
@@ -365,7 +377,7 @@ impl JsonSchema for ConfigOverrides {
 }
 
 /// A behaviour's name or alias.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]
 pub struct BehaviourName(pub String);
 

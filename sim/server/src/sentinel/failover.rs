@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::instance::{MonitoredInstance, ReplicaReconfState};
 use super::interface::Context;
@@ -12,7 +12,7 @@ use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
 
 /// The kind of Sentinel failover.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Way", rename_all = "kebab-case")]
 pub enum FailoverMode {
     /// Sentinel promotes a replica with `REPLICAOF NO ONE`, and demotes the old primary later.
