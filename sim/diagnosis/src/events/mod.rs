@@ -9,7 +9,7 @@ pub use failure::FailureKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_client::{ClientId, ConnSlot, PendingCommandInfo};
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_scenario::results::{Cause, Finding, ReadOrWrite, TimeBins};
 use rebound_server::valkey::{Message, NodeId};
@@ -80,6 +80,11 @@ pub struct ClientOutage {
 }
 
 impl ClientOutage {
+    /// The longest pause between a modelled client's commands that counts as part of an
+    /// [active outage](Sink::active_outages). A longer one measures the workload, not the failover.
+    #[doc(hidden)]
+    pub const LONGEST_SILENCE: Duration = Duration::secs(1);
+
     /// Describes an outage.
     #[doc(hidden)]
     pub fn new(
@@ -159,6 +164,15 @@ pub trait Sink {
     /// Receives the number of lost writes by the time of their acknowledgement, once at the end of
     /// a run and at every level of detail.
     fn lost_writes(&mut self, _: &LostWritesByTime) {}
+
+    /// Like [`outages`](Self::outages), but without a long silence of a modelled client, and with
+    /// both the longest outage that ended and the longest that did not.
+    #[doc(hidden)]
+    fn active_outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
+
+    /// Receives the number of lost writes by the index of their client's group, at the end of a run.
+    #[doc(hidden)]
+    fn lost_writes_by_group(&mut self, _: &BTreeMap<usize, u64>) {}
 
     /// Receives the final checks' additions to [`ServerCoverage::judged_causes`].
     #[doc(hidden)]

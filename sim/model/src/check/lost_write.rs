@@ -163,6 +163,8 @@ impl Check for LostWriteCheck {
                 };
                 findings.mark_affected(cause, acknowledged.command.0);
                 findings.lost_writes.add(acknowledged.at, 1);
+                let (group, _) = self.plan.group_of(client.0);
+                *findings.lost_writes_by_group.entry(group).or_default() += 1;
                 let owner = state.service.owner_of_lost_write(
                     cause,
                     Some(client),

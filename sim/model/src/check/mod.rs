@@ -182,6 +182,7 @@ pub(crate) struct Findings {
     disabled: Vec<CheckId>,
     /// The times of all `lost-write` findings.
     pub(crate) lost_writes: LostWritesByTime,
+    pub(crate) lost_writes_by_group: BTreeMap<usize, u64>,
     /// The causes that only some runs can show, and that this run was judged for.
     pub(crate) judged_causes: Vec<Cause>,
 }
@@ -194,6 +195,7 @@ impl Default for Findings {
             max_kept: Finding::KEPT_PER_CAUSE,
             disabled: Vec::new(),
             lost_writes: LostWritesByTime::default(),
+            lost_writes_by_group: BTreeMap::new(),
             judged_causes: Vec::new(),
         }
     }

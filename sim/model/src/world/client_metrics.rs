@@ -123,6 +123,15 @@ impl ClientMetrics {
         })
     }
 
+    /// Returns the outages for [`Sink::active_outages`](crate::trace::Sink::active_outages).
+    pub(super) fn active_outages(&self) -> impl Iterator<Item = ClientOutage> {
+        let clients = (0..).map(ClientId).zip(&self.clients);
+        clients.flat_map(|(id, client)| {
+            let kinds = ReadOrWrite::ALL.into_iter().zip(&client.outages_by_kind);
+            kinds.flat_map(move |(kind, outages)| outages.active_outages(id, kind))
+        })
+    }
+
     #[inline(always)]
     pub(super) fn observe_client(&mut self, now: Time, client: ClientId, event: &ClientEvent) {
         match *event {
@@ -277,7 +286,7 @@ impl ClientMetrics {
         let issued = Time(now.0 - took.0);
         let outages = &mut client.outages_by_kind[kind as usize];
         if code.is_some() {
-            outages.on_failed(target, issued);
+            outages.on_failed(target, issued, now);
         } else {
             let longest = self.healthy_latencies[usize::from(summary.group)];
             let prompt = hops == 0 && !was_postponed && took <= longest;
@@ -404,7 +413,11 @@ impl ClientMetrics {
             };
             if let Some(since) = since {
                 // The scope does not matter, since the outage lasts until the end.
-                client.outages_by_kind[kind as usize].on_failed(OutageScope::Keyless, since);
+                client.outages_by_kind[kind as usize].on_failed(
+                    OutageScope::Keyless,
+                    since,
+                    Time::NEVER,
+                );
             }
         }
     }
@@ -413,7 +426,7 @@ impl ClientMetrics {
         let group = &mut self.groups[usize::from(self.summaries[client.0 as usize].group)];
         let client = &mut self.clients[client.0 as usize];
         for (outages, service) in client.outages_by_kind.iter_mut().zip(&mut group.service) {
-            outages.end(now);
+            outages.end(now, self.plan.limits.heal_at..self.plan.limits.load_until);
             let longest = outages.longest().as_nanos();
             service.outages.add(longest);
             service.longest_outage = service.longest_outage.max(longest);
@@ -459,7 +472,7 @@ impl ClientOutages {
             && !served
         {
             let since = pop.unserved_since.unwrap_or(now);
-            self.outages_by_kind[ReadOrWrite::of(kind) as usize].on_failed(target, since);
+            self.outages_by_kind[ReadOrWrite::of(kind) as usize].on_failed(target, since, now);
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Outages of one client's reads or writes, measured per shard.
 
+use std::ops::Range;
+
 use rebound_engine::{Duration, Time};
 
 use crate::trace::ClientOutage;
@@ -39,9 +41,20 @@ impl OutageScope {
 /// The outages of one kind of a client's commands.
 #[derive(Debug, Default)]
 pub(super) struct ClientOutageTracker {
-    /// For each target that is failing, the issue time of its first failed command.
-    ongoing_outages: Vec<(OutageScope, Time)>,
+    ongoing_outages: Vec<OngoingOutage>,
     longest: OutagePeriod,
+    /// The longest outages without a long silence at their end, indexed by whether they ended.
+    longest_active: [OutagePeriod; 2],
+}
+
+/// Consecutive failed commands for one target.
+#[derive(Copy, Clone, Debug)]
+struct OngoingOutage {
+    scope: OutageScope,
+    /// The time at which the first was issued.
+    since: Time,
+    /// The times at which the last two failed.
+    failures: [Time; 2],
 }
 
 /// One outage. The default is an empty one.
@@ -54,6 +67,12 @@ struct OutagePeriod {
 }
 
 impl OutagePeriod {
+    fn of(self, client: ClientId, kind: ReadOrWrite) -> Option<ClientOutage> {
+        let period = [self.since, self.since + self.length];
+        (self.length > Duration::ZERO)
+            .then(|| ClientOutage::new(client, kind, self.shard, period, self.has_ended))
+    }
+
     /// Becomes the outage of `scope` between two times, if that is longer.
     fn keep_longer(&mut self, scope: OutageScope, [since, until]: [Time; 2], has_ended: bool) {
         if until.since(since) > self.length {
@@ -73,7 +92,7 @@ impl OutagePeriod {
 impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
         self.ongoing_outages.clear();
-        self.longest = OutagePeriod::default();
+        (self.longest, self.longest_active) = Default::default();
     }
 
     pub(super) fn longest(&self) -> Duration {
@@ -86,16 +105,15 @@ impl ClientOutageTracker {
         client: ClientId,
         kind: ReadOrWrite,
     ) -> Option<ClientOutage> {
-        let longest = self.longest;
-        (longest.length > Duration::ZERO).then(|| {
-            ClientOutage::new(
-                client,
-                kind,
-                longest.shard,
-                [longest.since, longest.since + longest.length],
-                longest.has_ended,
-            )
-        })
+        self.longest.of(client, kind)
+    }
+
+    pub(super) fn active_outages(
+        &self,
+        client: ClientId,
+        kind: ReadOrWrite,
+    ) -> impl Iterator<Item = ClientOutage> {
+        (self.longest_active.iter()).filter_map(move |period| period.of(client, kind))
     }
 
     pub(super) fn is_ongoing(&self) -> bool {
@@ -105,43 +123,53 @@ impl ClientOutageTracker {
     /// Records a served command. It ends the outage of its own target. It also ends that of keyless
     /// commands, which any node can serve.
     pub(super) fn on_served(&mut self, target: OutageScope, issued: Time, now: Time, prompt: bool) {
-        let mut since = (!prompt).then_some(issued);
-        self.ongoing_outages.retain(|&(failing, start)| {
-            let ends = failing == target || failing == OutageScope::Keyless;
-            if ends {
-                since = Some(start.min(since.unwrap_or(issued)));
-            }
-            !ends
-        });
-        if let Some(since) = since {
+        let [_, ended] = &mut self.longest_active;
+        let ends = |it: &mut OngoingOutage| [target, OutageScope::Keyless].contains(&it.scope);
+        for outage in self.ongoing_outages.extract_if(.., ends) {
+            let (since, [_, last]) = (outage.since.min(issued), outage.failures);
             self.longest.keep_longer(target, [since, now], true);
+            let was_silent = issued > last + ClientOutage::LONGEST_SILENCE;
+            ended.keep_longer(target, [since, if was_silent { last } else { now }], true);
+        }
+        if !prompt {
+            self.longest.keep_longer(target, [issued, now], true);
+            ended.keep_longer(target, [issued, now], true);
         }
     }
 
-    pub(super) fn on_failed(&mut self, target: OutageScope, issued: Time) {
-        match self
-            .ongoing_outages
-            .iter_mut()
-            .find(|(its, _)| *its == target)
-        {
-            Some((_, since)) => *since = issued.min(*since),
-            None => self.ongoing_outages.push((target, issued)),
+    /// Records a command that failed `at` a time, which is [`Time::NEVER`] if it is unfinished.
+    pub(super) fn on_failed(&mut self, scope: OutageScope, issued: Time, at: Time) {
+        match self.ongoing_outages.iter_mut().find(|it| it.scope == scope) {
+            Some(it) => (it.since, it.failures) = (issued.min(it.since), [it.failures[1], at]),
+            None => self.ongoing_outages.push(OngoingOutage {
+                scope,
+                since: issued,
+                failures: [Time::ZERO, at],
+            }),
         }
     }
 
     /// Records an outage that was measured elsewhere.
     pub(super) fn add_period(&mut self, shard: Option<NodeId>, period: [Time; 2], has_ended: bool) {
-        self.longest.keep_longer(
-            shard.map_or(OutageScope::Keyless, OutageScope::Shard),
-            period,
-            has_ended,
-        );
+        let scope = shard.map_or(OutageScope::Keyless, OutageScope::Shard);
+        self.longest.keep_longer(scope, period, has_ended);
+        self.longest_active[usize::from(has_ended)].keep_longer(scope, period, has_ended);
     }
 
-    /// Ends the run, and with it every outage that is still going on.
-    pub(super) fn end(&mut self, now: Time) {
-        for (scope, since) in self.ongoing_outages.drain(..) {
-            self.longest.keep_longer(scope, [since, now], false);
+    /// Ends the run, and with it every outage that is still going on. `recovery` lasts from the end
+    /// of the faults to the end of the load.
+    pub(super) fn end(&mut self, now: Time, recovery: Range<Time>) {
+        for outage in self.ongoing_outages.drain(..) {
+            let (since, [previous, last]) = (outage.since, outage.failures);
+            self.longest.keep_longer(outage.scope, [since, now], false);
+            // A client may learn of a failover only by failing, so one late failure proves nothing.
+            let is_stuck = previous >= recovery.start || last >= recovery.end;
+            let period = [since, if is_stuck { now } else { last }];
+            self.longest_active[usize::from(!is_stuck)].keep_longer(
+                outage.scope,
+                period,
+                !is_stuck,
+            );
         }
     }
 }
@@ -156,7 +184,7 @@ mod tests {
     #[test]
     fn only_a_command_for_the_failing_shard_ends_its_outage() {
         let mut outages = ClientOutageTracker::default();
-        outages.on_failed(A, Time(10));
+        outages.on_failed(A, Time(10), Time(11));
         outages.on_served(B, Time(20), Time(21), true);
         outages.on_served(OutageScope::Keyless, Time(30), Time(31), true);
         assert!(outages.is_ongoing());
@@ -166,11 +194,37 @@ mod tests {
     }
 
     #[test]
+    fn silence_is_no_active_outage_and_hides_no_failure_to_recover() {
+        let at = |second| Time::ZERO + Duration::secs(second);
+        // The faults heal at 30 s, and the load ends at 60 s.
+        for (failed, served, expected) in [
+            (&[10, 14][..], 15, vec![(5, true)]),
+            (&[10, 14], 29, vec![(4, true)]),
+            (&[1, 24, 50], 25, vec![(24, true)]),
+            (&[1, 24, 50, 51], 25, vec![(10, false), (24, true)]),
+        ] {
+            let mut outages = ClientOutageTracker::default();
+            for second in 0..60 {
+                if failed.contains(&second) {
+                    outages.on_failed(A, at(second), at(second));
+                } else if second == served {
+                    outages.on_served(A, at(second), at(second), true);
+                }
+            }
+            outages.end(at(60), at(30)..at(60));
+            let active = outages.active_outages(ClientId(0), ReadOrWrite::Write);
+            let active =
+                active.map(|it| (it.until.since(it.since).0 / 1_000_000_000, it.has_ended));
+            assert_eq!(Vec::from_iter(active), expected, "{failed:?}");
+        }
+    }
+
+    #[test]
     fn any_served_command_ends_an_outage_of_keyless_commands() {
         let mut outages = ClientOutageTracker::default();
-        outages.on_failed(OutageScope::Keyless, Time(10));
+        outages.on_failed(OutageScope::Keyless, Time(10), Time(11));
         outages.on_served(B, Time(20), Time(21), true);
-        outages.end(Time(500));
+        outages.end(Time(500), Time(100)..Time(400));
         assert_eq!(outages.longest(), Duration(11));
     }
 }

@@ -321,6 +321,8 @@ impl ScenarioRunner {
         let (recorder, behaviour) = (&mut self.state.recorder, self.state.behaviour);
         recorder.end(&plan, behaviour, &mut conclusion, nodes);
         sink.outages(&mut recorder.metrics.longest_outages());
+        sink.active_outages(&mut recorder.metrics.active_outages());
+        sink.lost_writes_by_group(&recorder.checks.findings.lost_writes_by_group);
         sink.lost_writes(&recorder.checks.findings.lost_writes);
         sink.judged_causes(&recorder.checks.findings.judged_causes);
         Ok(recorder.report(&plan, behaviour, seed, conclusion))
