@@ -9,11 +9,11 @@ pub fn check_parser() -> impl TypedValueParser<Value = CheckId> {
 }
 
 /// Returns a parser that accepts each of `all` by the name that `describe` gives it.
-pub fn one_of<T: Copy + Send + Sync + 'static, const N: usize>(
-    all: [T; N],
+pub fn one_of<T: Copy + Send + Sync + 'static>(
+    all: impl IntoIterator<Item = T>,
     describe: impl Fn(T) -> PossibleValue,
 ) -> impl TypedValueParser<Value = T> {
-    let values = all.map(describe);
+    let (all, values): (Vec<_>, Vec<_>) = all.into_iter().map(|it| (it, describe(it))).unzip();
     PossibleValuesParser::new(values.clone()).map(move |name| {
         let index = values.iter().position(|it| it.get_name() == name);
         all[index.expect("the name is a possible value")]

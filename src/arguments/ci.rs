@@ -97,7 +97,7 @@ impl CiArguments {
     }
 
     /// Returns each output file with its option.
-    fn output_files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+    pub fn output_files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
         [
             ("--junit", &self.junit),
             ("--sarif", &self.sarif),

@@ -9,8 +9,8 @@ use rebound_batch::check::{
     CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
 };
 use rebound_batch::compare::{CompareProgress, CompareResult};
-use rebound_batch::suite::{self, TestError, TestOptions, TestProgress, TestResult};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
+use rebound_batch::trials::TrialProgress;
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
     ProgressListener, RegressionCheckOptions, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport,
@@ -88,30 +88,26 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
     Ok(rebound_batch::audit::audit(options, &mut observer)?)
 }
 
-/// Tests programs. The first Ctrl-C returns the results so far.
-pub fn test(options: &TestOptions, out: &Output) -> Result<Result<TestResult, TestError>, Failure> {
+/// Calls `run` with a listener for trials, which the bar calls `parts`. The first Ctrl-C stops them.
+pub fn trials<T>(
+    parts: &str,
+    out: &Output,
+    run: impl FnOnce(&mut ProgressBarUpdater<'_, TrialProgress>) -> T,
+) -> Result<T, Failure> {
     interrupts::enable_graceful_stop()?;
     let lines = MinutelyLines::new(out);
-    let show = |bar: &ProgressBar, progress: &TestProgress| {
-        bar.set_length(progress.total);
-        bar.set_message(format!("{} failed", progress.failed));
+    let show = |bar: &ProgressBar, progress: &TrialProgress| {
+        let status = format!("{parts}, {} failed", progress.failed);
         lines.update(
             bar.elapsed(),
-            &format!(
-                "{} of {} placements, {} failed",
-                progress.done, progress.total, progress.failed
-            ),
+            &format!("{} of {} {status}", progress.done, progress.total),
         );
+        bar.set_length(progress.total);
+        bar.set_message(status);
         (0, progress.done)
     };
-    let bar = out.progress(
-        0,
-        "{bar:24} {human_pos}/{human_len} placements  {msg}  {elapsed}",
-    );
-    Ok(suite::test(
-        options,
-        &mut ProgressBarUpdater::new(bar, &show),
-    ))
+    let bar = out.progress(0, "{bar:24} {human_pos}/{human_len} {msg}  {elapsed}");
+    Ok(run(&mut ProgressBarUpdater::new(bar, &show)))
 }
 
 /// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.
@@ -202,7 +198,7 @@ pub fn check(
 }
 
 /// Drives a progress bar, and clears it on drop.
-struct ProgressBarUpdater<'a, P> {
+pub struct ProgressBarUpdater<'a, P> {
     bar: ProgressBar,
     /// Updates the bar's message and length. Returns the work resumed from a checkpoint, which is
     /// excluded from the ETA, and the work done since.

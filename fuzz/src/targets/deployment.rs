@@ -5,7 +5,7 @@ use std::path::{Component, Path};
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::files::InitInputs;
 use rebound_import::notes::ImportNotes;
-use rebound_import::options::{FailoverDrill, ImportOptions};
+use rebound_import::options::{FailoverKind, ImportOptions};
 use rebound_import::source::InputText;
 use rebound_import::{drill, scripts};
 
@@ -44,9 +44,9 @@ fn body(text: &str) {
             .for_each(|error| assert_explained(error));
     }
     for kind in [
-        FailoverDrill::PrimaryCrash,
-        FailoverDrill::RollingRestart,
-        FailoverDrill::ZoneLoss,
+        FailoverKind::Crash,
+        FailoverKind::RollingRestart,
+        FailoverKind::ZoneLoss,
     ] {
         let exported = drill::build(
             &deployment,

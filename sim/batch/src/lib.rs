@@ -52,6 +52,8 @@ pub mod suite;
 mod summary;
 pub mod swarm;
 mod sweep;
+#[doc(hidden)]
+pub mod trials;
 pub mod verify;
 
 pub use bisect::{BisectOptions, BisectReport, bisect};

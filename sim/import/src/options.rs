@@ -3,6 +3,7 @@
 use clap::ValueEnum;
 use rebound_sim::client::ClientLibraryPreset;
 use rebound_sim::scenario::ScenarioOverride;
+pub use rebound_trial::catalogue::FailoverKind;
 
 /// The options of `rebound init` with the same names.
 #[derive(Clone, Default)]
@@ -47,31 +48,6 @@ pub enum RolloutPace {
 
 /// The most clients that a scenario can have.
 pub const MAX_CLIENTS: u32 = 100_000;
-
-/// An operation or a fault to rehearse.
-// Doc comments on the variants would switch the help to its long layout.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, strum::Display)]
-#[strum(serialize_all = "kebab-case")]
-pub enum FailoverDrill {
-    PlannedFailover,
-    PrimaryCrash,
-    HostLoss,
-    Partition,
-    RollingRestart,
-    RollingUpgrade,
-    AllPodsRestart,
-    ZoneLoss,
-    QuickRestart,
-}
-
-impl FailoverDrill {
-    pub(crate) fn is_rolling(self) -> bool {
-        matches!(
-            self,
-            FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade
-        )
-    }
-}
 
 /// The way in which a deployment replaces a primary.
 #[derive(Copy, Clone, PartialEq, Eq, ValueEnum, strum::Display)]

@@ -1,5 +1,7 @@
 //! The configuration of one server or Sentinel, whichever format it came from.
 
+pub use rebound_trial::site::RestartPolicy;
+
 use crate::directive::ConfigDirective;
 use crate::options::HostPlacement;
 use crate::source::InputPlace;
@@ -104,20 +106,6 @@ pub enum ProbedState {
     Loaded,
     ClusterHealthy,
     InSync,
-}
-
-/// The platform's reaction to a crash.
-#[derive(Copy, Clone, Default, PartialEq, Eq)]
-pub enum RestartPolicy {
-    #[default]
-    Unstated,
-    Never,
-    AfterSeconds(u64),
-}
-
-impl RestartPolicy {
-    /// The time that a container takes to start.
-    pub const AT_ONCE: RestartPolicy = RestartPolicy::AfterSeconds(1);
 }
 
 /// The effect of SIGTERM, which only a container's first process gets.

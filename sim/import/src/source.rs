@@ -5,7 +5,7 @@ use std::fmt;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{decode_text, parse};
@@ -17,10 +17,10 @@ pub const MAX_BYTES: usize = 4 << 20;
 /// A line's file and number from 1. It displays as `FILE:LINE`.
 #[derive(Clone, Default)]
 pub struct InputPlace {
-    pub file: Rc<str>,
+    pub file: Arc<str>,
     pub line: usize,
     /// The name of the server that gave this line, if the prompts of a session tell servers apart.
-    pub server: Option<Rc<str>>,
+    pub server: Option<Arc<str>>,
 }
 
 impl InputPlace {
@@ -66,7 +66,7 @@ pub fn join_lines(lines: &[InputLine]) -> String {
 
 /// Splits a file with any line ends.
 fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
-    let file: Rc<str> = display_name(path).into();
+    let file: Arc<str> = display_name(path).into();
     if bytes.len() > MAX_BYTES {
         return Err(format!(
             "{file} is larger than 4 MiB: pass only the part that describes the servers"
@@ -81,7 +81,7 @@ fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
         .flat_map(|line| line.trim_end_matches('\r').split('\r'));
     let number = |(line, text): (usize, &str)| InputLine {
         place: InputPlace {
-            file: Rc::clone(&file),
+            file: Arc::clone(&file),
             line,
             server: None,
         },

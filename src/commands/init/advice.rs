@@ -1,17 +1,20 @@
 //! The conclusion of the drills: the worst harm, and the change that reduces it most.
 
 use itertools::Itertools;
+use rebound_batch::Error;
 use rebound_batch::compare::{ScenarioVariant, candidate_changes};
-use rebound_import::options::{DeploymentMode, FailoverDrill, HostPlacement, RolloutPace};
+use rebound_import::drill::approximate;
+use rebound_import::options::{DeploymentMode, FailoverKind, HostPlacement, RolloutPace};
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::{Plan, ScenarioOverride};
+use rebound_trial::figures::OutageLength;
+use rebound_trial::measure::Trial;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::harm::{DrillHarm, DrillOutage, DrillRun};
-use super::rehearsal::Rehearsal;
+use super::harm::DrillHarm;
+use super::rehearsal::{Rehearsal, answer};
 use crate::arguments::RunArguments;
-use crate::exit::Failure;
 use crate::render::text::format::count;
 
 /// The changes that get a run with all clients, if the better ones fail there.
@@ -62,10 +65,11 @@ impl HarmKind {
         new.loses_old_data <= old.loses_old_data
             && match self {
                 HarmKind::Loss => {
-                    2 * new.lost_writes < old.lost_writes
-                        && new.outage() <= old.outage().max(DrillOutage::UntilHealed)
+                    2 * new.loss() < old.loss()
+                        && new.outage().severity()
+                            <= old.outage().worst(OutageLength::UntilHealed).severity()
                 }
-                HarmKind::Outage => new.outage().is_clearly_below(old.outage()),
+                HarmKind::Outage => new.recovers_clearly_before(old),
             }
     }
 }
@@ -98,25 +102,25 @@ impl DrillAdvice {
 /// Returns the advice for the worst loss and the worst outage, the more serious first.
 pub fn conclude(
     rehearsal: &Rehearsal<'_>,
-    harms: &[(FailoverDrill, DrillHarm)],
-) -> Result<Vec<DrillAdvice>, Failure> {
+    harms: &[(FailoverKind, DrillHarm)],
+) -> Result<Vec<DrillAdvice>, Error> {
     // Of the drills that lose old data, the last is a quick restart, which no failover prevents.
     let loss = harms
         .iter()
-        .filter(|(_, harm)| harm.lost_writes > 0)
+        .filter(|(_, harm)| harm.loss() > 0)
         .max_by_key(|(_, harm)| {
             if harm.loses_old_data {
                 u64::MAX
             } else {
-                harm.lost_writes
+                harm.loss()
             }
         });
     // Of equal outages, that of the earlier drill counts, whose fault is the more common one.
     let outage = harms
         .iter()
         .rev()
-        .filter(|(_, harm)| harm.outage() > DrillOutage::Ns(0))
-        .max_by_key(|(_, harm)| harm.outage());
+        .filter(|(_, harm)| harm.outage() != OutageLength::Ns(0))
+        .max_by_key(|(_, harm)| harm.outage().severity());
     let mut worst = [(HarmKind::Loss, loss), (HarmKind::Outage, outage)];
     if outage.is_some_and(|(_, harm)| harm.outage().needs_repair())
         && !loss.is_some_and(|(_, harm)| harm.loses_old_data)
@@ -140,29 +144,27 @@ pub fn conclude(
 struct Candidate {
     with: String,
     details: String,
-    run: DrillRun,
+    run: Trial,
 }
 
 /// Screens the changes with a light load on the model, and measures the best as the drill itself was.
 fn advise(
     rehearsal: &Rehearsal<'_>,
     kind: HarmKind,
-    drill: FailoverDrill,
+    drill: FailoverKind,
     harm: DrillHarm,
-) -> Result<DrillAdvice, Failure> {
+) -> Result<DrillAdvice, Error> {
     let mut screened = Vec::new();
     for candidate in candidates(rehearsal, drill)? {
-        let result = candidate
-            .run
-            .sketch()
-            .map(|sketch| sketch.harm(0))
+        let result = approximate(&candidate.run)
+            .map(|cheap| answer(&cheap, 0))
             .transpose()?
             .flatten();
         screened.extend(result.map(|result| (candidate, result)));
     }
     let mut advice = DrillAdvice {
         worst: kind,
-        drill: drill.to_string(),
+        drill: drill.drill_name().to_owned(),
         harm,
         tried: screened.len(),
         remedy: None,
@@ -172,7 +174,7 @@ fn advise(
         // A later candidate is a larger change, so it must be clearly better.
         let beats = |next: DrillHarm, best: DrillHarm| {
             kind.improves(next, best)
-                || next.lost_writes <= best.lost_writes && HarmKind::Outage.improves(next, best)
+                || next.loss() <= best.loss() && HarmKind::Outage.improves(next, best)
         };
         let best = (1..screened.len()).fold(0, |best, next| {
             if beats(screened[next].1, screened[best].1) {
@@ -182,7 +184,7 @@ fn advise(
             }
         });
         let (Candidate { with, details, run }, _) = screened.remove(best);
-        if let Some(harm) = run.harm(0)?.filter(|new| kind.improves(*new, harm)) {
+        if let Some(harm) = answer(&run, 0)?.filter(|new| kind.improves(*new, harm)) {
             advice.remedy = Some(DrillRemedy {
                 with,
                 details,
@@ -194,7 +196,7 @@ fn advise(
     Ok(advice)
 }
 
-fn candidates(rehearsal: &Rehearsal<'_>, drill: FailoverDrill) -> Result<Vec<Candidate>, Failure> {
+fn candidates(rehearsal: &Rehearsal<'_>, drill: FailoverKind) -> Result<Vec<Candidate>, Error> {
     let Some(baseline) = rehearsal.vary(drill, &[]) else {
         return Ok(Vec::new());
     };
@@ -221,10 +223,9 @@ fn candidates(rehearsal: &Rehearsal<'_>, drill: FailoverDrill) -> Result<Vec<Can
         .flat_map(|size| structural.iter().combinations(size));
     let mut all = sets.filter_map(|changes| apply(&changes)).collect_vec();
     let variant =
-        |run: &DrillRun| ScenarioVariant::new(String::new(), run.plan.clone(), run.behaviour);
-    let suggested = baseline
-        .sketch()
-        .map(|sketch| candidate_changes(&variant(&sketch), RunArguments::DEFAULT_SEED))
+        |run: &Trial| ScenarioVariant::new(String::new(), run.plan.clone(), run.behaviour);
+    let suggested = approximate(&baseline)
+        .map(|cheap| candidate_changes(&variant(&cheap), RunArguments::DEFAULT_SEED))
         .transpose()?;
     all.extend(suggested.into_iter().flatten().filter_map(|candidate| {
         let change = &candidate.change;
@@ -242,7 +243,7 @@ fn candidates(rehearsal: &Rehearsal<'_>, drill: FailoverDrill) -> Result<Vec<Can
                 "another procedure".to_owned()
             },
             details: format!("{} {}", change.description, change.cost),
-            run: DrillRun {
+            run: Trial {
                 plan: candidate.apply(&variant(&baseline))?.plan,
                 ..baseline
             },

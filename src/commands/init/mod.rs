@@ -3,6 +3,7 @@
 //! `rebound-import` reads the files and builds the scenario. The modules here run the drills.
 
 mod advice;
+mod batch;
 mod harm;
 mod inputs;
 mod options;
@@ -12,18 +13,18 @@ mod report;
 mod scripts;
 mod sensitivity;
 
-use clap::ValueEnum;
 use itertools::Itertools;
-use rebound_batch::files;
+use rebound_batch::{Error, files};
 use rebound_import::drill::DrillError;
-use rebound_import::options::FailoverDrill;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+use rebound_trial::measure::why_real_servers;
 use serde_json::Value;
 
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
+use crate::render::ci::CiReport;
 pub use options::Arguments;
 use options::DrillSelection;
-use outcome::DrillOutcome;
 use rehearsal::Rehearsal;
 pub use report::InitReport;
 
@@ -31,13 +32,26 @@ pub use report::InitReport;
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let selection = arguments.drill().map_err(Failure::usage)?;
     check_outputs(arguments)?;
-    let report = build(selection, arguments, out)?;
+    let input = arguments.paths().next().unwrap_or(".".as_ref());
+    let mut ci_report = CiReport::new("rebound init", input);
+    let outcome = build(selection, arguments, out).and_then(|(report, ended)| {
+        report.add_cases(&mut ci_report);
+        print(&report, arguments, out)?;
+        match ended {
+            Ok(()) | Err(Error::Stopped) => Ok(outcome::exit_code(&report.drills, report.limits)),
+            Err(error) => Err(error.into()),
+        }
+    });
+    arguments.formats.finish(ci_report, outcome, out)
+}
+
+fn print(report: &InitReport, arguments: &Arguments, out: &mut Output) -> Result<(), Failure> {
     let scenario = rebound_batch::shrink::text(&report.scenario);
     if let Some(path) = &arguments.out {
         files::write(path, scenario.as_bytes())?;
     }
     if out.json_wanted() {
-        out.json(&report)?;
+        out.json(report)?;
     } else if arguments.out.is_some() || !report.drills.is_empty() {
         out.text(&report.text(out))?;
     } else {
@@ -48,10 +62,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             print_multiline(summary.trim_end());
         }
     }
-    if let Some(path) = &arguments.html {
-        files::write(path, report.page().as_bytes())?;
-    }
-    Ok(arguments.limits.exit_code(&report.drills))
+    Ok(())
 }
 
 fn check_outputs(arguments: &Arguments) -> Result<(), Failure> {
@@ -59,22 +70,23 @@ fn check_outputs(arguments: &Arguments) -> Result<(), Failure> {
         .paths()
         .map(|path| ("an input", path))
         .collect_vec();
-    for (option, path) in [
+    let own = [
         ("--out", &arguments.out),
         ("--save", &arguments.save),
-        ("--html", &arguments.html),
-    ] {
-        let Some(path) = path else {
-            continue;
-        };
+        ("--resume", &arguments.resume),
+    ];
+    let own = own
+        .into_iter()
+        .filter_map(|(option, path)| Some((option, path.as_deref()?)));
+    for (option, path) in own.chain(arguments.formats.output_files()) {
         let name = path.display();
         if let Some((role, _)) = taken.iter().find(|(_, other)| files::are_same(other, path)) {
             return Err(Failure::usage(format!(
                 "{name} is also {role}: expected another file for {option}"
             )));
         }
-        // Users edit scenarios and states, but not pages.
-        if path.is_file() && !arguments.force && option != "--html" {
+        // Users edit scenarios and states, but not results.
+        if path.is_file() && !arguments.force && matches!(option, "--out" | "--save") {
             return Err(Failure::usage(format!(
                 "{name} exists: pass --force to replace it"
             )));
@@ -85,11 +97,12 @@ fn check_outputs(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Also returns any error that left the report unfinished.
 fn build(
     selection: Option<DrillSelection>,
     arguments: &Arguments,
     out: &Output,
-) -> Result<InitReport, Failure> {
+) -> Result<(InitReport, Result<(), Error>), Failure> {
     let options = arguments.import_options()?;
     let servers = arguments.servers.together()?;
     let (deployment, mut notes) = inputs::read_deployment(arguments, &options)?;
@@ -99,66 +112,56 @@ fn build(
         notes: &notes.clone(),
         servers,
     };
-    let mut script_files = None;
-    let mut prepare = |drill| -> Result<_, DrillError> {
+    let (mut script_files, mut fixed_assumptions) = (None, Vec::new());
+    let mut prepare = |drill: FailoverKind| -> Result<_, DrillError> {
         let (mut built, mut own) = rehearsal.build(drill, &[])?;
         if options.has_scripts {
             let scripted = rebound_import::scripts::export(&deployment, &built)?;
             (built.plan, script_files) = (scripted.plan, Some(scripted.files));
         }
-        let ranges = std::mem::take(&mut own.ranges);
+        let mut ranges = std::mem::take(&mut own.ranges);
+        let fixed = own
+            .assumptions
+            .iter()
+            .filter(|text| ranges.iter().all(|it| it.text != **text));
+        fixed_assumptions.extend(fixed.map(|text| (text.clone(), drill.drill_name())));
+        ranges.retain(|_| !arguments.no_variations);
         notes.merge(own);
         Ok((rehearsal.prepare(built), ranges))
     };
-    let (first, selected) = match &selection {
-        Some(DrillSelection::One(drill)) => (prepare(*drill), std::slice::from_ref(drill)),
-        Some(DrillSelection::All) => (
-            prepare(FailoverDrill::PrimaryCrash),
-            FailoverDrill::value_variants(),
-        ),
+    let all = FailoverKind::all_of(Init).filter(|drill| drill.is_default_in(Init));
+    let (first, selected) = match selection {
+        Some(DrillSelection::One(drill)) => (prepare(drill), vec![drill]),
+        Some(DrillSelection::All) => (prepare(FailoverKind::Crash), all.collect()),
         // A single server has no planned failover.
         None => (
-            prepare(FailoverDrill::PlannedFailover)
-                .or_else(|_| prepare(FailoverDrill::PrimaryCrash)),
-            &[][..],
+            prepare(FailoverKind::PlannedFailover).or_else(|_| prepare(FailoverKind::Crash)),
+            Vec::new(),
         ),
     };
     let refuse = |error: DrillError| Failure::usage(error.to_string());
     let plan = first.map_err(refuse)?.0.plan;
     if arguments.to.is_some() {
-        prepare(FailoverDrill::RollingUpgrade).map_err(refuse)?;
+        prepare(FailoverKind::RollingUpgrade).map_err(refuse)?;
     }
-    let (mut drills, mut varied) = (Vec::new(), Vec::new());
-    for &drill in selected {
-        out.with_spinner(&drill.to_string(), || -> Result<(), Failure> {
-            let prepared = prepare(drill);
-            if let Some((_, ranges)) = prepared.as_ref().ok().filter(|_| !arguments.no_variations) {
-                sensitivity::vary(&rehearsal, drill, ranges, &mut varied)?;
-            }
-            if selected.len() > 1 || arguments.wants_results() {
-                drills.push(DrillOutcome::measure(
-                    drill,
-                    prepared.map(|(run, _)| run),
-                    arguments.limits,
-                )?);
-            }
-            Ok(())
-        })?;
-    }
-    varied.retain(|assumption| !assumption.tried_drills.is_empty());
-    let harms = selected
-        .iter()
-        .zip(&drills)
-        .filter_map(|(drill, outcome)| Some((*drill, outcome.whole_harm()?)))
-        .collect_vec();
-    let advice = out.with_spinner("trying changes", || advice::conclude(&rehearsal, &harms))?;
+    let prepared = Vec::from_iter(selected.into_iter().map(|it| (it, prepare(it))));
+    let (rows, ended) = batch::run(&rehearsal, &prepared, arguments, out)?;
+    let drills = Vec::from_iter(rows.iter().filter_map(|row| row.outcome.clone()));
+    let varied = sensitivity::merge(rows.into_iter().flat_map(|row| row.varied));
+    let harms = Vec::from_iter(
+        drills
+            .iter()
+            .filter_map(|it| Some((it.failover, it.whole_harm()?))),
+    );
+    let advice = ended
+        .and_then(|()| out.with_spinner("trying changes", || advice::conclude(&rehearsal, &harms)));
     notes.remove_repetitions();
     if arguments.servers.scripts.folder.is_some() {
         // The scripts have run, so the table has the answers.
         notes.unknowns.retain(|unknown| unknown.script.is_none());
     }
     let export = arguments.export_scripts.as_ref().zip(script_files);
-    Ok(InitReport {
+    let report = InitReport {
         script_instructions: export
             .map(|(folder, files)| scripts::write_folder(folder, &files, arguments))
             .transpose()?,
@@ -173,12 +176,27 @@ fn build(
             .unique()
             .chain(notes.warnings)
             .collect(),
-        assumptions: notes.assumptions,
+        assumptions: name_drills(notes.assumptions, &fixed_assumptions),
         scenario: Value::clone(&plan.written),
-        needs_real_servers: harm::why_real_servers(&plan)
+        needs_real_servers: why_real_servers(&plan)
             .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,
         varied,
-        advice,
-    })
+        advice: advice.clone().unwrap_or_default(),
+        limits: arguments.limits(),
+    };
+    Ok((report, advice.map(drop)))
+}
+
+/// Puts the names of its drills before each assumption that only some drills make.
+fn name_drills(mut assumptions: Vec<String>, uses: &[(String, &str)]) -> Vec<String> {
+    let total = uses.iter().unique_by(|(_, drill)| drill).count();
+    for text in &mut assumptions {
+        let own = uses.iter().filter(|(used, _)| used == text);
+        let drills = own.map(|(_, drill)| *drill).unique().collect_vec();
+        if (1..total).contains(&drills.len()) {
+            *text = format!("{}: {text}", drills.join(", "));
+        }
+    }
+    assumptions
 }

@@ -2,15 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use clap::{Args, ValueEnum, value_parser};
+use clap::builder::TypedValueParser;
+use clap::{Args, value_parser};
+use rebound_engine::Duration;
 use rebound_import::collect::is_url;
 use rebound_import::options::{
-    DeploymentMode, FailoverDrill, HostPlacement, ImportOptions, MAX_CLIENTS,
+    DeploymentMode, FailoverKind, HostPlacement, ImportOptions, MAX_CLIENTS,
 };
+use rebound_trial::catalogue::TrialCommand;
+use rebound_trial::limits::HarmLimits;
 
-use super::outcome::DrillLimits;
-use crate::arguments::{OverrideArguments, RealServerArguments};
+use crate::arguments::ci::CiArguments;
+use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, one_of};
 use crate::exit::Failure;
 
 /// Arguments of `rebound init`.
@@ -29,8 +32,8 @@ pub struct Arguments {
     /// Save the replies to this file, without secrets, as an input for later
     #[arg(long, value_name = "FILE")]
     pub(super) save: Option<PathBuf>,
-    /// The operation or fault to rehearse; all runs every drill that fits and prints a table
-    /// [default: planned-failover, or rolling-upgrade with --to]
+    /// The operation or fault to rehearse; all runs every drill that fits, except lagging-replica,
+    /// and prints a table [default: planned-failover, or rolling-upgrade with --to]
     #[arg(long, value_name = "DRILL", value_parser = drill_parser())]
     pub(super) drill: Option<DrillSelection>,
     /// The client library, such as lettuce; `rebound policies` lists them [default: those of CLIENT LIST, or valkey-go]
@@ -69,11 +72,17 @@ pub struct Arguments {
     /// Replace the files of --out and --save if they exist
     #[arg(long)]
     pub(super) force: bool,
-    /// Write the drills' results as an HTML report
+    /// Exit with 1 only if a drill has a longer outage, or exceeds another limit
+    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
+    max_outage: Option<Duration>,
+    /// Exit with 1 only if a drill loses more writes, or exceeds another limit
+    #[arg(long, value_name = "N")]
+    max_lost_writes: Option<u64>,
+    /// Keep the finished drills in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
-    pub(super) html: Option<PathBuf>,
+    pub(super) resume: Option<PathBuf>,
     #[command(flatten)]
-    pub(super) limits: DrillLimits,
+    pub(super) jobs: JobsArgument,
     /// Do not test whether the answers depend on the assumptions
     #[arg(long)]
     pub(super) no_variations: bool,
@@ -82,21 +91,22 @@ pub struct Arguments {
     pub(super) export_scripts: Option<PathBuf>,
     #[command(flatten)]
     pub(super) servers: RealServerArguments,
+    #[command(flatten)]
+    pub(super) formats: CiArguments,
 }
 
 /// The value of `--drill`.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum DrillSelection {
-    One(FailoverDrill),
+    One(FailoverKind),
     All,
 }
 
 fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
-    let names = FailoverDrill::value_variants()
-        .iter()
-        .filter_map(ValueEnum::to_possible_value);
-    PossibleValuesParser::new(names.chain([PossibleValue::new("all")])).map(|name| {
-        FailoverDrill::from_str(&name, false).map_or(DrillSelection::All, DrillSelection::One)
+    let drills = FailoverKind::all_of(TrialCommand::Init).map(DrillSelection::One);
+    one_of(drills.chain([DrillSelection::All]), |it| match it {
+        DrillSelection::One(drill) => drill.drill_name().into(),
+        DrillSelection::All => "all".into(),
     })
 }
 
@@ -120,7 +130,15 @@ impl Arguments {
 
     /// Returns whether an option needs the results of the drills, even of a single one.
     pub(super) fn wants_results(&self) -> bool {
-        self.limits.is_given() || self.html.is_some()
+        self.limits().is_given() || self.formats.is_given() || self.resume.is_some()
+    }
+
+    pub(super) fn limits(&self) -> HarmLimits {
+        HarmLimits {
+            outage: self.max_outage,
+            failed_calls: None,
+            lost_writes: self.max_lost_writes,
+        }
     }
 
     /// Returns the drill that was chosen or implied, if any.
@@ -128,7 +146,7 @@ impl Arguments {
     /// # Errors
     /// If another option does not fit it.
     pub(super) fn drill(&self) -> Result<Option<DrillSelection>, &'static str> {
-        const UPGRADE: DrillSelection = DrillSelection::One(FailoverDrill::RollingUpgrade);
+        const UPGRADE: DrillSelection = DrillSelection::One(FailoverKind::RollingUpgrade);
         match self
             .drill
             .or(self.to.as_ref().map(|_| UPGRADE))

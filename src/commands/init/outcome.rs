@@ -2,21 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use clap::Args;
 use itertools::Itertools;
-use rebound_engine::Duration;
-use rebound_import::drill::{DrillError, START};
-use rebound_import::options::FailoverDrill;
-use rebound_sim::check::observed::REACTION_TIME;
-use rebound_sim::results::{CheckId, JudgedExtent, Owner, Verdict};
+use rebound_batch::{Error, trials};
+use rebound_import::drill::START;
+use rebound_sim::results::{CheckId, Verdict};
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::OutageLength;
+use rebound_trial::judge::{MISSED, TrialCriteria, TrialResult};
+use rebound_trial::limits::HarmLimits;
+use rebound_trial::measure::{MeasuredTrial, Trial};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::harm::{DrillHarm, DrillRun, SECOND, is_complete, why_real_servers};
-use crate::arguments::check_model_can_run;
-use crate::exit::{Exit, Failure};
-use crate::render::text::format::{grouped, short_span};
+use super::harm::{DrillHarm, SECOND};
+use crate::arguments::RunArguments;
+use crate::exit::Exit;
+use crate::render::text::format::grouped;
 use crate::render::text::summary::SummaryOpening;
+use crate::render::text::trial::result_cell;
 
 pub const COLUMNS: [&str; 5] = [
     "drill",
@@ -26,71 +29,42 @@ pub const COLUMNS: [&str; 5] = [
     "result",
 ];
 
-/// The options that set the exit code.
-#[derive(Args, Copy, Clone)]
-pub struct DrillLimits {
-    /// Exit with 1 only if a drill has a longer outage, or exceeds another limit
-    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
-    max_outage: Option<Duration>,
-    /// Exit with 1 only if a drill loses more writes, or exceeds another limit
-    #[arg(long, value_name = "N")]
-    max_lost_writes: Option<u64>,
-}
-
-impl DrillLimits {
-    pub fn is_given(self) -> bool {
-        self.max_outage.is_some() || self.max_lost_writes.is_some()
+/// Returns the exit code of the worst result. Without limits, any finding of a run gives 1 as well.
+pub fn exit_code(drills: &[DrillOutcome], limits: HarmLimits) -> Exit {
+    let worst = drills.iter().map(|drill| drill.result).max();
+    if !limits.is_given() && drills.iter().any(|it| it.verdict == Some(Verdict::Flagged)) {
+        return Exit::Flagged;
     }
-
-    fn exceeded_by(self, harm: DrillHarm) -> Vec<String> {
-        let outage = self
-            .max_outage
-            .filter(|limit| {
-                harm.outage()
-                    .known_ns()
-                    .is_none_or(|nanos| nanos > limit.as_nanos())
-            })
-            .map(|limit| format!("--max-outage {limit}"));
-        let loss = self
-            .max_lost_writes
-            .filter(|limit| harm.lost_writes > *limit)
-            .map(|limit| format!("--max-lost-writes {limit}"));
-        outage.into_iter().chain(loss).collect()
-    }
-
-    /// Returns the exit code of the worst drill: by these limits if there are any, or else by its verdict.
-    pub fn exit_code(self, drills: &[DrillOutcome]) -> Exit {
-        let judge = |drill: &DrillOutcome| match drill.figures.as_ref().filter(|_| self.is_given())
-        {
-            Some(figures) if !figures.exceeds.is_empty() => Some(Verdict::Flagged),
-            Some(figures) if figures.is_conclusive => Some(Verdict::Clean),
-            Some(_) => Some(Verdict::Inconclusive),
-            None if self.is_given() => drill.verdict.and(Some(Verdict::Inconclusive)),
-            None => drill.verdict,
-        };
-        [Verdict::Flagged, Verdict::Inconclusive]
-            .into_iter()
-            .find(|verdict| drills.iter().filter_map(judge).contains(verdict))
-            .map_or(Exit::Clean, Exit::from)
-    }
+    // If no drill fits, nothing was tested.
+    worst.map_or(Exit::Clean, |it| {
+        it.unwrap_or(TrialResult::NotTested).verdict().into()
+    })
 }
 
 /// The result of one drill.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DrillOutcome {
     /// The value of `--drill` that writes its scenario.
     pub drill: String,
-    /// Null if the drill does not fit the deployment.
+    /// Its name in the catalogue, and in `rebound test` if that has it.
+    pub failover: FailoverKind,
+    /// The fault, in a sentence or two. Null if it did not run.
+    pub description: Option<String>,
+    /// The verdict of `rebound run` on its scenario. Null if the drill does not fit the deployment.
     verdict: Option<Verdict>,
-    /// The reason why it did not run, or did not finish.
+    /// The result. Null if the drill does not fit.
+    pub result: Option<TrialResult>,
+    /// The result as the table words it.
+    pub summary: String,
+    /// The reason why it did not run, or has no firm answer.
     pub reason: Option<String>,
     /// Null if it did not run.
     pub figures: Option<DrillFigures>,
 }
 
 /// The effect of a drill on the application.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillFigures {
     /// The longest time for which a client was not served, in nanoseconds.
     outage_ns: u64,
@@ -105,7 +79,6 @@ pub struct DrillFigures {
     /// False if the run stopped early or missed a step. The figures are then lower bounds.
     is_complete: bool,
     /// False if a count of zero lost writes would only mean that they were not judged.
-    #[serde(skip)]
     knows_lost_writes: bool,
     /// False if the drill has unknowns, or did not finish.
     is_conclusive: bool,
@@ -113,93 +86,112 @@ pub struct DrillFigures {
     pub exceeds: Vec<String>,
 }
 
-impl DrillOutcome {
-    /// Runs `drill`. If `run` is an error, reports it as the reason for skipping.
-    pub fn measure(
-        drill: FailoverDrill,
-        run: Result<DrillRun, DrillError>,
-        limits: DrillLimits,
-    ) -> Result<DrillOutcome, Failure> {
-        let not_run = |verdict, reason: &str| {
-            Ok(DrillOutcome {
-                drill: drill.to_string(),
-                verdict,
-                reason: Some(reason.to_owned()),
-                figures: None,
-            })
-        };
-        let run = match run {
-            Ok(run) => run,
-            Err(DrillError::DoesNotFit(_, reason)) => return not_run(None, reason),
-            Err(DrillError::Input(reason)) => return not_run(None, &reason),
-        };
-        let (plan, behaviour) = (&run.plan, run.behaviour);
-        if let Some(problems) = plan.describe_known_problems() {
-            return not_run(Some(Verdict::Inconclusive), &problems);
-        }
-        if let Some((true, skipped_hooks)) = plan.describe_unknowns(behaviour) {
-            return not_run(Some(Verdict::Inconclusive), &skipped_hooks);
-        }
-        match (behaviour.binaries(), why_real_servers(plan)) {
-            (Some(binaries), _) if plan.changes_versions() && binaries.builds().len() < 2 => {
-                return not_run(None, "needs --server once for each version");
-            }
-            (Some(_), _) => {}
-            (None, Some(setting)) => {
-                return not_run(
-                    Some(Verdict::Inconclusive),
-                    &format!("needs --server, because {setting}"),
-                );
-            }
-            (None, None) => check_model_can_run(plan, behaviour, None)?,
-        }
-        let (harm, report, outages) = run.measure(0)?;
-        let reason = SummaryOpening::of_run(&report).caveats.into_iter().next().or_else(|| harm.has_lower_bound().then(|| "The outage lasted until the drill's own repair, and no longer run could confirm its end.".to_owned()));
-        if report.stopped.is_some() && report.virtual_ns < START * SECOND {
-            return not_run(
-                Some(report.verdict),
-                &format!("The drill never began. {}", reason.unwrap_or_default()),
-            );
-        }
+impl DrillFigures {
+    fn new(measured: &MeasuredTrial, limits: HarmLimits, is_conclusive: bool) -> DrillFigures {
+        let (run, figures) = (&measured.runs[0], measured.figures);
         let mut owners = BTreeMap::<String, Vec<String>>::new();
-        for (owner, check) in report
+        let findings = run
+            .report
             .findings
             .iter()
-            .filter(|finding| !finding.check.is_inconclusive())
-            .map(|finding| (finding.owner().name(), finding.check.name()))
+            .filter(|it| !it.check.is_inconclusive());
+        for (owner, check) in findings
+            .map(|it| (it.owner().name(), it.check.name()))
             .unique()
         {
-            owners
-                .entry(owner.to_owned())
-                .or_default()
-                .push(check.to_owned());
+            owners.entry(owner.into()).or_default().push(check.into());
         }
-        Ok(DrillOutcome {
-            drill: drill.to_string(),
-            verdict: Some(report.verdict),
-            reason,
-            figures: Some(DrillFigures {
-                outage_ns: outages.first().map_or(0, |outage| outage.length_ns()),
-                recovery_ns: outages.first().map_or(Some(0), |outage| {
-                    outage
-                        .ended
-                        .then(|| outage.until_ns.saturating_sub(START * SECOND))
-                }),
-                harm,
-                findings: report.found().map(str::to_owned).collect(),
-                owners,
-                is_complete: is_complete(&report),
-                knows_lost_writes: JudgedExtent::of_run(CheckId::LostWrite, &report)
-                    .known(harm.lost_writes)
-                    .is_some(),
-                is_conclusive: is_complete(&report)
-                    && !harm.has_lower_bound()
-                    && !report
-                        .found()
-                        .filter_map(CheckId::named)
-                        .any(CheckId::is_inconclusive),
-                exceeds: limits.exceeded_by(harm),
+        let outages = measured.runs.iter().flat_map(|run| &run.outages);
+        let mut longest = outages.filter(|it| it.length_ns() == figures.outage_ns);
+        let exceeded = limits
+            .unmet_by(&figures)
+            .into_iter()
+            .filter(|it| it.is_exceeded);
+        DrillFigures {
+            outage_ns: figures.outage_ns,
+            recovery_ns: figures.recovered.then(|| {
+                longest
+                    .next()
+                    .map_or(0, |it| it.until_ns.saturating_sub(START * SECOND))
             }),
+            harm: figures.into(),
+            findings: run.report.found().map(str::to_owned).collect(),
+            owners,
+            is_complete: run.is_complete(),
+            knows_lost_writes: figures.lost_writes.is_some(),
+            is_conclusive,
+            exceeds: Vec::from_iter(exceeded.map(|it| format!("{} {}", it.option, it.limit))),
+        }
+    }
+}
+
+impl DrillOutcome {
+    /// Returns the row of a drill without a run. It has no result if it does not fit.
+    pub fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
+        DrillOutcome {
+            drill: drill.drill_name().to_owned(),
+            failover: drill,
+            description: None,
+            verdict: result.map(TrialResult::verdict),
+            result,
+            summary: result.map_or("does not fit", TrialResult::word).to_owned(),
+            reason: Some(reason.to_owned()),
+            figures: None,
+        }
+    }
+
+    pub fn measure(
+        drill: FailoverKind,
+        trial: &Trial,
+        limits: HarmLimits,
+    ) -> Result<DrillOutcome, Error> {
+        let inconclusive = |why: &str| Self::not_run(drill, Some(TrialResult::Inconclusive), why);
+        if let Some(why) = trial.obstacle() {
+            return Ok(inconclusive(&why));
+        }
+        let measured = trials::measure(trial, RunArguments::DEFAULT_SEED)?;
+        let report = &measured.runs[0].report;
+        let caveat = SummaryOpening::of_run(report).caveats.into_iter().next();
+        if report.stopped.is_some() && report.virtual_ns < START * SECOND {
+            let row = inconclusive(&format!(
+                "The drill never began. {}",
+                caveat.unwrap_or_default()
+            ));
+            return Ok(DrillOutcome {
+                verdict: Some(report.verdict),
+                ..row
+            });
+        }
+        // The clients are models of the user's, so a user who sets limits asks only about those.
+        let remarks = measured.judge(TrialCriteria {
+            limits,
+            tolerates_clients: limits.is_given(),
+            ..TrialCriteria::default()
+        });
+        let result = remarks
+            .iter()
+            .map(|it| it.result)
+            .fold(TrialResult::Ok, Ord::max);
+        let doubt = (remarks.iter()).find(|it| it.result.verdict() == Verdict::Inconclusive);
+        let (harms, others): (Vec<_>, Vec<_>) = remarks
+            .iter()
+            .partition(|it| it.result == TrialResult::Harm);
+        let checks = others
+            .iter()
+            .filter(|it| it.result == result)
+            .map(|it| it.check);
+        let checks = checks.filter(|it| {
+            *it != MISSED && !CheckId::named(it).is_some_and(CheckId::is_inconclusive)
+        });
+        let mut harm = measured.figures.harms();
+        harm.extend(harms.iter().filter_map(|it| it.summary.clone()).unique());
+        Ok(DrillOutcome {
+            description: trial.plan.written["description"].as_str().map(Into::into),
+            verdict: Some(report.verdict),
+            summary: result_cell(result, &checks.unique().join(", "), &harm),
+            reason: caveat.or(doubt.map(|it| it.why.clone())),
+            figures: Some(DrillFigures::new(&measured, limits, doubt.is_none())),
+            ..Self::not_run(drill, Some(result), "")
         })
     }
 
@@ -214,71 +206,49 @@ impl DrillOutcome {
     /// Returns whether the drill fits, but has no conclusive answer.
     pub fn is_open(&self) -> bool {
         self.verdict.is_some()
-            && !self
-                .figures
-                .as_ref()
-                .is_some_and(|figures| figures.is_conclusive)
+            && !self.figures.as_ref().is_some_and(|it| {
+                it.is_conclusive
+                    || it.is_complete
+                        && self.result == Some(TrialResult::NotTested)
+                        && it.harm.outage().needs_repair()
+            })
     }
 
     /// Returns a cell for each of the [`COLUMNS`].
     pub fn cells(&self) -> [String; 5] {
         let Some(figures) = &self.figures else {
-            return [
-                self.drill.as_str(),
-                "-",
-                "-",
-                "-",
-                self.verdict.map_or("does not fit", Verdict::name),
-            ]
-            .map(str::to_owned);
+            return [&self.drill, "-", "-", "-", &self.summary].map(str::to_owned);
         };
         let harm = figures.harm;
-        let blamed = figures
-            .owners
-            .iter()
-            .filter(|(owner, _)| *owner != Owner::Scenario.name())
-            .map(|(owner, checks)| format!("{owner}: {}", checks.join(", ")))
-            .join("; ");
-        let remarks = [
-            (!figures.is_conclusive, "inconclusive"),
-            (harm.loses_old_data, "loses old data"),
-            (!blamed.is_empty(), &blamed),
-            (
-                blamed.is_empty() && harm.outage().needs_repair(),
-                "needs a repair",
-            ),
-        ];
-        let result = remarks
-            .into_iter()
-            .filter_map(|(applies, text)| applies.then_some(text))
-            .pad_using(1, |_| "as designed")
-            .join("; ");
-
-        let delay = (harm.client_outage_ns > REACTION_TIME.as_nanos() && harm.outage().ends())
-            .then(|| format!("the client adds {}", short_span(harm.client_outage_ns)));
-        let result = [result].into_iter().chain(delay).join("; ");
-        let reads = if harm.read_outage == harm.write_outage && harm.read_outage.needs_repair() {
-            "the same".to_owned()
-        } else {
-            harm.read_outage.cell()
+        let cell = |outage: OutageLength| match outage.known_ns() {
+            Some(0) if outage.ends() => "0".to_owned(),
+            Some(0) => "unknown".to_owned(),
+            Some(_) | None => outage.to_string(),
         };
+        let is_same = harm.read_outage == harm.write_outage && harm.read_outage.needs_repair();
         [
             self.drill.clone(),
-            harm.write_outage.cell(),
-            reads,
+            cell(harm.write_outage),
+            if is_same {
+                "the same".to_owned()
+            } else {
+                cell(harm.read_outage)
+            },
             match harm.lost_writes {
                 lost if figures.is_complete && figures.knows_lost_writes => grouped(lost),
                 0 => "unknown".to_owned(),
                 lost => format!("at least {}", grouped(lost)),
             },
-            result,
+            self.summary.clone(),
         ]
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use rebound_engine::Duration;
     use rebound_sim::scenario::parse;
+    use rebound_trial::catalogue::FailoverIntent;
     use serde_json::{Value, json};
 
     use super::*;
@@ -292,17 +262,20 @@ mod tests {
             "phases": {"faults_until": "31s", "load_until": load_until, "settle_within": "5s"},
         });
         let plan = parse(&scenario.to_string(), "drill").unwrap();
-        let run = DrillRun {
+        let run = Trial {
             behaviour: plan.behaviour,
             plan: plan.into(),
-            repairs_at: Some(30),
+            intent: FailoverIntent {
+                moves_primary: false,
+                arbitrary_length: Some(Duration::secs(10)),
+            },
         };
-        let limits = DrillLimits {
-            max_outage: Some(Duration::secs(60)),
-            max_lost_writes: None,
+        let limits = HarmLimits {
+            outage: Some(Duration::secs(60)),
+            ..HarmLimits::default()
         };
-        let outcome = DrillOutcome::measure(FailoverDrill::PrimaryCrash, Ok(run), limits).unwrap();
-        (outcome.clone(), limits.exit_code(&[outcome]))
+        let outcome = DrillOutcome::measure(FailoverKind::Crash, &run, limits).unwrap();
+        (outcome.clone(), exit_code(&[outcome], limits))
     }
 
     #[test]
@@ -310,7 +283,7 @@ mod tests {
         let (outcome, exit) = crash("40s", json!({}));
         assert_eq!(
             (&*outcome.cells()[1], exit),
-            ("down until restarted", Exit::Flagged)
+            ("until the fault ends", Exit::Flagged)
         );
         // No scenario may last over an hour.
         let (outcome, exit) = crash("3590s", json!({}));
@@ -325,7 +298,7 @@ mod tests {
     #[test]
     fn a_drill_that_stops_early_has_no_zero_and_gets_no_advice() {
         let (outcome, exit) = crash("3000s", json!({"max_events": 2000}));
-        assert_eq!(outcome.cells()[2..], ["unknown", "unknown", "inconclusive"]);
+        assert_eq!(outcome.cells()[2..4], ["unknown", "unknown"]);
         assert!(outcome.whole_harm().is_none());
         assert_eq!(exit, Exit::Inconclusive);
     }

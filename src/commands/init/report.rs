@@ -1,23 +1,29 @@
 //! The report of `rebound init`: the treatment of each setting, and the assumptions.
 
 use itertools::Itertools;
-use rebound_import::drill::is_probe;
 use rebound_import::report::{InitInputFileEntry, SettingImportReport, SettingTreatment};
 use rebound_sim::scenario::{escape, shell_path};
+use rebound_trial::judge::TrialResult;
+use rebound_trial::limits::HarmLimits;
+use rebound_trial::observation::is_probe;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 use strum::VariantArray;
 
 use super::advice::DrillAdvice;
-use super::outcome::{COLUMNS, DrillOutcome};
+use super::outcome::{COLUMNS, DrillOutcome, exit_code};
 use super::sensitivity::VariedAssumption;
+use crate::exit::Exit;
 use crate::output::Output;
+use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::report::assets;
 use crate::render::text::format::{count, labelled, wrap};
 use crate::render::text::table::{AlignedTable, TextAlign};
+use crate::render::text::trial;
 
+const TITLE: &str = "Failover drills";
 /// The column at which lists of settings start.
 const COLUMN: usize = 19;
 /// The number of names that are shown of a list that needs no attention, without `--verbose`.
@@ -52,6 +58,8 @@ pub struct InitReport {
     /// The reason why the model cannot judge the scenario.
     #[serde(skip)]
     pub(super) needs_real_servers: Option<String>,
+    #[serde(skip)]
+    pub(super) limits: HarmLimits,
     /// The instructions for running the exported scripts.
     #[serde(skip)]
     pub(super) script_instructions: Option<String>,
@@ -65,7 +73,8 @@ impl InitReport {
     /// are left out, or the table of drills.
     pub(super) fn text(&self, out: &Output) -> String {
         let warning = |text: &String| labelled("warning:", 9, &escape(text)) + "\n";
-        let mut text: String = self.warnings.iter().map(warning).collect();
+        let mut text = String::from_iter(self.drills.first().map(|_| self.headline() + "\n\n"));
+        text.extend(self.warnings.iter().map(warning));
         if !out.quiet() {
             text += &(wrap(&self.summary(), "") + "\n");
         }
@@ -104,6 +113,47 @@ impl InitReport {
         text
     }
 
+    fn headline(&self) -> String {
+        let results = self.drills.iter().filter_map(|drill| drill.result);
+        format!("{TITLE}: {}", trial::headline(results, "drill"))
+    }
+
+    /// Describes the rows whose names could stand for other faults.
+    fn legend(&self) -> Vec<String> {
+        let rows = self.drills.iter().filter(|it| it.failover.is_ambiguous());
+        Vec::from_iter(
+            rows.filter_map(|it| Some(format!("{}: {}", it.drill, it.description.as_ref()?))),
+        )
+    }
+
+    pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
+        let rows = self.drills.iter().map(DrillOutcome::cells);
+        ci_report.heading = self.headline();
+        ci_report.table = Vec::from_iter(
+            [COLUMNS.map(str::to_owned)]
+                .into_iter()
+                .chain(rows)
+                .map(Vec::from),
+        );
+        for (label, texts) in [("fault", self.legend()), ("conclusion", self.conclusion())] {
+            (ci_report.figures).extend(texts.into_iter().map(|text| (label, text)));
+        }
+        for drill in &self.drills {
+            let subject = CiAssertionKind::Survives(drill.failover.drill_name());
+            ci_report.cases.push(CiCase {
+                status: (drill.result).map_or(CiCaseStatus::NotJudged, |it| it.verdict().into()),
+                details: Vec::from_iter(drill.reason.clone().map(|it| ("why", it))),
+                ..CiCase::broken(
+                    subject,
+                    ci_report.default_location.clone(),
+                    drill.summary.clone(),
+                )
+            });
+        }
+        let report = self.clone();
+        ci_report.page = Some(Box::new(move || report.page()));
+    }
+
     /// Returns the assumptions, with one line for all that change no answer.
     fn open_assumptions(&self, is_verbose: bool) -> Vec<String> {
         let harmless = self
@@ -117,7 +167,7 @@ impl InitReport {
                     varied.untried_drills.is_empty() && varied.assumptions.contains(*text)
                 })
         });
-        let subjects = harmless.iter().map(|varied| varied.subject).join(", ");
+        let subjects = harmless.iter().map(|varied| &varied.subject).join(", ");
         let untried = harmless
             .iter()
             .flat_map(|varied| &varied.untried_drills)
@@ -183,10 +233,17 @@ impl InitReport {
                     .map_or(&[], |figures| &figures.exceeds)
             })
             .map(|(names, limit)| format!("{limit} is exceeded by {names}."));
+        let has_failed = (self.drills.iter()).any(|it| it.result == Some(TrialResult::Failed));
+        let exit = (!has_failed && exit_code(&self.drills, self.limits) == Exit::Flagged)
+            .then_some(
+                "The exit code is 1, because a drill has findings. With --max-outage or \
+             --max-lost-writes, only a limit that is exceeded gives that code.",
+            );
         doubt
             .into_iter()
             .chain(exceeded)
             .chain(self.advice.iter().map(DrillAdvice::describe))
+            .chain(exit.map(str::to_owned))
             .collect()
     }
 
@@ -198,7 +255,8 @@ impl InitReport {
         self.drills
             .iter()
             .for_each(|drill| table.push(drill.cells()));
-        let table = (!self.drills.is_empty()).then(|| table.render());
+        let legend = String::from_iter(self.legend().iter().map(|it| wrap(&escape(it), "  ")));
+        let table = (!self.drills.is_empty()).then(|| table.render() + &legend);
         let paragraphs = table
             .into_iter()
             .chain([bullets(&self.caveats())])
@@ -210,8 +268,7 @@ impl InitReport {
     }
 
     /// Returns the results as an HTML page, which begins with the conclusion.
-    pub(super) fn page(&self) -> String {
-        const TITLE: &str = "Failover drills";
+    fn page(&self) -> String {
         let paragraphs = |texts: &[String]| {
             texts
                 .iter()
@@ -237,9 +294,10 @@ impl InitReport {
         assets::page(
             TITLE,
             [
-                html::heading(TITLE, &markup!("{}", self.summary())),
+                html::heading(&self.headline(), &markup!("{}", self.summary())),
                 paragraphs(&self.conclusion()),
                 table.render(),
+                paragraphs(&self.legend()),
                 sections.collect(),
             ],
             None,

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
-use rebound_import::options::FailoverDrill;
+use rebound_batch::Error;
+use rebound_import::drill::approximate;
+use rebound_import::options::FailoverKind;
 use rebound_import::variation::AssumedRange;
+use rebound_trial::measure::{Trial, why_real_servers};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::harm::{DrillHarm, DrillRun, why_real_servers};
-use super::rehearsal::Rehearsal;
-use crate::exit::Failure;
+use super::harm::DrillHarm;
+use super::rehearsal::{Rehearsal, answer};
 
 /// The time of a cluster's run grows with the square of its size.
 const MAX_NODES: usize = 12;
@@ -18,11 +20,11 @@ const MAX_NODES: usize = 12;
 const SEEDS: u64 = 2;
 
 /// An assumption that was varied on the model.
-#[derive(Clone, Default, Serialize, JsonSchema)]
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VariedAssumption {
     /// A phrase such as "the boot time".
-    pub subject: &'static str,
+    pub subject: String,
     /// Its entries in `assumptions`.
     pub assumptions: BTreeSet<String>,
     /// The drills that rest on it, but could not run with another value.
@@ -34,7 +36,7 @@ pub struct VariedAssumption {
 }
 
 /// The answer of a drill at one extreme of an assumption.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangedAnswer {
     /// The drill's name.
@@ -54,7 +56,11 @@ impl VariedAssumption {
             (
                 !change.varied.agrees_on_loss(change.assumed),
                 change.varied.loses_old_data,
-                change.varied.outage().max(change.assumed.outage()),
+                change
+                    .varied
+                    .outage()
+                    .worst(change.assumed.outage())
+                    .severity(),
             )
         })?;
         let others = self
@@ -81,69 +87,71 @@ impl VariedAssumption {
 }
 
 /// Returns the answer of `run` on the model, with all of its clients.
-fn on_model(run: &DrillRun) -> Result<Option<DrillHarm>, Failure> {
-    DrillRun {
-        behaviour: run.plan.behaviour,
-        ..run.clone()
+fn on_model(run: &Trial) -> Result<Option<DrillHarm>, Error> {
+    let behaviour = run.plan.behaviour;
+    answer(
+        &Trial {
+            behaviour,
+            ..run.clone()
+        },
+        0,
+    )
+}
+
+/// Joins the entries of several drills by their subjects, and keeps those that any drill could vary.
+pub fn merge(entries: impl Iterator<Item = VariedAssumption>) -> Vec<VariedAssumption> {
+    let mut all = Vec::<VariedAssumption>::new();
+    for entry in entries {
+        let Some(known) = all.iter_mut().find(|it| it.subject == entry.subject) else {
+            all.push(entry);
+            continue;
+        };
+        known.assumptions.extend(entry.assumptions);
+        known.untried_drills.extend(entry.untried_drills);
+        known.tried_drills.extend(entry.tried_drills);
+        known.changes.extend(entry.changes);
     }
-    .harm(0)
+    all.retain(|entry| !entry.tried_drills.is_empty());
+    all
 }
 
-/// Returns the entry of `varied` for the subject of `range`, which is added if necessary.
-fn entry_for<'a>(
-    range: &AssumedRange,
-    varied: &'a mut Vec<VariedAssumption>,
-) -> &'a mut VariedAssumption {
-    let index = varied
-        .iter()
-        .position(|known| known.subject == range.subject)
-        .unwrap_or_else(|| {
-            varied.push(VariedAssumption {
-                subject: range.subject,
-                ..VariedAssumption::default()
-            });
-            varied.len() - 1
-        });
-    varied[index].assumptions.insert(range.text.clone());
-    &mut varied[index]
-}
-
-/// Adds the effects of `ranges` on `drill` to `varied`.
+/// Returns the effects of `ranges` on `drill`.
 pub fn vary(
     rehearsal: &Rehearsal<'_>,
-    drill: FailoverDrill,
+    drill: FailoverKind,
     ranges: &[AssumedRange],
-    varied: &mut Vec<VariedAssumption>,
-) -> Result<(), Failure> {
+) -> Result<Vec<VariedAssumption>, Error> {
+    let ranges = ranges.iter().unique_by(|range| range.subject);
+    let mut varied = Vec::from_iter(ranges.clone().map(|range| VariedAssumption {
+        subject: range.subject.to_owned(),
+        assumptions: [range.text.clone()].into(),
+        untried_drills: vec![drill.drill_name().to_owned()],
+        ..VariedAssumption::default()
+    }));
     let prepare = |variations| {
         rehearsal
             .vary(drill, variations)
             .filter(|run| why_real_servers(&run.plan).is_none())
-            .and_then(|run| Some((run.sketch()?, run)))
+            .and_then(|run| Some((approximate(&run)?, run)))
     };
-    let Some((sketch, run)) =
-        prepare(&[]).filter(|(sketch, _)| sketch.plan.nodes.len() <= MAX_NODES)
+    let Some((cheap, run)) = prepare(&[]).filter(|(cheap, _)| cheap.plan.nodes.len() <= MAX_NODES)
     else {
-        for range in ranges.iter().unique_by(|range| range.subject) {
-            entry_for(range, varied)
-                .untried_drills
-                .push(drill.to_string());
-        }
-        return Ok(());
+        return Ok(varied);
     };
     let (mut usual, mut assumed) = (Vec::new(), None);
-    for range in ranges.iter().unique_by(|range| range.subject) {
-        let (mut changes, mut has_result) = (Vec::new(), false);
+    for (range, entry) in ranges.zip(&mut varied) {
         'extremes: for extreme in &range.extremes {
-            let Some((other_sketch, other)) = prepare(std::slice::from_ref(extreme)) else {
+            let Some((other_cheap, other)) = prepare(std::slice::from_ref(extreme)) else {
                 continue;
             };
             for seed in 0..SEEDS {
                 if usual.len() as u64 == seed {
-                    usual.push(sketch.harm(seed)?);
+                    usual.push(answer(&cheap, seed)?);
                 }
-                let harm = other_sketch.harm(seed)?.filter(|_| usual[0].is_some());
-                has_result |= harm.is_some();
+                let harm = answer(&other_cheap, seed)?.filter(|_| usual[0].is_some());
+                if harm.is_some() {
+                    entry.tried_drills.append(&mut entry.untried_drills);
+                }
                 if !harm.is_some_and(|harm| {
                     usual
                         .iter()
@@ -159,20 +167,15 @@ pub fn vary(
             let answers = assumed
                 .zip(on_model(&other)?)
                 .filter(|(assumed, varied)| varied.differs_from(*assumed));
-            changes.extend(answers.map(|(assumed, varied)| ChangedAnswer {
-                drill: drill.to_string(),
-                with: extreme.to_string(),
-                assumed,
-                varied,
-            }));
-        }
-        let entry = entry_for(range, varied);
-        entry.changes.extend(changes);
-        if has_result {
-            entry.tried_drills.push(drill.to_string());
-        } else {
-            entry.untried_drills.push(drill.to_string());
+            entry
+                .changes
+                .extend(answers.map(|(assumed, varied)| ChangedAnswer {
+                    drill: drill.drill_name().to_owned(),
+                    with: extreme.to_string(),
+                    assumed,
+                    varied,
+                }));
         }
     }
-    Ok(())
+    Ok(varied)
 }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_batch::suite::{
-    DiscoveryMode, HarmLimits, SuiteFailover, TestDeployment, TestError, TestOptions,
-};
+use rebound_batch::suite::{self, DiscoveryMode, TestDeployment, TestError, TestOptions};
 use rebound_batch::{Shard, files};
 use rebound_engine::Duration;
 use rebound_sim::results::{Cause, CheckId};
 use rebound_sim::scenario::escape;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
+use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
@@ -40,15 +40,16 @@ const LIMITS: &str = "Limits that fail the test, whoever caused the harm";
     mut_arg("servers", |option| option.help("The server binary [default: valkey-server from PATH, or else the model]"))
 )]
 pub struct Arguments {
-    /// A drill from `rebound init`, or another scenario, whose deployment replaces the built-in one
+    /// A drill from `rebound init`, or another scenario, whose deployment replaces the built-in one;
+    /// its own fault runs as the failover `drill`
     #[arg(conflicts_with = "mode")]
     drill: Option<PathBuf>,
     /// The way in which the program finds the primary; standalone is a pair that sends REDIRECT
     #[arg(long, default_value = "dns", value_parser = one_of(DiscoveryMode::ALL, |mode| mode.name().into()))]
     mode: DiscoveryMode,
     /// Run only these failovers [default: all that the deployment can have, except split-brain]
-    #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(SuiteFailover::ALL, |failover| failover.name().into()))]
-    failover: Vec<SuiteFailover>,
+    #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(FailoverKind::all_of(Test), |failover| failover.name().into()))]
+    failover: Vec<FailoverKind>,
     /// Start no further placement after this much wall time; each failover runs at least once
     /// [default: 1m, or no limit with --shard]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
@@ -97,8 +98,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         arguments.drill.clone().unwrap_or(".".into()),
     );
     let outcome = test_options(arguments).and_then(|options| {
-        let (report, ended) =
-            progress::test(&options, out)?.map_err(|error| advise(error, &options))?;
+        let (report, ended) = progress::trials("placements", out, |listener| {
+            suite::test(&options, listener)
+        })?
+        .map_err(|error| advise(error, &options))?;
         let exit = print(&report, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });
@@ -119,23 +122,21 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         Some(path) => load_plan(path, overrides)?,
         None => Arc::new(overrides.apply(&arguments.mode.plan())?),
     };
-    let plan = Arc::new(plan.with_steps(|_| false));
+    let idle = Arc::new(plan.with_steps(|_| false));
     let behaviour = arguments
         .behaviour
         .find_or_installed()?
         .unwrap_or(plan.behaviour);
-    check_runnable(&plan, behaviour)?;
-    let programs = arguments.programs.each_alone(&plan)?;
+    // Several binaries are for the drill's own upgrade.
+    check_runnable(behaviour.binaries().map_or(&idle, |_| &plan), behaviour)?;
+    let programs = arguments.programs.each_alone(&idle)?;
     let deployment = TestDeployment {
         plan,
         behaviour,
         duration: arguments.duration,
     };
-    let mut failovers = Vec::from_iter(
-        SuiteFailover::ALL
-            .into_iter()
-            .filter(|failover| deployment.supports(*failover)),
-    );
+    let mut failovers =
+        Vec::from_iter(FailoverKind::all_of(Test).filter(|it| deployment.script(*it).is_ok()));
     if let Some(missing) = arguments
         .failover
         .iter()
@@ -149,8 +150,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         )));
     }
     failovers.retain(|failover| match &arguments.failover[..] {
-        // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
-        [] => *failover != SuiteFailover::SplitBrain,
+        [] => failover.is_default_in(Test),
         wanted => wanted.contains(failover),
     });
     arguments

@@ -7,7 +7,7 @@ use rebound_batch::suite::TestReport;
 use rebound_sim::results::Verdict;
 
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, print_message};
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::suite;
@@ -22,15 +22,19 @@ pub fn print(
     let document = ReportDocument::Test(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(report, |out| suite::text(out, report))?;
-    for finding in report
-        .results()
-        .flat_map(|(_, result)| result.failures.iter().chain(&result.doubts))
-    {
+    for finding in report.results().flat_map(|(_, result)| result.findings()) {
         let file = Path::new(&finding.file);
         // The name has a hash of the contents, so an existing file has this scenario.
-        if !file.exists() {
-            file.parent().map(files::prepare_folder).transpose()?;
-            files::write_json(file, &finding.scenario)?;
+        if file.exists() {
+            continue;
+        }
+        let folder = file.parent().map(files::prepare_folder).transpose();
+        match folder.and_then(|_| files::write_json(file, &finding.scenario)) {
+            // A test that passes needs no writable folder.
+            Err(error) if report.verdict == Verdict::Clean => {
+                print_message(&format!("warning: {error}"))
+            }
+            saved => saved?,
         }
     }
     Ok(report.verdict.into())
@@ -38,20 +42,17 @@ pub fn print(
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.series = format!("rebound test {}", report.mode.name());
-    ci_report.heading = format!(
-        "{}: {}",
-        suite::title(report),
-        suite::verdict_word(report.verdict)
-    );
+    ci_report.heading = format!("{}: {}", suite::title(report), suite::headline(report));
     ci_report.table = suite::table(report);
     ci_report.figures = vec![("coverage", suite::notes(report).join(" "))];
+    (ci_report.figures).extend(suite::legend(report).map(|line| ("fault", line)));
     for (program, result) in report.results() {
         let finding = suite::findings(result).first();
         let place = finding.map_or(ci_report.default_location.clone(), |finding| {
             SourceLocation::of(&finding.file)
         });
         let mut case = CiCase::pending(
-            CiAssertionKind::Survives(result.failover),
+            CiAssertionKind::Survives(result.failover.name()),
             place,
             &report.behaviour,
             format!("seed {}", report.seed),

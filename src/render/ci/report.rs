@@ -4,7 +4,6 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rebound_batch::baseline::FindingBaselineStatus;
-use rebound_batch::suite::SuiteFailover;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
 use strum::{IntoStaticStr, VariantArray};
@@ -151,8 +150,8 @@ pub enum CiAssertionKind {
     Check(CheckId),
     /// A figure of an audited build is no worse than that of its baseline.
     Baseline,
-    /// A program survives a failover.
-    Survives(SuiteFailover),
+    /// The clients survive the failover with this name.
+    Survives(&'static str),
     /// The overall verdict of a sweep, session or audit is clean.
     Verdict,
     /// A scenario file or a regression entry is valid.
@@ -274,7 +273,7 @@ impl CiCase {
             CiAssertionKind::Expectation => "expectation".to_owned(),
             CiAssertionKind::Check(check) => check.name().to_owned(),
             CiAssertionKind::Baseline => "no worse than the baseline".to_owned(),
-            CiAssertionKind::Survives(failover) => format!("survives {}", failover.name()),
+            CiAssertionKind::Survives(failover) => format!("survives {failover}"),
             CiAssertionKind::Verdict => "verdict".to_owned(),
             CiAssertionKind::File => "can be read".to_owned(),
             CiAssertionKind::Command => "runs to its end".to_owned(),

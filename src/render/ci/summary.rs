@@ -53,7 +53,7 @@ fn render_problem(case: &CiCase) -> String {
     let what = if case.subject == CiAssertionKind::Baseline {
         format!("worse than the baseline, {seeds}")
     } else if let CiAssertionKind::Survives(failover) = case.subject {
-        format!("{}, {}", case.scenario, failover.name())
+        format!("{}, {failover}", case.scenario)
     } else if seeds.is_empty() || matches!(case.subject, CiAssertionKind::Regression(_)) {
         case.name()
     } else {

@@ -10,8 +10,8 @@ pub fn page(report: &TestReport) -> String {
     let subtitle = markup!(
         "{}: <span class=\"verdict {}\">{}</span>",
         suite::title(report),
-        report.verdict.name(),
-        suite::verdict_word(report.verdict)
+        suite::tone(report).name(),
+        suite::headline(report)
     );
     let mut rows = suite::table(report);
     if report.programs.len() == 1 {
@@ -40,13 +40,13 @@ pub fn page(report: &TestReport) -> String {
             ]);
             html::section(&heading, &html::facts(&facts))
         });
-    let notes = markup!("<p>{}</p>\n", suite::notes(report).join(" "));
+    let notes = suite::legend(report).chain([suite::notes(report).join(" ")]);
     assets::page(
         "Failover test",
         [
             html::heading("Failover test", &subtitle),
             table.render(),
-            notes,
+            notes.map(|text| markup!("<p>{}</p>\n", text)).collect(),
             failures.collect::<Markup>(),
         ],
         None,

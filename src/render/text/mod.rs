@@ -11,4 +11,5 @@ pub mod programs;
 pub mod suite;
 pub mod summary;
 pub mod table;
+pub mod trial;
 pub mod width;

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::suite::{FailoverFigures, FailoverResult, TestFinding, TestReport};
+use rebound_batch::suite::{FailoverResult, TestFinding, TestReport};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::requests::RequestStage;
+use rebound_trial::figures::FailoverFigures;
+use rebound_trial::judge::TrialResult;
 
 use super::format::{count, grouped, in_verdict_colour, wrap};
 use super::table::{AlignedTable, TextAlign};
-use super::{programs, width};
+use super::{programs, trial, width};
 use crate::output::{Output, Style};
 
 const FIGURES: [&str; 6] = [
@@ -22,11 +24,20 @@ const FIGURES: [&str; 6] = [
     "bounces",
 ];
 
-pub fn verdict_word(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Clean => "ok",
-        Verdict::Flagged => "FAILED",
-        Verdict::Inconclusive => "inconclusive",
+/// Counts the results that are not "ok".
+pub fn headline(report: &TestReport) -> String {
+    trial::headline(report.results().map(|(_, it)| it.result()), "failover")
+}
+
+/// Returns the verdict whose colour the headline has. Harm is never green.
+pub fn tone(report: &TestReport) -> Verdict {
+    let is_ok = report
+        .results()
+        .all(|(_, it)| it.result() == TrialResult::Ok);
+    if is_ok || report.verdict == Verdict::Flagged {
+        report.verdict
+    } else {
+        Verdict::Inconclusive
     }
 }
 
@@ -49,26 +60,26 @@ pub fn title(report: &TestReport) -> String {
 
 /// Returns the findings that have decided a verdict.
 pub fn findings(result: &FailoverResult) -> &[TestFinding] {
-    if result.failures.is_empty() {
-        &result.doubts
-    } else {
-        &result.failures
-    }
+    let mut lists = [&result.failures, &result.doubts].into_iter();
+    lists.find(|it| !it.is_empty()).unwrap_or(&result.harms)
 }
 
-/// Returns the verdict, with its first finding and that finding's request.
+/// Returns the result, with its first finding and that finding's request, or with the harm.
 pub fn outcome(result: &FailoverResult) -> String {
-    let word = verdict_word(result.verdict);
-    match (findings(result).first(), result.worst) {
-        (Some(finding), _) => escape(&format!("{word}: {}, {}", finding.check, finding.request)),
-        (None, Some(_)) => word.to_owned(),
-        (None, None) => "not tested".to_owned(),
-    }
+    let first = result.failures.iter().chain(&result.doubts).next();
+    let reason = String::from_iter(first.map(|it| format!("{}, {}", it.check, it.request)));
+    let harm = if result.failures.is_empty() {
+        result.harm()
+    } else {
+        Vec::new()
+    };
+    escape(&trial::result_cell(result.result(), &reason, &harm))
 }
 
 pub fn explanation(finding: &TestFinding) -> String {
     let request = &finding.placed_at;
     let moment = match finding.stage {
+        _ if request.is_empty() => return escape(&finding.why),
         RequestStage::BeforeExecution => format!("before {request} was executed"),
         RequestStage::BeforeReply => format!("before the reply to {request}"),
         RequestStage::AfterReply => format!("after the reply to {request}"),
@@ -81,7 +92,7 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     let time = |nanos: u64| {
         format!(
             "{}{:.1}s",
-            if figures.recovered || nanos == 0 {
+            if figures.outage().ends() || nanos == 0 {
                 ""
             } else {
                 ">"
@@ -90,7 +101,11 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
         )
     };
     [
-        time(figures.outage_ns),
+        if figures.outage().ends_with_fault() {
+            figures.outage().to_string()
+        } else {
+            time(figures.outage_ns)
+        },
         figures.client_outage_ns.map_or("?".to_owned(), time),
         known(figures.failed_calls),
         known(figures.lost_writes),
@@ -121,18 +136,25 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
         for (row, result) in rows[1..].iter_mut().zip(&program.failovers) {
             row.push(
                 match (
-                    result.verdict,
+                    result.result(),
                     result.worst.map(figure_cells),
                     result.failures.first(),
                 ) {
                     (_, _, Some(failure)) => format!("FAILED: {}", escape(&failure.check)),
-                    (Verdict::Clean, Some([outage, ..]), None) => format!("ok, {outage}"),
-                    (verdict, _, None) => verdict_word(verdict).to_owned(),
+                    (TrialResult::Ok, Some([outage, ..]), None) => format!("ok, {outage}"),
+                    (other, _, None) => escape(&trial::result_cell(other, "", &result.harm())),
                 },
             );
         }
     }
     rows
+}
+
+/// Describes the rows whose names could stand for other faults.
+pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
+    let rows = report.programs.iter().take(1).flat_map(|it| &it.failovers);
+    rows.filter(|it| it.failover.is_ambiguous() && !it.description.is_empty())
+        .map(|it| escape(&format!("{}: {}", it.failover.name(), it.description)))
 }
 
 /// Returns the sentences that say what the test has covered, and what it has not.
@@ -227,7 +249,7 @@ pub fn text(out: &Output, report: &TestReport) -> String {
     let mut text = format!(
         "{}: {}\n\n",
         title(report),
-        in_verdict_colour(out, report.verdict, verdict_word(report.verdict))
+        in_verdict_colour(out, tone(report), &headline(report))
     );
     let rows = table(report);
     let aligns = rows[0].iter().map(|head| {
@@ -242,6 +264,7 @@ pub fn text(out: &Output, report: &TestReport) -> String {
         table.push(row);
     }
     text += &table.render_split(out, width::terminal().unwrap_or(usize::MAX));
+    text.extend(legend(report).map(|line| wrap(&line, "  ")));
     if out.quiet() {
         return text;
     }

@@ -69,8 +69,8 @@ impl<T: CheckpointedJobState> Checkpointer<T> {
     ///
     /// # Errors
     /// If it failed.
-    pub fn finish(self) -> Result<(), Error> {
-        self.failure.map_or(Ok(()), |failure| {
+    pub fn finish(&self) -> Result<(), Error> {
+        self.failure.as_ref().map_or(Ok(()), |failure| {
             Err(Error::Resume(format!(
                 "{failure}; the report is complete, but the {} cannot be resumed from that file",
                 T::JOB

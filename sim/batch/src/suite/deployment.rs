@@ -3,8 +3,16 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::{Plan, parse};
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::scenario::steps::{self, StepSpec};
+use rebound_sim::scenario::{Plan, StepTiming, parse};
+use rebound_sim::sentinel::{InstanceId, SentinelId};
+use rebound_sim::valkey::{Behaviour, NodeId};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::observation::stops_sentinel;
+use rebound_trial::rollout::Rollout;
+use rebound_trial::site::{
+    DEMOTION_TIME, FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, failover_time,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -13,7 +21,7 @@ use strum::IntoStaticStr;
 /// The start of the program. The Sentinels know the replicas by then.
 pub(super) const PROGRAM_START: Duration = Duration::secs(1);
 
-/// The time in which the built-in deployments, or an operator, notice a failure.
+/// The time in which the built-in deployments notice a failure.
 const DETECTION_TIME: Duration = Duration::secs(2);
 
 /// The way in which a client finds the primary.
@@ -107,7 +115,7 @@ impl DiscoveryMode {
 
 /// A deployment with its server version.
 pub struct TestDeployment {
-    /// The scenario whose servers and network are used. Its timeline and faults are not.
+    /// The scenario whose servers and network are used. Only [`FailoverKind::Drill`] has its faults.
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     /// The time for which the program runs in the control.
@@ -119,17 +127,42 @@ impl TestDeployment {
         DiscoveryMode::of(&self.plan)
     }
 
-    pub(super) fn detection_time(&self) -> Duration {
-        match (&self.plan.sentinel, &self.plan.cluster) {
-            (Some(sentinel), _) => sentinel.config.down_after,
-            (None, Some(_)) => self.plan.nodes[0].config.cluster_node_timeout,
-            (None, None) => DETECTION_TIME,
-        }
+    /// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
+    fn fault_length(&self, failover: FailoverKind) -> Duration {
+        let lost = (failover == FailoverKind::SilentHostAndSentinel)
+            .then_some(InstanceId::Sentinel(SentinelId(0)));
+        let detection = self.plan.detection_time_among(|it| Some(it) != lost);
+        detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)
     }
 
-    /// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
-    pub(super) fn fault_length(&self) -> Duration {
-        self.detection_time() + self.detection_time() + Duration::secs(8)
+    /// Returns a failover of the primary of a request, or what the deployment lacks for it.
+    pub fn script(&self, failover: FailoverKind) -> Result<FailoverScript, &'static str> {
+        let (plan, mode) = (&*self.plan, self.mode());
+        let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
+        let replica = nodes.find(|(id, node)| node.replica_of == Some(plan.root_of(*id)));
+        // A client that knows one address cannot find a successor, so the same node returns.
+        let downtime = (mode == DiscoveryMode::Standalone || replica.is_none())
+            .then(|| plan.detection_time().unwrap_or(OPERATOR_DELAY).times(2));
+        let name = plan
+            .groups
+            .first()
+            .and_then(|it| plan.dns_name_at(it.start[0]));
+        let site = FailoverSite {
+            plan,
+            behaviour: self.behaviour,
+            primary: REQUEST_PRIMARY,
+            replica: replica.map(|(id, _)| (id, "request/replica")),
+            companions: Vec::new(),
+            zone: None,
+            has_one_host: false,
+            fault_length: downtime.unwrap_or(self.fault_length(failover)),
+            downtime,
+            restart_policy: RestartPolicy::Unstated,
+            name: name.and_then(|index| plan.written["names"][index]["name"].as_str()),
+            has_operator: mode == DiscoveryMode::Dns,
+            rollout: Rollout::default(),
+        };
+        site.script(failover)
     }
 
     /// Returns the scenario without faults.
@@ -150,19 +183,55 @@ impl TestDeployment {
         scenario
     }
 
-    /// Returns the scenario with a timeline that is expected to begin at `start`. The load
-    /// continues for `observation` after the faults have healed.
+    /// Returns the scenario of a failover whose `trigger` is expected to fire at `start`.
     pub(super) fn scenario(
         &self,
-        timeline: Vec<Value>,
+        failover: FailoverKind,
+        script: &FailoverScript,
+        trigger: &StepSpec,
         start: Time,
-        observation: Duration,
     ) -> Value {
-        let faults_until = Duration::secs(start.nanos() / 1_000_000_000 + 2) + self.fault_length();
+        let faults_until =
+            Duration::secs(start.nanos() / 1_000_000_000 + 2) + self.fault_length(failover);
+        let observation = match (self.mode(), script.intent.arbitrary_length) {
+            // The writes to a returning primary are lost only when Sentinel demotes it.
+            (DiscoveryMode::Sentinel, Some(_)) => DEMOTION_TIME + Duration::secs(4),
+            _ => Duration::secs(8),
+        };
         let mut scenario = self.control();
-        scenario["timeline"] = Value::Array(timeline);
+        scenario["timeline"] = steps::write(&script.timeline(trigger));
         scenario["phases"]["faults_until"] = json!(faults_until);
         scenario["phases"]["load_until"] = json!(faults_until + observation);
+        scenario
+    }
+
+    /// Returns the start of a program such that the drill's own fault meets it at the point that the
+    /// control reached at `time`. A short program would otherwise end before that fault.
+    pub(super) fn arrival_for_drill(&self, time: Time) -> Duration {
+        let steps = self.plan.timeline.iter().filter(|it| !stops_sentinel(it));
+        let times = steps.filter_map(|step| match step.occasion {
+            StepTiming::At(at) => Some(at + step.after),
+            StepTiming::When { .. } | StepTiming::Then(_) => None,
+        });
+        let first = times.min().unwrap_or(time) + PROGRAM_START;
+        Duration::millis(first.0.saturating_sub(time.0).div_ceil(1_000_000))
+    }
+
+    /// Returns the drill with its own timeline, faults and phases.
+    pub(super) fn own_scenario(&self, arrival: Duration) -> Value {
+        let (mut scenario, limits) = (self.control(), &self.plan.limits);
+        for field in ["timeline", "faults"] {
+            if let Some(own) = self.plan.written.get(field) {
+                scenario[field] = own.clone();
+            }
+        }
+        scenario["clients"][0]["arrive"] = json!(arrival);
+        scenario["phases"]["faults_until"] = json!(Duration(limits.heal_at.0));
+        // The scenario may end before its servers and a program can have recovered.
+        let recovered =
+            limits.heal_at + failover_time(&self.plan).unwrap_or_default() + Duration::secs(8);
+        let load_until = Duration(limits.load_until.max(recovered).0).max(arrival + self.duration);
+        scenario["phases"]["load_until"] = json!(load_until);
         scenario
     }
 }

@@ -4,14 +4,12 @@
 //! ordinary scenario, so every other command can replay, shrink or keep it.
 
 mod deployment;
-mod failover;
 mod placement;
 mod report;
 mod state;
 mod trial;
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,27 +19,28 @@ use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, Verdict};
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::judge::TrialResult;
+use rebound_trial::limits::HarmLimits;
+use rebound_trial::observation::last_contact;
 use serde_json::{Value, json};
 
-use crate::checkpoint::Checkpointer;
-use crate::pool::{JobResultCollector, Pool, ResultOrder};
+use crate::pool::{Pool, ResultOrder};
+use crate::trials::TrialProgress;
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use deployment::{DiscoveryMode, TestDeployment};
-pub use failover::SuiteFailover;
 use placement::{Placement, RequestKind};
-pub use report::{FailoverFigures, FailoverResult, TestFinding, TestReport, TestedProgram};
+pub use report::{FailoverResult, TestFinding, TestReport, TestedProgram};
 pub(crate) use state::TestCheckpointState;
-pub use trial::HarmLimits;
-use trial::{Trial, has_cause};
 
 /// The options of [`test()`].
 pub struct TestOptions {
     pub deployment: TestDeployment,
     /// Each program's name, and a plan that has the program.
     pub programs: Vec<(String, Arc<Plan>)>,
-    /// The deployment must [support](TestDeployment::supports) each.
-    pub failovers: Vec<SuiteFailover>,
+    /// The deployment must have a [script](TestDeployment::script) for each.
+    pub failovers: Vec<FailoverKind>,
     pub limits: HarmLimits,
     pub seed: u64,
     /// The folder in which printed commands expect the scenarios of findings.
@@ -70,13 +69,6 @@ pub enum TestError {
     Job(#[from] Error),
 }
 
-/// The progress of [`test()`], in placements.
-pub struct TestProgress {
-    pub done: u64,
-    pub failed: u64,
-    pub total: u64,
-}
-
 impl TestOptions {
     fn case(&self, program: usize, scenario: &Value, path: &str) -> Result<RunSpec, Error> {
         let plan =
@@ -98,7 +90,7 @@ impl TestOptions {
         let mut program = extensions.programs.swap_remove(0);
         let prevents_test = |finding: &&Finding| {
             finding.owner() == Owner::Client
-                || has_cause(finding, Cause::NoCommands)
+                || finding.cause == Cause::NoCommands.name()
                 || [CheckId::NotSimulated, CheckId::BudgetExceeded].contains(&finding.check)
                 || report.commands.served == 0
         };
@@ -113,7 +105,7 @@ impl TestOptions {
             return Err(TestError::NoCalls(name));
         }
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
-        let end = trial::last_contact(&case.plan);
+        let end = last_contact(&case.plan);
         let (kinds, final_requests) = placement::kinds(
             &clients.program_requests(),
             case.plan.limits.load_until,
@@ -124,6 +116,12 @@ impl TestOptions {
             verdict: Verdict::Inconclusive,
             placements: Placement::all(index, failover, &kinds).len() as u64,
             runs: 0,
+            result: Some(TrialResult::NotTested),
+            description: String::from_iter(
+                self.deployment.script(failover).map(|it| it.description),
+            ),
+            harms: Vec::new(),
+            scenario: None,
             worst: None,
             failures: Vec::new(),
             doubts: Vec::new(),
@@ -206,31 +204,6 @@ impl TestOptions {
     }
 }
 
-struct TrialCollector<'a, L> {
-    checkpoint: Checkpointer<TestCheckpointState>,
-    listener: &'a mut L,
-}
-
-impl<L: ProgressListener<TestProgress>> JobResultCollector<Trial> for TrialCollector<'_, L> {
-    fn done(&mut self, _job: usize, trial: Trial) {
-        self.checkpoint.state.trials.push(trial);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        self.checkpoint.save_if_due(self.listener);
-        let state = &self.checkpoint.state;
-        let failed = state
-            .trials
-            .iter()
-            .filter(|trial| !trial.failures.is_empty());
-        self.listener.progress(&TestProgress {
-            done: state.trials.len() as u64,
-            failed: failed.count() as u64,
-            total: state.own.count(),
-        })
-    }
-}
-
 /// The results so far, and any error that has ended the test or kept its checkpoint from being saved.
 pub type TestResult = (TestReport, Result<(), Error>);
 
@@ -240,7 +213,7 @@ pub type TestResult = (TestReport, Result<(), Error>);
 /// If a control run fails, or the checkpoint is for another test.
 pub fn test(
     options: &TestOptions,
-    listener: &mut impl ProgressListener<TestProgress>,
+    listener: &mut impl ProgressListener<TrialProgress>,
 ) -> Result<TestResult, TestError> {
     let (began, pool) = (
         Instant::now(),
@@ -263,31 +236,17 @@ pub fn test(
     placements.compact_sort_by_key(|placement| placement.round);
 
     let state = options.empty_state(programs, Seeds(0..placements.len() as u64))?;
-    let checkpoint = Checkpointer::open(options.resume.as_deref(), state)?;
-    let remaining = checkpoint
-        .state
-        .own
-        .0
-        .clone()
-        .skip(checkpoint.state.trials.len());
-    let jobs = remaining
-        .map(|index| &placements[index as usize])
-        .take_while(|placement| {
-            placement.round == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
-        });
-    let mut collector = TrialCollector {
-        checkpoint,
-        listener,
+    let may_start = |index: &usize| {
+        placements[*index].round == 0
+            || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };
-    let ran = pool.run(
-        jobs,
-        || (),
-        |(), placement, _| trial::run(options, placement).into(),
-        &mut collector,
-    );
-    collector.checkpoint.save(collector.listener);
-    Ok((
-        collector.checkpoint.state.report(),
-        ran.and(collector.checkpoint.finish()),
-    ))
+    let work = |index: usize| placements[index].run(options);
+    let (state, ended) = state.run(
+        options.threads,
+        options.resume.as_deref(),
+        may_start,
+        work,
+        listener,
+    )?;
+    Ok((state.report(), ended))
 }

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk, RequestStage};
-use serde_json::{Value, json};
+use rebound_sim::scenario::steps::{StepSpec, TriggerSpec};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use serde_json::Value;
 
-use super::deployment::TestDeployment;
-use super::failover::SuiteFailover;
+use super::deployment::{PROGRAM_START, TestDeployment};
 
 /// The time after its first request in which a program is taken to be starting.
 const WARM_UP: Duration = Duration::secs(1);
@@ -125,7 +126,7 @@ pub(super) fn kinds(
 /// One failover at one stage of one kind of request.
 pub(super) struct Placement<'a> {
     pub program: usize,
-    pub failover: SuiteFailover,
+    pub failover: FailoverKind,
     pub kind: &'a RequestKind,
     pub stage: RequestStage,
     /// Its index among the placements of its program and failover.
@@ -136,7 +137,7 @@ impl<'a> Placement<'a> {
     /// Returns the placements of a failover, the most revealing first.
     pub(super) fn all(
         program: usize,
-        failover: SuiteFailover,
+        failover: FailoverKind,
         kinds: &'a [RequestKind],
     ) -> Vec<Self> {
         let pairs = failover
@@ -154,6 +155,9 @@ impl<'a> Placement<'a> {
             round: 0,
         }));
         all.compact_sort_by_key(Placement::is_at_start);
+        if failover == FailoverKind::Drill {
+            all.truncate(1);
+        }
         all.iter_mut()
             .enumerate()
             .for_each(|(round, placement)| placement.round = round);
@@ -169,30 +173,42 @@ impl<'a> Placement<'a> {
 
     /// Returns whether the failover meets the program while it starts.
     pub(super) fn is_at_start(&self) -> bool {
-        self.kind.is_setup && !self.follows_subscription()
+        self.kind.is_setup && !self.follows_subscription() && self.failover != FailoverKind::Drill
     }
 
-    pub(super) fn scenario(&self, deployment: &TestDeployment) -> Value {
-        let mut steps = deployment
-            .steps(self.failover)
-            .expect("the suite has only supported failovers");
-        steps[0] = json!({"when": {"request": self.kind.pattern, "stage": self.stage}, "do": steps[0]["do"]});
-        if let Some(time) = self.kind.not_before {
-            steps[0]["not_before"] = json!(time);
-        } else if self.follows_subscription() {
-            steps[0]["after"] = json!(WARM_UP);
+    /// Returns the scenario, and the time until which the program should work in it.
+    pub(super) fn scenario(
+        &self,
+        deployment: &TestDeployment,
+        script: &FailoverScript,
+    ) -> (Value, Option<Time>) {
+        let kind = self.kind;
+        if self.failover == FailoverKind::Drill {
+            let arrival = deployment.arrival_for_drill(
+                kind.example.sent_at
+                    + if kind.is_setup {
+                        WARM_UP
+                    } else {
+                        Duration::ZERO
+                    },
+            );
+            let until = kind
+                .works_until
+                .map(|it| Time(it.0 - PROGRAM_START.0) + arrival);
+            return (deployment.own_scenario(arrival), until);
         }
-        let mut scenario = deployment.scenario(
-            steps,
-            self.kind.example.sent_at,
-            deployment.observation_time(self.failover),
-        );
-        scenario["name"] = json!(format!(
-            "{}-{}",
-            deployment.mode().name(),
-            self.failover.name()
-        ));
-        scenario
+        let trigger = StepSpec {
+            when: Some(TriggerSpec {
+                request: Some(kind.pattern.clone()),
+                stage: Some(self.stage),
+                ..TriggerSpec::default()
+            }),
+            not_before: kind.not_before,
+            after: self.follows_subscription().then_some(WARM_UP),
+            ..StepSpec::default()
+        };
+        let scenario = deployment.scenario(self.failover, script, &trigger, kind.example.sent_at);
+        (scenario, kind.works_until)
     }
 }
 

@@ -5,11 +5,14 @@ use std::collections::BTreeMap;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::programs::requests::RequestStage;
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::FailoverFigures;
+use rebound_trial::judge::{NO_FAILOVER, TrialResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{DiscoveryMode, SuiteFailover};
+use super::DiscoveryMode;
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -54,55 +57,49 @@ pub struct TestedProgram {
 #[serde(deny_unknown_fields)]
 pub struct FailoverResult {
     /// The failover.
-    pub failover: SuiteFailover,
+    pub failover: FailoverKind,
     /// Flagged if there are failures. Otherwise inconclusive if there are doubts or no run was judged.
     pub verdict: Verdict,
+    /// The result, which also tells harm from none. Release `4180439` did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub result: Option<TrialResult>,
+    /// The fault, in a sentence or two.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub description: String,
     /// The number of possible placements.
     pub placements: u64,
     /// The number of placements that were run.
     pub runs: u64,
-    /// The worst value of each figure in the judged runs, if there are any.
+    /// The worst value of each figure in the runs that were judged or show harm.
     pub worst: Option<FailoverFigures>,
     /// The first failure of each kind.
     pub failures: Vec<TestFinding>,
     /// The first finding of each kind that may or may not be the program's fault.
     pub doubts: Vec<TestFinding>,
+    /// The first harm of each kind that is not the program's fault.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harms: Vec<TestFinding>,
+    /// The scenario of the placement with the longest outage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<Value>,
     /// The number of runs that could not test the program, by reason.
     pub not_judged: BTreeMap<String, u64>,
-}
-
-/// The harm of a failover, whoever caused it.
-#[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct FailoverFigures {
-    /// The longest outage.
-    pub outage_ns: u64,
-    /// The longest part of an outage in which a correct client would have been served. Null if a
-    /// longer part has an unknown owner.
-    pub client_outage_ns: Option<u64>,
-    /// False if that outage lasted until the end of the run.
-    pub recovered: bool,
-    /// Failed calls. Null, which means unknown, unless the program writes `REBOUND_CALLS`.
-    pub failed_calls: Option<u64>,
-    /// Acknowledged writes that were lost. Null if the run could not be judged for that.
-    pub lost_writes: Option<u64>,
-    /// Commands that changed the data twice. Null if the traffic does not show it.
-    pub duplicates: Option<u64>,
-    /// Redirects back to a node that had already redirected the command.
-    pub bounces: u64,
 }
 
 /// A finding or an exceeded limit, with the run that shows it.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
-    /// The name of the check, `stopped-early`, or the option of a limit.
+    /// The name of the check, `stopped-early`, `no-failover`, `harm`, or the option of a limit.
     pub check: String,
     /// The affected request, or else the one at which the failover was placed.
     pub request: String,
     /// The explanation.
     pub why: String,
-    /// The kind of request at which the failover was placed.
+    /// The harm in a few words, unless the figures state it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
+    /// The kind of request at which the failover was placed. Empty for a drill's own fault.
     pub placed_at: String,
     /// The stage of that request.
     pub stage: RequestStage,
@@ -130,19 +127,36 @@ impl TestReport {
     }
 }
 
-impl FailoverFigures {
-    pub(super) fn worst(self, other: FailoverFigures) -> FailoverFigures {
-        // Zero in one run says nothing about a run whose figure is unknown.
-        let larger =
-            |own: Option<u64>, other| own.max(other).filter(|most| *most > 0 || own == other);
-        FailoverFigures {
-            outage_ns: self.outage_ns.max(other.outage_ns),
-            client_outage_ns: larger(self.client_outage_ns, other.client_outage_ns),
-            recovered: self.recovered && other.recovered,
-            failed_calls: self.failed_calls.max(other.failed_calls),
-            lost_writes: larger(self.lost_writes, other.lost_writes),
-            duplicates: larger(self.duplicates, other.duplicates),
-            bounces: self.bounces.max(other.bounces),
+impl FailoverResult {
+    /// Returns the worst result of any placement. One that missed the program counts only if all did.
+    pub fn result(&self) -> TrialResult {
+        let missed = self
+            .not_judged
+            .values()
+            .copied()
+            .fold(0, u64::saturating_add);
+        if !self.failures.is_empty() {
+            TrialResult::Failed
+        } else if self.doubts.iter().any(|doubt| doubt.check != NO_FAILOVER) {
+            TrialResult::Inconclusive
+        } else if !self.doubts.is_empty() || self.worst.is_none() || missed >= self.runs {
+            TrialResult::NotTested
+        } else if self.harm().is_empty() {
+            TrialResult::Ok
+        } else {
+            TrialResult::Harm
         }
+    }
+
+    /// Returns a phrase for each kind of harm.
+    pub fn harm(&self) -> Vec<String> {
+        let measured = self.worst.into_iter().flat_map(FailoverFigures::harms);
+        measured
+            .chain(self.harms.iter().filter_map(|it| it.summary.clone()))
+            .collect()
+    }
+
+    pub fn findings(&self) -> impl Iterator<Item = &TestFinding> {
+        self.failures.iter().chain(&self.doubts).chain(&self.harms)
     }
 }

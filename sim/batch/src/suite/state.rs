@@ -1,28 +1,16 @@
-//! The finished trials of a test, as its checkpoint stores them. A placement's index is its seed.
+//! The report that follows from the finished placements of a test.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use rebound_sim::results::Verdict;
-use serde::{Deserialize, Serialize};
+use rebound_trial::figures::FailoverFigures;
 
-use super::report::{FailoverFigures, FailoverResult, TestFinding, TestReport};
-use super::trial::{Trial, file_name};
-use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
-use crate::{Error, Seeds};
+use super::report::{FailoverResult, TestFinding, TestReport};
+use super::trial::{PlacementResult, file_name};
+use crate::checkpoint::CheckpointedJobState;
+use crate::trials::{TrialBatch, TrialOutline};
 
-#[derive(Serialize, Deserialize)]
-pub(crate) struct TestCheckpointState {
-    /// The report before any trial.
-    pub(super) outline: TestReport,
-    /// The inputs that decide the trials, by their names in messages.
-    pub(super) inputs: BTreeMap<String, String>,
-    /// The indices of all placements, and of those that this shard runs.
-    pub(super) all: Seeds,
-    pub(super) own: Seeds,
-    /// The results of the first placements of `own`.
-    pub(super) trials: Vec<Trial>,
-}
+pub(crate) type TestCheckpointState = TrialBatch<TestReport>;
 
 fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
     for finding in more {
@@ -32,7 +20,11 @@ fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
     }
 }
 
-fn add(result: &mut FailoverResult, trial: &Trial) {
+fn add(result: &mut FailoverResult, trial: &PlacementResult) {
+    let length = |figures: Option<FailoverFigures>| figures.map(|it| it.outage().severity());
+    if result.runs == 0 || length(trial.figures) > length(result.worst) {
+        result.scenario.clone_from(&trial.scenario);
+    }
     result.runs += 1;
     result.worst = result
         .worst
@@ -41,16 +33,12 @@ fn add(result: &mut FailoverResult, trial: &Trial) {
         .reduce(FailoverFigures::worst);
     add_new(&mut result.failures, &trial.failures);
     add_new(&mut result.doubts, &trial.doubts);
+    add_new(&mut result.harms, &trial.harms);
     if let Some(reason) = &trial.not_judged {
         *result.not_judged.entry(reason.clone()).or_default() += 1;
     }
-    result.verdict = if !result.failures.is_empty() {
-        Verdict::Flagged
-    } else if result.doubts.is_empty() && result.worst.is_some() {
-        Verdict::Clean
-    } else {
-        Verdict::Inconclusive
-    };
+    result.verdict = result.result().verdict();
+    result.result = result.result.and(Some(result.result()));
 }
 
 impl TestCheckpointState {
@@ -70,7 +58,7 @@ impl TestCheckpointState {
         let counts = |result: &FailoverResult| {
             self.own == self.all
                 || !is_finished
-                || result.worst.is_some()
+                || result.verdict != Verdict::Inconclusive
                 || !result.doubts.is_empty()
         };
         let has = |verdict: &Verdict| {
@@ -86,73 +74,30 @@ impl TestCheckpointState {
     }
 }
 
-impl CheckpointedJobState for TestCheckpointState {
+impl TrialOutline for TestReport {
+    type Row = PlacementResult;
+
     const KIND: &str = "rebound.test-state";
     const JOB: &str = "test";
     const PARTS: &str = "placements";
-    const VERSION: &str = "1";
 
-    fn seeds(&self) -> &Seeds {
-        &self.own
+    fn has_failed(row: &PlacementResult) -> bool {
+        !row.failures.is_empty()
     }
 
-    fn part_of(&self) -> Option<&Seeds> {
-        Some(&self.all)
+    fn is_current(row: &PlacementResult) -> bool {
+        row.scenario.is_some()
     }
 
-    fn finished_count(&self) -> u64 {
-        self.trials.len() as u64
-    }
-
-    fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
-        let stored = |name| self.inputs.get(name).map_or("", String::as_str);
-        file.agree(
-            expected
-                .inputs
-                .iter()
-                .map(|(name, value)| (&**name, stored(name), &**value)),
-        )
-    }
-
-    fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
+    fn accepts(&self, rows: &[PlacementResult]) -> bool {
         // `merge` writes these files, so a checkpoint must not choose their names.
-        let has_own_names = |trial: &Trial| {
-            trial.failures.iter().chain(&trial.doubts).all(|finding| {
-                Path::new(&finding.file).ends_with(file_name(trial.failover, &finding.scenario))
-            })
+        let has_own_names = |row: &PlacementResult| {
+            let mut all = row.failures.iter().chain(&row.doubts).chain(&row.harms);
+            all.all(|it| Path::new(&it.file).ends_with(file_name(row.failover, &it.scenario)))
         };
-        let is_blank = self.outline.results().all(|(_, result)| {
-            result.runs == 0 && result.failures.is_empty() && result.doubts.is_empty()
-        });
-        if !is_blank || !self.trials.iter().all(has_own_names) {
-            return Err(file.refusal("its findings do not match their scenarios"));
-        }
-        if self.finished_count() > self.own.count() {
-            return Err(file.refusal("it has more results than placements"));
-        }
-        Ok(())
-    }
-
-    fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
-        file.agree([(
-            "placements",
-            &*saved.own.to_string(),
-            &*self.own.to_string(),
-        )])?;
-        self.trials = saved.trials;
-        Ok(())
-    }
-
-    fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
-        shards.sort_by_key(|shard| shard.own.0.start);
-        let trials = shards
-            .iter_mut()
-            .flat_map(|shard| shard.trials.drain(..))
-            .collect();
-        Ok(TestCheckpointState {
-            own: seeds,
-            trials,
-            ..shards.swap_remove(0)
-        })
+        rows.iter().all(has_own_names)
+            && self
+                .results()
+                .all(|(_, it)| it.runs == 0 && it.findings().next().is_none())
     }
 }

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_engine::Duration;
 use rebound_sim::client::{PRESETS, preset};
 use rebound_sim::scenario::{hint, quoted};
+use rebound_trial::observation::PROBE_THINK;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
@@ -22,8 +22,6 @@ const DEFAULT_CLIENTS: u32 = 50;
 /// and a comparison of many variants under a minute.
 const MAX_COMMANDS: u64 = 250_000;
 
-/// The think time of the clients that measure outages, and so the resolution of those.
-pub const PROBE_THINK: Duration = Duration::millis(50);
 /// Sentinels, replicas and exporters alone cause a few commands per second.
 const IDLE_RATE: u64 = 20;
 /// The names that libraries report, where those of their presets differ.
@@ -53,10 +51,7 @@ pub fn groups(
                 } else {
                     format!("{reported} has no preset, and behaves like")
                 };
-                let text = format!(
-                    "{subject} {library} (--client). Outages are those of a client that retries \
-                     promptly."
-                );
+                let text = format!("{subject} {library} (--client).");
                 notes.assume_within(
                     "the client library",
                     [library, "ioredis"].map(Variation::Library),
@@ -108,8 +103,8 @@ fn reported_preset(reported: &str, mode: DeploymentMode) -> Option<&'static str>
         .find_map(|name| preset_for(name, mode).ok())
 }
 
-/// Returns the policy of the probes of a group whose `policy` is only assumed. The timeouts and the
-/// back-off of that library can add ten seconds, which would pose as the deployment's.
+/// Returns the policy of the probes of a group whose `policy` is only assumed. They retry promptly, so
+/// that `run` shows the deployment's own outage beside that of the library.
 fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Value> {
     let name = policy.as_str()?;
     let mode = DeploymentMode::of_preset(preset(name)?);
@@ -233,7 +228,7 @@ pub fn add_pace(
 }
 
 /// Returns a writer and a reader with the library of `group`. A client that hangs in a read sends no
-/// write, so only these two show each outage.
+/// write, and a slow one may miss an outage, so these two add to what the group shows.
 pub fn probes(
     group: &Value,
     deployment: &ImportedDeployment,
@@ -249,11 +244,6 @@ pub fn probes(
             json!({"mix": {command: 1}, "pace": {"closed": {"workers": 1, "think": PROBE_THINK}}});
         probe
     })
-}
-
-/// Returns whether a group of clients is one of the probes.
-pub fn is_probe(group: &str) -> bool {
-    group.ends_with("-writer") || group.ends_with("-reader")
 }
 
 /// Returns the name of the preset that `library` has in `mode`.

@@ -6,6 +6,7 @@
 mod clients;
 mod error;
 mod rollout;
+mod screening;
 mod servers;
 mod steps;
 mod versions;
@@ -14,15 +15,16 @@ mod warnings;
 use itertools::Itertools;
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{Plan, escape, mask_passwords, parse, truncate};
+use rebound_trial::catalogue::FailoverIntent;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
 use crate::notes::ImportNotes;
-use crate::options::{DeploymentMode, FailoverDrill, ImportOptions};
+use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::Variation;
-pub use clients::{PROBE_THINK, is_probe};
 pub use error::DrillError;
+pub use screening::approximate;
 use servers::DrillServers;
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -39,8 +41,7 @@ const PROXY: &str = "load-balancer";
 /// A drill for a deployment.
 pub struct ImportedDrill {
     pub plan: Plan,
-    /// The second at which the drill repairs its own fault, if no restart policy gives that time.
-    pub repairs_at: Option<u64>,
+    pub intent: FailoverIntent,
     /// The container of each server and Sentinel that has one, with its name in the scenario.
     pub containers: Vec<(String, ContainerFacts)>,
 }
@@ -48,7 +49,7 @@ pub struct ImportedDrill {
 /// Returns the scenario for `drill`, whose canonical form has no passwords.
 pub fn build(
     deployment: &ImportedDeployment,
-    drill: FailoverDrill,
+    drill: FailoverKind,
     options: &ImportOptions,
     notes: &mut ImportNotes,
 ) -> Result<ImportedDrill, DrillError> {
@@ -62,7 +63,7 @@ pub fn build(
     );
     servers.check_restarts(drill, options, notes);
     servers.assign_machines(&mut document, notes);
-    if matches!(drill, FailoverDrill::HostLoss | FailoverDrill::ZoneLoss) {
+    if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
         servers.assign_hosts(&mut document, notes);
     }
     // The clients of a cluster, and those that ask Sentinel, connect to the nodes themselves.
@@ -94,7 +95,7 @@ pub fn build(
     mask_passwords(&mut document);
     let running = document["behaviour"]
         .as_str()
-        .filter(|_| drill == FailoverDrill::RollingUpgrade);
+        .filter(|_| drill == FailoverKind::RollingUpgrade);
     let parameters = DrillParameters {
         upgrade_to: running
             .map(|it| versions::upgrade_target(it, options))
@@ -106,9 +107,12 @@ pub fn build(
         has_one_host: servers.has_one_host(),
         pace: options.pace,
     };
-    let name = options.name.as_deref().map_or(drill.to_string(), escape);
+    let name = options
+        .name
+        .as_deref()
+        .map_or(drill.drill_name().to_owned(), escape);
     document["name"] = json!(truncate(&name, 90));
-    document["source"] = format!("rebound init --drill {drill}").into();
+    document["source"] = format!("rebound init --drill {}", drill.drill_name()).into();
     add_machine_times(&mut document, deployment, drill, options, notes);
     let mut groups = clients::groups(
         deployment,
@@ -137,14 +141,14 @@ pub fn build(
             .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
     }
     let timeline = steps::timeline(drill, &plan, &parameters)?;
-    let repairs_at = timeline.is_self_repaired.then_some(timeline.ends_at);
+    let intent = timeline.script.intent;
     if drill.is_rolling() {
         rollout::note_pace(&parameters, notes);
     }
     add_drill(&mut document, deployment, options, &plan, timeline, notes);
     Ok(ImportedDrill {
         plan: load(&document)?,
-        repairs_at,
+        intent,
         containers,
     })
 }
@@ -199,11 +203,11 @@ fn load(document: &Value) -> Result<Plan, String> {
 fn add_machine_times(
     document: &mut Value,
     deployment: &ImportedDeployment,
-    drill: FailoverDrill,
+    drill: FailoverKind,
     options: &ImportOptions,
     notes: &mut ImportNotes,
 ) {
-    if (drill.is_rolling() || drill == FailoverDrill::AllPodsRestart)
+    if (drill.is_rolling() || drill == FailoverKind::AllPodsRestart)
         && !options.overrides_key("boot")
     {
         document["config"]["boot"] = POD_START.into();
@@ -215,10 +219,8 @@ fn add_machine_times(
              (--set boot=DURATION)."
             ),
         );
-    } else if matches!(
-        drill,
-        FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart
-    ) && !options.overrides_key("boot")
+    } else if matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart)
+        && !options.overrides_key("boot")
     {
         notes.assume_within(
             "the boot time",
@@ -286,8 +288,8 @@ fn add_drill(
                     inconclusive.";
         notes.assume(text);
     }
-    document["description"] = timeline.description.into();
-    document["timeline"] = timeline.steps.into();
+    document["description"] = timeline.script.description.into();
+    document["timeline"] = rebound_sim::scenario::steps::write(&timeline.steps);
     document["phases"] = json!({
         "faults_until": format!("{}s", timeline.ends_at.min(load_until)),
         "load_until": format!("{load_until}s"),

@@ -6,7 +6,7 @@ use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
-use crate::options::{FailoverDrill, ImportOptions};
+use crate::options::{FailoverKind, ImportOptions};
 use crate::variation::Variation;
 
 /// Returns the plain name of a version that the model has.
@@ -52,8 +52,8 @@ pub fn stated(
 }
 
 /// Returns the version of servers that do not show theirs.
-pub fn assumed(drill: FailoverDrill, notes: &mut ImportNotes) -> Result<String, String> {
-    if drill == FailoverDrill::RollingUpgrade {
+pub fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, String> {
+    if drill == FailoverKind::RollingUpgrade {
         let message =
             "an upgrade needs the version that the servers run: pass --from, or the output of INFO";
         return Err(message.to_owned());

@@ -1,6 +1,6 @@
 //! Removes the prompts, notices and indentation of text that was copied from a terminal.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use itertools::Itertools;
 
@@ -78,9 +78,9 @@ pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
 }
 
 /// Returns the name of the server in a prompt of `valkey-cli`.
-fn server_of(prompt: &str) -> Option<Rc<str>> {
+fn server_of(prompt: &str) -> Option<Arc<str>> {
     let (host, port) = prompt.trim().split_once('>')?.0.rsplit_once(':')?;
-    node_name(host.trim_matches(['[', ']']), port).map(Rc::from)
+    node_name(host.trim_matches(['[', ']']), port).map(Arc::from)
 }
 
 fn indentation(line: &InputLine) -> usize {

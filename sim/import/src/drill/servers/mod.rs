@@ -16,7 +16,7 @@ use crate::drill::versions;
 use crate::files::InfoOutput;
 use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
-use crate::options::{DeploymentMode, FailoverDrill, HostPlacement, ImportOptions};
+use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
 use crate::process::{ContainerFacts, SigtermReceiver};
 use crate::variation::Variation;
 
@@ -158,7 +158,7 @@ impl DrillServers {
     pub fn to_json(
         &self,
         deployment: &ImportedDeployment,
-        drill: FailoverDrill,
+        drill: FailoverKind,
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Result<Value, String> {
@@ -195,7 +195,7 @@ impl DrillServers {
         for field in ["config", "server_config"] {
             hoist_shared(&mut document, &mut entries, field);
         }
-        if drill == FailoverDrill::ZoneLoss && !self.has_one_host() {
+        if drill == FailoverKind::ZoneLoss && !self.has_one_host() {
             self.assign_zones(&mut entries);
             notes.assume(
                 "The servers and Sentinels are spread over three zones in turn. Edit \
@@ -250,7 +250,7 @@ impl DrillServers {
         }
     }
 
-    fn sentinels_json(&self, drill: FailoverDrill, notes: &mut ImportNotes) -> Value {
+    fn sentinels_json(&self, drill: FailoverKind, notes: &mut ImportNotes) -> Value {
         let (count, restarted) = (self.sentinels.len(), self.restarted(drill));
         let mut entries = Vec::new();
         for (sentinel, zone) in self.sentinels.iter().zip(ZONES.iter().cycle()) {
@@ -262,7 +262,7 @@ impl DrillServers {
             {
                 entry["volume"] = false.into();
             }
-            if drill == FailoverDrill::ZoneLoss {
+            if drill == FailoverKind::ZoneLoss {
                 entry["zone"] = json!(zone);
             }
             entries.push(entry);

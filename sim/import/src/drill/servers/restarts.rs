@@ -3,24 +3,26 @@
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
-use crate::options::{FailoverDrill, ImportOptions};
+use crate::options::{FailoverKind, ImportOptions};
 use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver};
 
 impl DrillServers {
     /// Returns whether `drill` can restart each process. The nodes come first.
-    pub(super) fn restarted(&self, drill: FailoverDrill) -> Vec<bool> {
+    pub(super) fn restarted(&self, drill: FailoverKind) -> Vec<bool> {
+        use FailoverKind::{AllPodsRestart, Crash, QuickRestart, SilentHost, ZoneLoss};
         let machines = self.shared_machines();
-        let is_restarted = |index: usize| match drill {
-            FailoverDrill::PlannedFailover | FailoverDrill::Partition => false,
-            FailoverDrill::AllPodsRestart | FailoverDrill::ZoneLoss => true,
-            FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart => index == 0,
-            FailoverDrill::HostLoss => {
+        let is_restarted = |index: usize| {
+            if drill.is_rolling() {
+                index < self.nodes.len() || machines[index].is_some()
+            } else if drill == SilentHost {
                 index == 0
                     || self.has_one_host()
                     || machines[0].is_some() && machines[index] == machines[0]
-            }
-            FailoverDrill::RollingRestart | FailoverDrill::RollingUpgrade => {
-                index < self.nodes.len() || machines[index].is_some()
+            } else {
+                matches!(
+                    (drill, index),
+                    (AllPodsRestart | ZoneLoss, _) | (Crash | QuickRestart, 0)
+                )
             }
         };
         (0..machines.len()).map(is_restarted).collect()
@@ -29,7 +31,7 @@ impl DrillServers {
     /// Notes what the containers' hooks and start scripts would do in `drill`.
     pub fn check_restarts(
         &self,
-        drill: FailoverDrill,
+        drill: FailoverKind,
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) {
@@ -38,7 +40,7 @@ impl DrillServers {
             let Some(facts) = settings.container.as_ref().filter(|_| restarted[index]) else {
                 continue;
             };
-            if drill.is_rolling() || drill == FailoverDrill::AllPodsRestart {
+            if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
                 check_stop(facts, index < self.nodes.len(), notes);
             }
             let (place, name) = (&facts.place, &facts.workload);
@@ -106,7 +108,7 @@ fn check_stop(facts: &ContainerFacts, is_node: bool, notes: &mut ImportNotes) {
 /// Returns whether a restart in `drill` loses the files of a server, and tells the user.
 pub(super) fn loses_data(
     settings: &ImportedSettings,
-    drill: FailoverDrill,
+    drill: FailoverKind,
     notes: &mut ImportNotes,
 ) -> bool {
     let Some(facts) = settings
@@ -128,10 +130,7 @@ pub(super) fn loses_data(
         ));
     }
     let survives = facts.storage == DataStorage::Pod
-        && matches!(
-            drill,
-            FailoverDrill::PrimaryCrash | FailoverDrill::QuickRestart
-        );
+        && matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart);
     if survives {
         notes.assume("A crash restarts only the container, which keeps its emptyDir.");
     }
@@ -141,7 +140,7 @@ pub(super) fn loses_data(
 /// Returns whether a Sentinel restarts with a new ID, and tells the user.
 pub(super) fn loses_identity(
     settings: &ImportedSettings,
-    drill: FailoverDrill,
+    drill: FailoverKind,
     notes: &mut ImportNotes,
 ) -> bool {
     let Some(facts) = settings
@@ -152,7 +151,7 @@ pub(super) fn loses_identity(
         return false;
     };
     let (place, name) = (&facts.place, &facts.workload);
-    if drill != FailoverDrill::AllPodsRestart {
+    if drill != FailoverKind::AllPodsRestart {
         notes.assume(format!(
             "A restarted Sentinel of {name} has lost its state, and gets it back from its peers. \
              Only all-pods-restart simulates the loss."

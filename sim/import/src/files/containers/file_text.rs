@@ -1,16 +1,16 @@
 //! The contents of a file or a pipe in a container.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::source::{InputLine, InputPlace};
 
 /// Lines with their origins and their line ends. Only the last can lack its end.
 #[derive(Clone, Default)]
-pub struct FileText(Rc<Vec<InputLine>>);
+pub struct FileText(Arc<Vec<InputLine>>);
 
 impl FileText {
     pub fn new(place: &InputPlace, text: &str) -> FileText {
-        FileText(Rc::new(
+        FileText(Arc::new(
             text.split_inclusive('\n')
                 .map(|line| place.with_text(line))
                 .collect(),
@@ -22,7 +22,7 @@ impl FileText {
         for line in lines.iter_mut().rev().skip(usize::from(!ends_line)) {
             line.text.push('\n');
         }
-        FileText(Rc::new(lines))
+        FileText(Arc::new(lines))
     }
 
     pub fn iter(&self) -> std::slice::Iter<'_, InputLine> {
@@ -41,7 +41,7 @@ impl FileText {
     }
 
     pub fn append(&mut self, other: &FileText) {
-        let lines = Rc::make_mut(&mut self.0);
+        let lines = Arc::make_mut(&mut self.0);
         for line in other.iter() {
             match lines.last_mut().filter(|last| !last.text.ends_with('\n')) {
                 Some(open) => open.text += &line.text,

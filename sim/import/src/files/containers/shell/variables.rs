@@ -1,14 +1,14 @@
 //! The variables of a shell.
 
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::source::InputLine;
 
 /// A variable. Each is an array, as in Bash.
 #[derive(Clone, Default)]
 pub struct ShellVariable {
-    pub items: Rc<[String]>,
+    pub items: Arc<[String]>,
     pub is_exported: bool,
     /// Whether the real shell may have another value.
     pub is_guess: bool,

@@ -1,0 +1,552 @@
+//! The catalogue of failovers: the names, the description and the steps of each.
+//!
+//! A new failover needs a variant of [`FailoverKind`], its names in [`FailoverKind::name_in`], and
+//! an arm in [`FailoverSite::script`].
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::AwaitedState::{Accepted, Primary, Ready, Replica, Stopped};
+use rebound_scenario::scenario::programs::requests::RequestStage;
+use rebound_scenario::scenario::steps::{
+    self, ActionSpec, FailoverStateName, RawCommandSpec, RoleName, StepSpec, TriggerSpec,
+};
+use rebound_scenario::scenario::{ActionKind, ActionTarget, NodePlan, Plan, TimelineAction};
+use rebound_server::sentinel::{FailoverMode, InstanceId};
+use rebound_server::valkey::NodeId;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use strum::{IntoStaticStr, VariantArray};
+
+use crate::site::{FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, failover_time};
+use crate::steps::{
+    after, command, cut, first, hosts, once, optional, path, point, restart, terminate, then,
+};
+use FailoverKind::*;
+
+/// Moves the keys of a slot to the node with an ID. Further arguments are options of `MIGRATE`.
+const MIGRATE_KEYS: &str = "local host, port = redis.call('CLUSTER', 'NODES'):match(ARGV[2] .. ' (%S+):(%d+)@') \
+    for _, key in ipairs(redis.call('CLUSTER', 'GETKEYSINSLOT', ARGV[1], 1000000)) do \
+    redis.call('MIGRATE', host, port, key, 0, 5000, unpack(ARGV, 3)) end";
+
+/// An event that a deployment and its clients should survive.
+#[derive(
+    Copy,
+    Clone,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[serde(rename = "SuiteFailover", rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
+pub enum FailoverKind {
+    Planned,
+    PlannedFailover,
+    SlowHandOver,
+    Crash,
+    SilentHost,
+    SilentHostAndSentinel,
+    FrozenPrimary,
+    Partition,
+    SplitBrain,
+    LostReply,
+    Restart,
+    SlotMigration,
+    RetiredNode,
+    RollingRestart,
+    RollingUpgrade,
+    AllPodsRestart,
+    ZoneLoss,
+    QuickRestart,
+    LaggingReplica,
+    Drill,
+}
+
+/// A command that runs trials. Each keeps the names with which it was released.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum TrialCommand {
+    Test,
+    Init,
+}
+
+impl FailoverKind {
+    /// Returns the name that no other failover has in the catalogue.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns its name in `command`, if that offers it.
+    pub fn name_in(self, command: TrialCommand) -> Option<&'static str> {
+        let own = Some(self.name());
+        let [in_test, in_init] = match self {
+            Crash => [own, Some("primary-crash")],
+            SilentHost => [own, Some("host-loss")],
+            SplitBrain => [own, Some("partition")],
+            LaggingReplica => [own, own],
+            Planned
+            | SlowHandOver
+            | SilentHostAndSentinel
+            | FrozenPrimary
+            | Partition
+            | LostReply
+            | Restart
+            | SlotMigration
+            | RetiredNode
+            | Drill => [own, None],
+            PlannedFailover | RollingRestart | RollingUpgrade | AllPodsRestart | ZoneLoss
+            | QuickRestart => [None, own],
+        };
+        match command {
+            TrialCommand::Test => in_test,
+            TrialCommand::Init => in_init,
+        }
+    }
+
+    pub fn drill_name(self) -> &'static str {
+        self.name_in(TrialCommand::Init).unwrap_or(self.name())
+    }
+
+    /// Returns the failovers that `command` offers.
+    pub fn all_of(command: TrialCommand) -> impl Iterator<Item = FailoverKind> + Clone {
+        (Self::VARIANTS.iter().copied()).filter(move |it| it.name_in(command).is_some())
+    }
+
+    /// Returns whether `command` runs it without being asked to.
+    pub fn is_default_in(self, command: TrialCommand) -> bool {
+        match command {
+            // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
+            TrialCommand::Test => self != SplitBrain,
+            // No setting of the servers prevents this loss.
+            TrialCommand::Init => self != LaggingReplica,
+        }
+    }
+
+    /// Returns whether a reader could take its name for another fault, so that tables must describe it.
+    pub fn is_ambiguous(self) -> bool {
+        matches!(
+            self,
+            Planned | PlannedFailover | Partition | SplitBrain | Drill
+        )
+    }
+
+    pub fn is_rolling(self) -> bool {
+        matches!(self, RollingRestart | RollingUpgrade)
+    }
+
+    /// Returns the stages of a program's request at which it can begin, the most revealing first.
+    pub fn stages(self) -> &'static [RequestStage] {
+        use RequestStage::{AfterReply, BeforeExecution, BeforeReply};
+        if self == LostReply {
+            &[BeforeReply]
+        } else if self == Crash {
+            &[AfterReply, BeforeReply, BeforeExecution]
+        } else {
+            &[BeforeExecution, BeforeReply, AfterReply]
+        }
+    }
+}
+
+/// A failover at one site.
+pub struct FailoverScript {
+    /// One or two sentences.
+    pub description: String,
+    /// The steps. Those with which it begins have no time yet.
+    steps: Vec<StepSpec>,
+    pub intent: FailoverIntent,
+}
+
+/// The properties of a failover by which its runs are measured and judged.
+#[derive(Copy, Clone, Debug, Default)]
+pub struct FailoverIntent {
+    /// True if a replica should be promoted.
+    pub moves_primary: bool,
+    /// A fault of at least this length ends only because the trial says so, and may be prolonged.
+    pub arbitrary_length: Option<Duration>,
+}
+
+impl FailoverScript {
+    fn new(description: impl Into<String>, steps: Vec<StepSpec>) -> FailoverScript {
+        FailoverScript {
+            description: description.into(),
+            steps,
+            intent: FailoverIntent::default(),
+        }
+    }
+
+    fn moving_primary(mut self, moves: bool) -> FailoverScript {
+        self.intent.moves_primary = moves;
+        self
+    }
+
+    /// Returns the steps of a failover that begins with the time or the trigger of `start`.
+    pub fn timeline(&self, start: &StepSpec) -> Vec<StepSpec> {
+        let mut steps = self.steps.clone();
+        for step in &mut steps {
+            if !step.then && step.at.is_none() && step.when.is_none() {
+                *step = StepSpec {
+                    action: step.action.take(),
+                    ..start.clone()
+                };
+            }
+        }
+        steps
+    }
+}
+
+/// A script, or what the deployment lacks for it, as a predicate such as "needs a replica".
+type ScriptOrMisfit = Result<FailoverScript, &'static str>;
+
+fn in_seconds(time: Duration) -> String {
+    format!("{} s", time.as_nanos() as f64 / 1e9)
+}
+
+impl FailoverSite<'_> {
+    /// Returns the script of a failover, unless it does not fit.
+    pub fn script(&self, kind: FailoverKind) -> ScriptOrMisfit {
+        let (plan, primary, lasts) = (self.plan, self.primary, self.fault_length);
+        let is_automatic = failover_time(plan).is_some();
+        let (span, node) = (in_seconds(lasts), primary.to_owned());
+        let zone = self
+            .zone
+            .map(|zone| format!("zone/{zone}"))
+            .ok_or("needs zones");
+        Ok(match kind {
+            Planned => self.planned()?,
+            PlannedFailover => self.planned_as_usual()?,
+            SlowHandOver if is_automatic => return Err("needs standalone servers"),
+            SlowHandOver => self.slow_hand_over()?,
+            Crash => self.crash(self.restart_policy),
+            QuickRestart => match self.restart_policy {
+                RestartPolicy::Never | RestartPolicy::AfterSeconds(2..) => {
+                    return Err("contradicts the restart policy");
+                }
+                RestartPolicy::Unstated | RestartPolicy::AfterSeconds(_) => {
+                    self.crash(RestartPolicy::AT_ONCE)
+                }
+            },
+            LaggingReplica if !self.can_fail_over() => {
+                return Err("needs a replica that takes over");
+            }
+            LaggingReplica => {
+                let mut script = self.crash(RestartPolicy::Never);
+                script.steps.iter_mut().for_each(|step| step.then = true);
+                script.steps[0].after = Some(Duration::secs(1));
+                script
+                    .steps
+                    .insert(0, first(cut(primary, &["nodes"], lasts)));
+                script.description = format!("Replication stalls for 1 s. {}", script.description);
+                script
+            }
+            SilentHost if self.has_one_host => {
+                self.power_off("and all other processes lose their host", zone?)
+            }
+            SilentHost => self.power_off("loses its host", node),
+            SilentHostAndSentinel if plan.sentinel.is_none() => return Err("needs Sentinel"),
+            SilentHostAndSentinel => {
+                let mut script =
+                    self.power_off("and the first Sentinel each lose their host", node);
+                let (node, lasts) = ("sentinel/0".to_owned(), self.downtime);
+                // That Sentinel may share the primary's machine.
+                script
+                    .steps
+                    .push(optional(then(ActionSpec::HostDown { node, lasts })));
+                script
+            }
+            ZoneLoss if self.replica.is_none() && plan.cluster.is_none() => {
+                return Err("needs a second node");
+            }
+            ZoneLoss => self.power_off("loses its whole zone", zone?),
+            FrozenPrimary => {
+                let lasts = Some(lasts);
+                self.fault(
+                    &format!("is frozen for {span}"),
+                    ActionSpec::Pause { node, lasts },
+                )
+            }
+            Partition => self.fault(
+                &format!("is cut off from all hosts, including its clients, for {span}"),
+                cut("all", &[primary], lasts),
+            ),
+            SplitBrain if plan.nodes.len() == 1 && plan.sentinel.is_none() => {
+                return Err("needs a second node");
+            }
+            SplitBrain if !is_automatic && primary == REQUEST_PRIMARY => {
+                return Err("needs Sentinel or a cluster");
+            }
+            SplitBrain => {
+                let others = &["nodes", "sentinel"][..=plan.sentinel.iter().len()];
+                self.fault(
+                    &format!("is cut off from everything but its clients for {span} (split-brain)"),
+                    cut(primary, others, lasts),
+                )
+            }
+            LostReply => lost_reply(),
+            Restart => graceful_restart(primary),
+            SlotMigration | RetiredNode if plan.cluster.is_none() => return Err("needs a cluster"),
+            SlotMigration => self.slot_migration(),
+            RetiredNode => self.retired_node()?,
+            RollingRestart | RollingUpgrade => self.rolling_restart(),
+            AllPodsRestart => FailoverScript::new(
+                "All processes get SIGTERM at once, and restart together.",
+                self.rollout.all_at_once(),
+            ),
+            Drill => self.own_timeline()?,
+        })
+    }
+
+    /// Returns a fault of the primary, and the response of the operator if there is one.
+    fn fault(&self, predicate: &str, mut action: ActionSpec) -> FailoverScript {
+        let length = action.length_mut().copied();
+        let mut steps = vec![first(action)];
+        if let (true, Ok((replica, address))) = (self.has_operator, self.successor()) {
+            steps.push(after(OPERATOR_DELAY, command(replica, "REPLICAOF NO ONE")));
+            steps.extend(self.repoint(replica));
+            let demote = command(self.primary, format!("REPLICAOF {address}"));
+            steps.extend(length.map(|_| once(self.primary, Ready, demote)));
+        }
+        let mut script = FailoverScript::new(format!("The {} {predicate}.", self.subject()), steps);
+        script.intent.arbitrary_length = length;
+        script.moving_primary(
+            self.can_fail_over() && length.is_none_or(|_| length >= failover_time(self.plan)),
+        )
+    }
+
+    fn repoint(&self, replica: &str) -> Option<StepSpec> {
+        Some(once(replica, Primary, point(self.name?, replica)))
+    }
+
+    fn crash(&self, policy: RestartPolicy) -> FailoverScript {
+        let restart_after = match policy {
+            RestartPolicy::Never => None,
+            RestartPolicy::AfterSeconds(delay) => Some(Duration::secs(delay.max(1))),
+            RestartPolicy::Unstated => self.downtime,
+        };
+        let kill = |node: &str| ActionSpec::Crash {
+            node: node.to_owned(),
+            restart_after,
+        };
+        let outcome = restart_after.map_or("stays stopped".to_owned(), |delay| {
+            format!("restarts after {}", in_seconds(delay))
+        });
+        let mut script = self.fault(&format!("crashes, and {outcome}"), kill(self.primary));
+        script
+            .steps
+            .splice(1..1, self.companions.iter().map(|node| first(kill(node))));
+        // A restart policy is part of the deployment, so its delay is a real part of the outage.
+        script
+            .intent
+            .arbitrary_length
+            .take_if(|_| policy != RestartPolicy::Unstated);
+        script
+    }
+
+    fn power_off(&self, predicate: &str, node: String) -> FailoverScript {
+        let lasts = self.downtime;
+        let span = lasts.map_or("good".to_owned(), in_seconds);
+        let mut script = self.fault(
+            &format!("{predicate}, which stays silent for {span}"),
+            ActionSpec::HostDown { node, lasts },
+        );
+        script.intent.moves_primary &= !self.has_one_host;
+        script
+    }
+
+    fn hand_over(&self, how: &str, steps: Vec<StepSpec>) -> FailoverScript {
+        FailoverScript::new(format!("{how} replaces the {}.", self.subject()), steps)
+            .moving_primary(true)
+    }
+
+    /// Returns the safest planned failover that the servers have.
+    fn planned(&self) -> ScriptOrMisfit {
+        let (primary, (replica, address)) = (self.primary, self.successor()?);
+        let by_sentinel = |failover| ActionSpec::Sentinel { failover };
+        Ok(if self.plan.cluster.is_some() {
+            self.hand_over(
+                "CLUSTER FAILOVER",
+                vec![first(command(replica, "CLUSTER FAILOVER"))],
+            )
+        } else if self.plan.sentinel.is_none() {
+            let mut steps = vec![first(command(primary, format!("FAILOVER TO {address}")))];
+            steps.extend(self.repoint(replica));
+            self.hand_over("FAILOVER", steps)
+        } else if self.coordinates() {
+            self.hand_over(
+                "SENTINEL FAILOVER COORDINATED",
+                vec![first(by_sentinel(FailoverMode::Coordinated))],
+            )
+        } else {
+            // A classic failover leaves a running primary writable, which loses writes.
+            let failover = once(primary, Stopped, by_sentinel(FailoverMode::Classic));
+            self.hand_over(
+                "After a shutdown, SENTINEL FAILOVER",
+                vec![first(terminate(primary, None)), failover],
+            )
+        })
+    }
+
+    /// Returns the planned failover of a usual runbook.
+    fn planned_as_usual(&self) -> ScriptOrMisfit {
+        let (replica, address) = self.successor()?;
+        if self.plan.cluster.is_some() {
+            return self.planned();
+        } else if self.plan.sentinel.is_some() {
+            let failover = FailoverMode::Classic;
+            return Ok(self.hand_over(
+                "SENTINEL FAILOVER, without COORDINATED,",
+                vec![first(ActionSpec::Sentinel { failover })],
+            ));
+        }
+        let failover = command(self.primary, format!("FAILOVER TO {address} TIMEOUT 5000"));
+        let mut script = self.hand_over("FAILOVER", vec![first(failover)]);
+        if let Some(name) = self.name {
+            script.description += " The name that the clients use follows a second later.";
+            script.steps.push(StepSpec {
+                when: Some(TriggerSpec {
+                    node: replica.to_owned(),
+                    becomes: Some(RoleName::Primary),
+                    ..TriggerSpec::default()
+                }),
+                after: Some(Duration::secs(1)),
+                ..first(point(name, replica))
+            });
+        }
+        Ok(script)
+    }
+
+    fn slow_hand_over(&self) -> ScriptOrMisfit {
+        let (mut script, (replica, _)) = (self.planned()?, self.successor()?);
+        let stall = ActionSpec::Clog(path(self.primary, &[replica], Duration::secs(2)));
+        script.description += " Both nodes are replicas for 2 s.";
+        script.steps.push(StepSpec {
+            when: Some(TriggerSpec {
+                node: self.primary.to_owned(),
+                failover_state: Some(FailoverStateName::FailoverInProgress),
+                ..TriggerSpec::default()
+            }),
+            ..first(stall)
+        });
+        Ok(script)
+    }
+
+    fn retired_node(&self) -> ScriptOrMisfit {
+        let (mut script, primary) = (self.planned()?, self.primary);
+        script.description += " That node shuts down, and is forgotten.";
+        script
+            .steps
+            .push(once(primary, Replica, terminate(primary, None)));
+        for node in &self.plan.nodes {
+            let forget = command(&node.name, format!("CLUSTER FORGET {primary}"));
+            // The retired node is among these, and cannot forget itself.
+            script.steps.push(optional(once(primary, Stopped, forget)));
+        }
+        Ok(script)
+    }
+
+    fn slot_migration(&self) -> FailoverScript {
+        let (source, target) = (self.primary, "request/other-primary");
+        let set_slot = |node, state, peer| {
+            command(node, format!("CLUSTER SETSLOT request/slot {state} {peer}"))
+        };
+        let mut steps = vec![
+            first(set_slot(target, "IMPORTING", source)),
+            once(None, Accepted, set_slot(source, "MIGRATING", target)),
+        ];
+        // The model has no `MIGRATE`, so its migration stays open.
+        if self.behaviour.binaries().is_some() {
+            let id = format!("<id:{target}>");
+            let access = self.plan.access_of(InstanceId::Node(NodeId(0)));
+            let login = access.required_password.iter().flat_map(|it| ["AUTH", it]);
+            let words = ["EVAL", MIGRATE_KEYS, "0", "request/slot", &id]
+                .into_iter()
+                .chain(login);
+            let migrate = ActionSpec::Send {
+                node: source.to_owned(),
+                run: vec![RawCommandSpec::Arguments(
+                    words.map(str::to_owned).collect(),
+                )],
+                connection: 0,
+            };
+            steps.extend([
+                after(Duration::millis(200), migrate),
+                after(Duration::secs(3), set_slot(target, "NODE", target)),
+                once(None, Accepted, set_slot(source, "NODE", target)),
+            ]);
+        }
+        FailoverScript::new(
+            "The request's slot moves to another shard, key by key.",
+            steps,
+        )
+    }
+
+    fn rolling_restart(&self) -> FailoverScript {
+        let what = (self.rollout.upgrade_to)
+            .map_or("restarted".to_owned(), |it| format!("upgraded to {it}"));
+        let description = format!(
+            "The servers are {what} one at a time, replicas first. Each gets SIGTERM, and the next \
+             waits until it is back."
+        );
+        FailoverScript::new(description, self.rollout.one_at_a_time())
+    }
+
+    /// Returns the scenario's own timeline. A fault that outlasts a failover is meant to cause one.
+    fn own_timeline(&self) -> ScriptOrMisfit {
+        let plan = self.plan;
+        if plan.actions().next().is_none() {
+            return Err("needs a scenario with a timeline");
+        }
+        let description = plan.written["description"].as_str();
+        let mut script = FailoverScript::new(
+            description.unwrap_or("The scenario's own timeline runs."),
+            steps::read(plan),
+        );
+        let length = failover_time(plan).unwrap_or(OPERATOR_DELAY);
+        script.intent.arbitrary_length = Some(length);
+        let is_disabled =
+            (plan.timeline.iter()).any(|step| disables_a_primary(plan, &step.action, length));
+        Ok(script.moving_primary(is_disabled && failover_time(plan).is_some()))
+    }
+}
+
+/// Returns whether `action` hides a primary from its replica and all Sentinels for at least `length`.
+fn disables_a_primary(plan: &Plan, action: &TimelineAction, length: Duration) -> bool {
+    use ActionKind::{Clog, Crash, Cut, HostDown, Partition, Pause};
+    let hides = |(replica, node): (NodeId, &NodePlan)| {
+        let primary = plan.root_of(replica);
+        let watchers = plan.sentinels().map(|id| plan.sentinel_host(id));
+        let mut watchers = watchers.chain([plan.node_host(replica)]);
+        node.replica_of.is_some()
+            && if let ActionTarget::Paths(paths) = action.target() {
+                watchers.all(|host| plan.pairs(paths).contains(&(host, plan.node_host(primary))))
+            } else {
+                action.target() == ActionTarget::Node(primary)
+            }
+    };
+    matches!(
+        action.kind(),
+        Crash | HostDown | Pause | Cut | Clog | Partition
+    ) && action.duration() >= Some(length)
+        && (0..).map(NodeId).zip(&plan.nodes).any(hides)
+}
+
+fn lost_reply() -> FailoverScript {
+    let reset = ActionSpec::Reset {
+        from: hosts(&["clients"]),
+        to: hosts(&["request/node"]),
+        both_ways: false,
+    };
+    FailoverScript::new(
+        "The connection breaks after the node has executed the request.",
+        vec![first(reset)],
+    )
+}
+
+fn graceful_restart(node: &str) -> FailoverScript {
+    let steps = vec![
+        first(terminate(node, None)),
+        once(node, Stopped, restart(node, None)),
+    ];
+    FailoverScript::new("The primary shuts down, and starts again.", steps)
+}

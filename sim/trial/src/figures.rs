@@ -1,0 +1,189 @@
+//! The figures of a trial, and the harm that they show.
+
+use std::fmt;
+
+use rebound_diagnosis::state::service::REACTION_TIME;
+use rebound_diagnosis::words::{count, short_span};
+use rebound_engine::Duration;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// An outage that is longer than this is harm in itself, even if the settings ask for it.
+const LONG_OUTAGE: Duration = Duration::secs(10);
+
+/// The longest time without service.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "DrillOutage", rename_all = "kebab-case")]
+pub enum OutageLength {
+    /// It ended by itself after this many nanoseconds.
+    Ns(u64),
+    /// It lasted this many nanoseconds, but the trial does not show its whole length.
+    AtLeastNs(u64),
+    /// It ended only because the trial ended a partition or a freeze.
+    UntilHealed,
+    /// It ended only because the trial restarted a process or a host.
+    UntilRestarted,
+    /// It lasted until the end of the run.
+    NeverEnds,
+}
+
+impl OutageLength {
+    /// Returns a key by which a more severe outage is greater.
+    pub fn severity(self) -> (u64, u8) {
+        match self {
+            Self::Ns(nanos) => (nanos, 0),
+            Self::AtLeastNs(nanos) => (nanos, 1),
+            Self::UntilHealed => (u64::MAX, 2),
+            Self::UntilRestarted => (u64::MAX, 3),
+            Self::NeverEnds => (u64::MAX, 4),
+        }
+    }
+
+    /// Returns the longer of two outages. If either is a lower bound, so is the result.
+    pub fn worst(self, other: Self) -> Self {
+        match std::cmp::max_by_key(self, other, |it| it.severity()) {
+            Self::Ns(nanos) if !(self.ends() && other.ends()) => Self::AtLeastNs(nanos),
+            longer @ (Self::Ns(_)
+            | Self::AtLeastNs(_)
+            | Self::UntilHealed
+            | Self::UntilRestarted
+            | Self::NeverEnds) => longer,
+        }
+    }
+
+    /// Returns the time for which it is known to last, or `None` if it lasts until a repair.
+    pub fn known_ns(self) -> Option<u64> {
+        Some(self.severity().0).filter(|nanos| *nanos < u64::MAX)
+    }
+
+    pub fn needs_repair(self) -> bool {
+        self.known_ns().is_none()
+    }
+
+    pub fn ends(self) -> bool {
+        matches!(self, Self::Ns(_))
+    }
+
+    pub fn ends_with_fault(self) -> bool {
+        matches!(self, Self::UntilHealed | Self::UntilRestarted)
+    }
+}
+
+/// Formats it as the words that follow "The outage lasted".
+impl fmt::Display for OutageLength {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Ns(nanos) => f.write_str(&short_span(nanos)),
+            Self::AtLeastNs(nanos) => write!(f, "at least {}", short_span(nanos)),
+            Self::UntilHealed | Self::UntilRestarted => f.write_str("until the fault ends"),
+            Self::NeverEnds => f.write_str("to the end"),
+        }
+    }
+}
+
+/// The harm of a failover to the user's clients, whoever caused it.
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FailoverFigures {
+    /// The longest outage. It is a lower bound unless `write_outage` and `read_outage` are lengths.
+    pub outage_ns: u64,
+    /// The longest part of an outage in which a correct client would have been served. Null if a
+    /// longer part has an unknown owner.
+    pub client_outage_ns: Option<u64>,
+    /// False if an outage lasted until the end of the run.
+    pub recovered: bool,
+    /// Failed calls. Null, which means unknown, unless the program writes `REBOUND_CALLS`.
+    pub failed_calls: Option<u64>,
+    /// Acknowledged writes that were lost. Null if the run could not be judged for that.
+    pub lost_writes: Option<u64>,
+    /// Commands that changed the data twice. Null if the traffic does not show it.
+    pub duplicates: Option<u64>,
+    /// Redirects back to a node that had already redirected the command.
+    pub bounces: u64,
+    /// The worst client's outage of writes. The results of release `4180439` lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub write_outage: Option<OutageLength>,
+    /// The same for reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_outage: Option<OutageLength>,
+    /// True if writes from long before the failover were lost.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub loses_old_data: bool,
+    /// True if a probe lost writes. Those are not in `lost_writes`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub probe_lost_writes: bool,
+}
+
+impl FailoverFigures {
+    /// Returns the outages of writes and of reads.
+    pub fn outages(self) -> [OutageLength; 2] {
+        let length = if self.recovered {
+            OutageLength::Ns
+        } else {
+            OutageLength::AtLeastNs
+        };
+        [self.write_outage, self.read_outage].map(|it| it.unwrap_or(length(self.outage_ns)))
+    }
+
+    pub fn outage(self) -> OutageLength {
+        let [writes, reads] = self.outages();
+        writes.worst(reads)
+    }
+
+    /// Returns the worse value of each figure.
+    pub fn worst(self, other: FailoverFigures) -> FailoverFigures {
+        // Zero in one run says nothing about a run whose figure is unknown.
+        let larger =
+            |own: Option<u64>, other| own.max(other).filter(|most| *most > 0 || own == other);
+        let longer = |own: Option<OutageLength>, other: Option<_>| Some(own?.worst(other?));
+        FailoverFigures {
+            outage_ns: self.outage_ns.max(other.outage_ns),
+            client_outage_ns: larger(self.client_outage_ns, other.client_outage_ns),
+            recovered: self.recovered && other.recovered,
+            failed_calls: larger(self.failed_calls, other.failed_calls),
+            lost_writes: larger(self.lost_writes, other.lost_writes),
+            duplicates: larger(self.duplicates, other.duplicates),
+            bounces: self.bounces.max(other.bounces),
+            write_outage: longer(self.write_outage, other.write_outage),
+            read_outage: longer(self.read_outage, other.read_outage),
+            loses_old_data: self.loses_old_data || other.loses_old_data,
+            probe_lost_writes: self.probe_lost_writes || other.probe_lost_writes,
+        }
+    }
+
+    /// Returns a phrase for each figure that keeps a trial from being "ok", the most serious first.
+    pub fn harms(self) -> Vec<String> {
+        let old = if self.loses_old_data {
+            ", old ones too"
+        } else {
+            ""
+        };
+        let loss = match self.lost_writes {
+            Some(lost @ 1..) => Some(format!("loses {}{old}", count(lost, "write"))),
+            // The user's clients happened not to write at the wrong moment.
+            Some(0) | None => self
+                .probe_lost_writes
+                .then(|| format!("can lose writes{old}")),
+        };
+        let repeats = self
+            .duplicates
+            .filter(|it| *it > 0)
+            .map(|it| format!("repeats {}", count(it, "write")));
+        let outage = self.outage();
+        // A program that ends during an outage has not recovered, unless it gave up at once.
+        let harmless = if outage.ends() {
+            LONG_OUTAGE
+        } else {
+            REACTION_TIME
+        };
+        let down = match outage.known_ns() {
+            Some(nanos) => (nanos > harmless.0).then(|| format!("down for {outage}")),
+            None => Some(format!("down {outage}")),
+        };
+        let delay = self
+            .client_outage_ns
+            .filter(|nanos| *nanos > REACTION_TIME.0 && outage.ends());
+        let delay = delay.map(|nanos| format!("the client adds {}", short_span(nanos)));
+        [loss, repeats, down, delay].into_iter().flatten().collect()
+    }
+}

@@ -1,0 +1,421 @@
+//! The rules that turn the measurement of a trial into its result.
+
+use rebound_diagnosis::words::{count, short_span};
+use rebound_engine::Time;
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome, Verdict};
+use rebound_scenario::scenario::truncate;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::figures::OutageLength;
+use crate::limits::HarmLimits;
+use crate::measure::MeasuredTrial;
+use crate::observation::{TrialRun, last_contact};
+use TrialResult::{Failed, Harm, Inconclusive, NotTested};
+
+/// The name of the remark that no replica took over.
+pub const NO_FAILOVER: &str = "no-failover";
+/// The name of the remark that the failover did not meet the clients. Another placement may.
+pub const MISSED: &str = "missed";
+
+/// The result of a trial. A later one takes precedence.
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum TrialResult {
+    /// The clients recovered soon after the servers. Nothing was lost or repeated.
+    Ok,
+    /// The clients were harmed, within any limits and through no fault of their own.
+    Harm,
+    /// The failover did not happen, or did not meet the clients.
+    NotTested,
+    /// The run does not show whether a client is at fault, or whether a limit was met.
+    Inconclusive,
+    /// A client is at fault, or a limit was exceeded.
+    Failed,
+}
+
+impl TrialResult {
+    /// Returns the verdict that gives the exit code.
+    pub fn verdict(self) -> Verdict {
+        match self {
+            TrialResult::Ok | Harm => Verdict::Clean,
+            NotTested | Inconclusive => Verdict::Inconclusive,
+            Failed => Verdict::Flagged,
+        }
+    }
+
+    pub fn word(self) -> &'static str {
+        match self {
+            TrialResult::Ok => "ok",
+            Harm => "harm",
+            NotTested => "not tested",
+            Inconclusive => "inconclusive",
+            Failed => "FAILED",
+        }
+    }
+}
+
+/// A reason why a trial is not "ok".
+#[derive(Clone, Debug)]
+pub struct TrialRemark {
+    pub result: TrialResult,
+    /// The name of a check or of a rule below, or the option of a limit.
+    pub check: &'static str,
+    /// Sentences, or for [`MISSED`] a clause that follows "because".
+    pub why: String,
+    /// The harm in a few words, unless the figures state it.
+    pub summary: Option<String>,
+    /// The affected request of a program.
+    pub request: Option<String>,
+    /// The index of the run that shows it.
+    pub run: usize,
+}
+
+impl TrialRemark {
+    pub fn new(result: TrialResult, check: &'static str, why: impl Into<String>) -> TrialRemark {
+        TrialRemark {
+            result,
+            check,
+            why: why.into(),
+            summary: None,
+            request: None,
+            run: 0,
+        }
+    }
+}
+
+/// The standard by which a trial is judged.
+#[derive(Copy, Clone, Debug, Default)]
+pub struct TrialCriteria {
+    pub limits: HarmLimits,
+    /// True if a client's fault counts only as harm, so that the limits alone can fail the trial.
+    pub tolerates_clients: bool,
+    /// True if the failover meets a request that the program sends only while it starts.
+    pub is_at_start: bool,
+    /// A time until which the program worked without faults, unless it is a short job or a test suite.
+    pub works_until: Option<Time>,
+}
+
+impl MeasuredTrial {
+    /// Returns every reason why the trial is not "ok". The worst of their results is the trial's.
+    pub fn judge(&self, criteria: TrialCriteria) -> Vec<TrialRemark> {
+        let first = &self.runs[0];
+        let left_at = first.plan.visit.as_ref().map(|_| last_contact(&first.plan));
+        let has_succeeded =
+            first.report.stopped.is_none() && first.finding(CheckId::ProgramFailed).is_none();
+        // A test suite that has met the fault and passed need not stay for the recovery.
+        let has_passed = has_succeeded
+            && criteria.works_until.is_none()
+            && self.figures.outage_ns > 0
+            && left_at.is_some_and(|at| at < first.plan.limits.heal_at);
+        let missed = first.why_missed().filter(|_| !has_passed);
+        let mut remarks = Vec::new();
+        for (index, run) in self.runs.iter().enumerate() {
+            let findings = run.report.worst_first().into_iter();
+            let mut own = Vec::from_iter(
+                findings.filter_map(|it| run.judge_finding(it, missed.is_some(), has_passed)),
+            );
+            own.extend(run.slow_recovery(self.figures.outage()));
+            remarks.extend(own.into_iter().map(|it| TrialRemark { run: index, ..it }));
+        }
+        for remark in remarks.iter_mut().filter(|_| criteria.tolerates_clients) {
+            if CheckId::named(remark.check)
+                .is_some_and(|it| !it.is_inconclusive() && it != CheckId::ServerCrash)
+            {
+                remark.result = Harm;
+            }
+        }
+        self.excuse_exit(&mut remarks, criteria);
+        // A service that stops without an error has no failed request to show for it.
+        if let Some(at) = left_at
+            .filter(|at| has_succeeded && !criteria.is_at_start && Some(*at) < criteria.works_until)
+            && remarks.iter().all(|it| it.result != Failed)
+        {
+            let why = format!(
+                "The program neither had a connection nor tried for one after {at}, and did not \
+                 fail. Without a fault, it goes on working."
+            );
+            remarks.push(TrialRemark::new(Failed, "stopped-early", why));
+        }
+        remarks.extend(missed.map(|why| TrialRemark::new(NotTested, MISSED, why)));
+        let is_tested = remarks.iter().all(|it| it.result != NotTested);
+        for unmet in criteria
+            .limits
+            .unmet_by(&self.figures)
+            .into_iter()
+            .filter(|it| it.is_exceeded || is_tested)
+        {
+            let result = if unmet.is_exceeded {
+                Failed
+            } else {
+                Inconclusive
+            };
+            remarks.push(TrialRemark::new(result, unmet.option, unmet.why));
+        }
+        if is_tested {
+            remarks.extend(self.missing_failover(has_passed));
+            if remarks.iter().all(|it| it.result == Harm) {
+                remarks.extend(self.unknown_figure(has_passed));
+            }
+        }
+        let harms = self.figures.harms();
+        if !harms.is_empty() {
+            remarks.push(TrialRemark::new(
+                Harm,
+                "harm",
+                format!("The result is: {}.", harms.join("; ")),
+            ));
+        }
+        remarks
+    }
+
+    /// Turns a program's failure into harm if even a correct program could have failed.
+    fn excuse_exit(&self, remarks: &mut Vec<TrialRemark>, criteria: TrialCriteria) {
+        let failures = remarks.iter_mut().filter(|it| it.result == Failed);
+        let (exits, others): (Vec<_>, Vec<_>) =
+            failures.partition(|it| it.check == CheckId::ProgramFailed.name());
+        // A client with another fault may have caused the loss, or failed for that other reason.
+        if !others.is_empty() {
+            return;
+        }
+        let mut untested = None;
+        for exit in exits {
+            let run = &self.runs[exit.run];
+            if run.lost_writes_before_exit() {
+                exit.why += " The servers had lost its writes before that.";
+            } else if criteria.is_at_start {
+                // A supervisor restarts a program that cannot start.
+                untested = Some("the program failed after a fault during its start");
+            } else if !run.has_no_primary() {
+                continue;
+            }
+            exit.result = Harm;
+        }
+        remarks.extend(untested.map(|why| TrialRemark::new(NotTested, MISSED, why)));
+    }
+
+    /// Clients that never had to find a new primary have not shown that they can.
+    fn missing_failover(&self, has_passed: bool) -> Option<TrialRemark> {
+        let is_unmoved =
+            self.intent.moves_primary && self.runs.iter().all(|run| run.promoted_at.is_none());
+        let why = if is_unmoved && has_passed {
+            let why = "the program ended before the failover did: keep it busy for REBOUND_SECONDS";
+            return Some(TrialRemark::new(NotTested, MISSED, why));
+        } else if is_unmoved {
+            "No replica was promoted, so no client was tested through a failover."
+        } else if self.runs[0].has_no_primary() {
+            "The servers did not recover, so no client could."
+        } else {
+            return None;
+        };
+        let remedy = "Check the quorum, and that a replica may be promoted.";
+        Some(TrialRemark::new(
+            NotTested,
+            NO_FAILOVER,
+            format!("{why} {remedy}"),
+        ))
+    }
+
+    /// "ok" claims that the clients recovered and lost nothing, so both must have been observed.
+    fn unknown_figure(&self, has_passed: bool) -> Option<TrialRemark> {
+        let (run, outage) = (&self.runs[0], self.figures.outage());
+        let doubt = |why| {
+            Some(TrialRemark::new(
+                Inconclusive,
+                CheckId::NotJudged.name(),
+                why,
+            ))
+        };
+        if matches!(outage, OutageLength::AtLeastNs(_)) && !has_passed {
+            doubt(
+                "No run shows how long the outage lasts. Keep the clients busy until the load ends, in a scenario of well under an hour.",
+            )
+        } else if run.ends_with_two_primaries() {
+            doubt(
+                "Two primaries have accepted writes and are left at the end, so those of one will be lost. Raise phases.load_until, or demote one.",
+            )
+        } else if run.report.checks_off.contains(&CheckId::LostWrite) {
+            // The user has accepted any loss, which is not the same as having none.
+            Some(TrialRemark {
+                summary: Some("may lose writes".to_owned()),
+                ..TrialRemark::new(
+                    Harm,
+                    CheckId::LostWrite.name(),
+                    "The scenario turns this check off.",
+                )
+            })
+        } else if self.figures.lost_writes.is_none() {
+            doubt("Lost writes were not judged. `rebound run` on the scenario says why.")
+        } else {
+            None
+        }
+    }
+}
+
+impl TrialRun {
+    fn finding(&self, check: CheckId) -> Option<&Finding> {
+        self.report
+            .findings
+            .iter()
+            .filter(|it| it.check == check)
+            .min_by_key(|it| it.at_ns)
+    }
+
+    fn has_no_primary(&self) -> bool {
+        self.outages.iter().any(|it| !it.ended)
+            && (self.report.findings.iter())
+                .any(|it| (it.check, it.owner()) == (CheckId::NoPrimary, Owner::Servers))
+    }
+
+    fn ends_with_two_primaries(&self) -> bool {
+        let mut all = self
+            .report
+            .findings
+            .iter()
+            .filter_map(|it| it.data.as_ref());
+        all.any(|it| {
+            matches!(it.cause, Cause::SeveralWritten | Cause::OneWritten)
+                && it
+                    .period
+                    .is_some_and(|(_, until)| until.0 >= self.report.virtual_ns)
+        })
+    }
+
+    /// A program can notice a loss only if it is served again, by a node that lacks the write.
+    fn lost_writes_before_exit(&self) -> bool {
+        let replaced_at = self.promoted_at.into_iter().chain(self.restarted_at).min();
+        let findings = self
+            .finding(CheckId::LostWrite)
+            .zip(self.finding(CheckId::ProgramFailed));
+        self.outages.iter().all(|it| it.ended)
+            && findings.zip(replaced_at).is_some_and(|((loss, exit), at)| {
+                [Owner::Scenario, Owner::Servers].contains(&loss.owner())
+                    && loss.at_ns.max(at.0) < exit.at_ns
+            })
+    }
+
+    fn judge_finding(
+        &self,
+        finding: &Finding,
+        is_missed: bool,
+        has_passed: bool,
+    ) -> Option<TrialRemark> {
+        use CheckId::{
+            BudgetExceeded, LostMessage, LostWrite, NotSimulated, ProgramFailed, ServerCrash,
+            StuckClient,
+        };
+        let (check, owner) = (finding.check, finding.owner());
+        let result = match owner {
+            Owner::Client => Failed,
+            // The program did not stay, so these say only that the run was short.
+            Owner::Unknown if has_passed && matches!(check, StuckClient | BudgetExceeded) => {
+                return None;
+            }
+            // The reason for the miss explains these, but nothing explains a loss away.
+            Owner::Unknown if is_missed && !matches!(check, NotSimulated | LostWrite) => {
+                return None;
+            }
+            Owner::Unknown => Inconclusive,
+            // The clients met another failover than the one in the table.
+            Owner::Servers if check == ServerCrash => Inconclusive,
+            Owner::Servers => Harm,
+            Owner::Scenario
+                if matches!(
+                    check,
+                    LostWrite | LostMessage | CheckId::StaleRead | CheckId::Linearizability
+                ) =>
+            {
+                Harm
+            }
+            // Errors and waits during the fault are its outage, which the figures measure.
+            Owner::Scenario => return None,
+        };
+        let total = self
+            .report
+            .findings_total
+            .get(check.name())
+            .copied()
+            .unwrap_or(1);
+        let summary = if check == ProgramFailed {
+            let executions = self
+                .extensions
+                .programs
+                .iter()
+                .flat_map(|it| &it.executions);
+            let message = executions.flat_map(|it| &it.output_tail).last();
+            Some(message.map_or("the program fails".to_owned(), |it| {
+                format!("the program fails: {}", truncate(it, 60))
+            }))
+        } else if check == LostMessage {
+            Some(format!("loses {}", count(total, "message")))
+        } else {
+            (owner != Owner::Scenario || check != LostWrite)
+                .then(|| format!("{}: {}", owner.name(), check.name()))
+        };
+        Some(TrialRemark {
+            summary,
+            request: self.request_of(finding),
+            ..TrialRemark::new(result, check.name(), &*finding.why)
+        })
+    }
+
+    /// `stuck-client` counts only from the end of the faults, so it misses a client that hangs while
+    /// another node could serve it. A client that waits for the end of a prolonged fault is one.
+    fn slow_recovery(&self, length: OutageLength) -> Option<TrialRemark> {
+        let outage = self
+            .outages
+            .iter()
+            .max_by_key(|it| it.owned_ns(Owner::Client))?;
+        let (delay, config) = (
+            outage.owned_ns(Owner::Client),
+            &self.plan.checks.stuck_client,
+        );
+        let lasted = if length.ends_with_fault() {
+            length.to_string()
+        } else {
+            format!("for {}", short_span(outage.length_ns()))
+        };
+        let why = format!(
+            "{} was not served {lasted}, although the servers had recovered: a correct client would \
+             have been served for {} of that time.",
+            outage.client,
+            short_span(delay)
+        );
+        (config.enabled && delay > config.within.0).then(|| TrialRemark {
+            summary: Some("client: stuck-client".to_owned()),
+            ..TrialRemark::new(Failed, CheckId::StuckClient.name(), why)
+        })
+    }
+
+    /// Returns the reason why the failover did not meet the clients, with the remedy.
+    fn why_missed(&self) -> Option<String> {
+        let report = &self.report;
+        let step = report.steps.iter().find(|step| step.failed());
+        Some(if let Some(stop) = &report.stopped {
+            format!("the run stopped early: raise {}", stop.setting)
+        } else if self.count(Cause::Untouched) > 0 {
+            "no request met the failover: keep the program busy on that shard for REBOUND_SECONDS"
+                .to_owned()
+        } else if let Some(step) = step {
+            let awaits_request = step.index == 0 && self.plan.request_triggers().next().is_some();
+            if awaits_request && step.outcome == StepOutcome::NeverTriggered {
+                "the request did not occur again: let the program repeat its work".to_owned()
+            } else {
+                let reason = step
+                    .reason
+                    .as_ref()
+                    .map_or(String::new(), |it| format!(" ({it})"));
+                format!("the step \"{}\" did not take effect{reason}", step.action)
+            }
+        } else {
+            self.finding(CheckId::BudgetExceeded)?;
+            "the run ended before the failover did: keep the program busy for REBOUND_SECONDS"
+                .to_owned()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

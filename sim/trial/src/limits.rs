@@ -1,0 +1,89 @@
+//! The limits that a user sets on the figures of a trial.
+
+use rebound_engine::Duration;
+use serde::Serialize;
+
+use crate::figures::FailoverFigures;
+
+/// The harm that fails a trial, whoever caused it.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct HarmLimits {
+    pub outage: Option<Duration>,
+    pub failed_calls: Option<u64>,
+    pub lost_writes: Option<u64>,
+}
+
+/// A limit that a trial has not been shown to meet.
+pub struct UnmetLimit {
+    pub option: &'static str,
+    pub limit: String,
+    /// False if the figure is unknown.
+    pub is_exceeded: bool,
+    pub why: String,
+}
+
+impl HarmLimits {
+    pub fn is_given(self) -> bool {
+        self != HarmLimits::default()
+    }
+
+    pub fn unmet_by(self, figures: &FailoverFigures) -> Vec<UnmetLimit> {
+        let mut unmet = Vec::new();
+        let mut add = |option, limit: String, is_exceeded, fact: String| {
+            let why = if is_exceeded {
+                format!("{fact}, and the limit is {limit}.")
+            } else {
+                format!("{fact}, so the limit may be exceeded.")
+            };
+            unmet.push(UnmetLimit {
+                option,
+                limit,
+                is_exceeded,
+                why,
+            });
+        };
+        if let Some(limit) = self.outage {
+            let outage = figures.outage();
+            // A real fault can last longer than any limit.
+            let is_exceeded = outage.known_ns().is_none_or(|nanos| nanos > limit.0);
+            if is_exceeded || !outage.ends() {
+                add(
+                    "--max-outage",
+                    limit.to_string(),
+                    is_exceeded,
+                    format!("The outage lasts {outage}"),
+                );
+            }
+        }
+        for (option, limit, figure, what) in [
+            (
+                "--max-failed-calls",
+                self.failed_calls,
+                figures.failed_calls,
+                "failed calls",
+            ),
+            (
+                "--max-lost-writes",
+                self.lost_writes,
+                figures.lost_writes,
+                "lost writes",
+            ),
+        ] {
+            if let Some(limit) = limit.filter(|limit| figure.is_none_or(|count| count > *limit)) {
+                let count = figure.map_or("unknown".to_owned(), |count| count.to_string());
+                add(
+                    option,
+                    limit.to_string(),
+                    figure.is_some(),
+                    format!("The number of {what} was {count}"),
+                );
+            }
+        }
+        // A probe's writes do not count, but they refute the claim that none can be lost.
+        if figures.probe_lost_writes && [self.lost_writes, figures.lost_writes] == [Some(0); 2] {
+            let fact = "A probe lost writes, and busier clients (--clients) would too";
+            add("--max-lost-writes", "0".to_owned(), false, fact.to_owned());
+        }
+        unmet
+    }
+}

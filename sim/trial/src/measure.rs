@@ -1,0 +1,210 @@
+//! The measurement of a trial: one run, and a longer one for each fault that an outage outlasted.
+
+use std::sync::Arc;
+
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_diagnosis::state::service::REACTION_TIME;
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{Cause, CheckId, JudgedExtent, Owner};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::Behaviour;
+
+use crate::catalogue::FailoverIntent;
+use crate::figures::{FailoverFigures, OutageLength};
+use crate::observation::TrialRun;
+use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged};
+
+/// A lost write is old if it preceded the failover by this much. No replication lag or `fsync`
+/// interval explains that.
+const OLD_DATA: Duration = Duration::secs(3);
+
+/// A deployment, a failover and some clients.
+#[derive(Clone)]
+pub struct Trial {
+    pub plan: Arc<Plan>,
+    pub behaviour: &'static Behaviour,
+    pub intent: FailoverIntent,
+}
+
+/// The runs of a trial, and their figures.
+pub struct MeasuredTrial {
+    /// The run of the trial's own scenario, and then the longer runs in which the servers recovered
+    /// during the fault.
+    pub runs: Vec<TrialRun>,
+    pub figures: FailoverFigures,
+    pub intent: FailoverIntent,
+}
+
+/// Returns the reason why the model cannot run `plan`, as a clause.
+pub fn why_real_servers(plan: &Plan) -> Option<String> {
+    plan.unsimulated_setting()
+        .or_else(|| Some(plan.unsimulated_step()?.1))
+}
+
+/// Returns whether an outage was under way when a fault ended. The end of a fault can also start one.
+fn spans(outage: &ExplainedOutage, end: Time) -> bool {
+    Time(outage.since_ns) + Duration::secs(1) <= end && end <= Time(outage.until_ns)
+}
+
+impl Trial {
+    /// Returns whether it restarts a real server with a version for which it has no binary.
+    pub fn lacks_binary(&self) -> bool {
+        self.plan.changes_versions()
+            && self
+                .behaviour
+                .binaries()
+                .is_some_and(|it| it.builds().len() < 2)
+    }
+
+    /// Returns the reason why no run of it could be judged, with the remedy.
+    pub fn obstacle(&self) -> Option<String> {
+        let unknowns = self.plan.describe_unknowns(self.behaviour);
+        let needs_servers =
+            why_real_servers(&self.plan).filter(|_| self.behaviour.binaries().is_none());
+        (self.plan.describe_known_problems())
+            .or(unknowns.and_then(|(skips_hook, text)| skips_hook.then_some(text)))
+            .or(needs_servers.map(|why| format!("It needs --server, because {why}.")))
+            .or(self
+                .lacks_binary()
+                .then(|| "It needs --server once for each version.".to_owned()))
+    }
+
+    /// Measures the trial. `execute` runs a scenario.
+    pub fn measure<E>(
+        &self,
+        execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
+    ) -> Result<MeasuredTrial, E> {
+        let mut runs = vec![execute(Arc::clone(&self.plan))?];
+        let mut figures = runs[0].figures();
+        let least = self
+            .intent
+            .arbitrary_length
+            .filter(|_| runs[0].is_complete());
+        for end in least.map_or(Vec::new(), |least| fault_ends(&runs[0], least)) {
+            let open = Vec::from_iter(
+                runs[0]
+                    .outages
+                    .iter()
+                    .filter(|it| it.ended && spans(it, end.at)),
+            );
+            if open.is_empty() {
+                continue;
+            }
+            let longer = prolonged(&runs[0], end.at)
+                .map(|plan| execute(Arc::new(plan)))
+                .transpose()?;
+            for outage in open {
+                figures.include(outage, whole_length(outage, end, longer.as_ref()));
+            }
+            let Some(longer) = longer else { continue };
+            // The counts of a fault that only the trial ends would measure its arbitrary length.
+            if !figures.outage().ends_with_fault() {
+                figures = figures.worst(longer.figures());
+            }
+            // No client is to blame for giving up on servers that stayed down.
+            if longer
+                .promoted_at
+                .is_some_and(|at| at < end.at + PROLONGATION)
+                || figures.outage().ends()
+            {
+                runs.push(longer);
+            }
+        }
+        Ok(MeasuredTrial {
+            runs,
+            figures,
+            intent: self.intent,
+        })
+    }
+}
+
+/// Returns the length of an outage that outlasted a fault, given the run with the prolonged fault.
+fn whole_length(
+    outage: &ExplainedOutage,
+    end: FaultEnd,
+    longer: Option<&TrialRun>,
+) -> OutageLength {
+    let Some(longer) = longer.filter(|run| run.report.stopped.is_none()) else {
+        return OutageLength::AtLeastNs(outage.length_ns());
+    };
+    let same = longer
+        .outages
+        .iter()
+        .filter(|it| (&it.group, it.of_writes) == (&outage.group, outage.of_writes));
+    same.map(|later| {
+        // A very long timeout outlasts both faults, but does not grow with them.
+        let has_grown = later.length_ns() > outage.length_ns() + REACTION_TIME.0;
+        let needs_end = !later.ended || has_grown && spans(later, end.at + PROLONGATION);
+        match (needs_end, end.is_restart) {
+            (false, _) => OutageLength::Ns(later.length_ns()),
+            (true, true) => OutageLength::UntilRestarted,
+            (true, false) => OutageLength::UntilHealed,
+        }
+    })
+    .fold(OutageLength::Ns(outage.length_ns()), OutageLength::worst)
+}
+
+impl FailoverFigures {
+    fn include(&mut self, outage: &ExplainedOutage, length: OutageLength) {
+        let known = if outage.of_writes {
+            &mut self.write_outage
+        } else {
+            &mut self.read_outage
+        };
+        *known = Some(known.map_or(length, |known| known.worst(length)));
+        self.outage_ns = self
+            .outage_ns
+            .max(length.known_ns().unwrap_or(outage.length_ns()));
+        self.recovered &= outage.ended;
+    }
+}
+
+impl TrialRun {
+    fn figures(&self) -> FailoverFigures {
+        let report = &self.report;
+        let longest_part = |owner| {
+            self.outages
+                .iter()
+                .map(|it| it.owned_ns(owner))
+                .fold(0, u64::max)
+        };
+        // A run that did only a part of the failover shows only a part of its harm.
+        let no_outage = Some(if self.is_complete() {
+            OutageLength::Ns(0)
+        } else {
+            OutageLength::AtLeastNs(0)
+        });
+        let lost = report.writes.lost.saturating_sub(self.lost_by_probes);
+        let mut figures = FailoverFigures {
+            outage_ns: 0,
+            client_outage_ns: Some(longest_part(Owner::Client))
+                .filter(|known| *known >= longest_part(Owner::Unknown)),
+            recovered: true,
+            failed_calls: self.extensions.calls.as_ref().map(|calls| calls.failed),
+            lost_writes: JudgedExtent::of_run(CheckId::LostWrite, report).known(lost),
+            duplicates: Some(self.count(Cause::EffectAgain))
+                .filter(|certain| *certain > 0 || self.count(Cause::IdenticalRequests) == 0),
+            bounces: report.bounces.total,
+            write_outage: no_outage,
+            read_outage: no_outage,
+            loses_old_data: report.findings.iter().any(|it| {
+                it.check == CheckId::LostWrite && Time(it.at_ns) + OLD_DATA < self.began_at()
+            }),
+            probe_lost_writes: self.lost_by_probes > 0,
+        };
+        for outage in &self.outages {
+            let length = if outage.ended {
+                OutageLength::Ns(outage.length_ns())
+            } else if report.stopped.is_none()
+                && Time(outage.until_ns) + REACTION_TIME >= self.plan.limits.load_until
+            {
+                OutageLength::NeverEnds
+            } else {
+                // The run or the program ended before the client had to have recovered.
+                OutageLength::AtLeastNs(outage.length_ns())
+            };
+            figures.include(outage, length);
+        }
+        figures
+    }
+}

@@ -1,0 +1,194 @@
+//! The facts that one run of a trial shows.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_diagnosis::diagnosis::DiagnosedOutage;
+use rebound_diagnosis::events::{ClientOutage, Event, FaultKind, Record, Sink};
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_diagnosis::state::DeploymentState;
+use rebound_diagnosis::state::recording::OutageRecorder;
+use rebound_diagnosis::words::Wording;
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{Cause, Finding, RunExtensions, RunReport, StepReport};
+use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
+
+/// The think time of a probe, and so the resolution of its outages.
+pub const PROBE_THINK: Duration = Duration::millis(50);
+
+/// Returns whether a group of modelled clients is a probe, which a drill adds to the user's clients.
+pub fn is_probe(group: &str) -> bool {
+    group.ends_with("-writer") || group.ends_with("-reader")
+}
+
+/// Returns whether a step takes the host of a Sentinel down.
+pub fn stops_sentinel(step: &TimelineStep) -> bool {
+    step.action.kind() == ActionKind::HostDown
+        && matches!(step.action.target(), ActionTarget::Sentinel(_))
+}
+
+/// One run of a trial.
+pub struct TrialRun {
+    /// The scenario, with the recording of any programs.
+    pub plan: Arc<Plan>,
+    pub report: RunReport,
+    pub extensions: RunExtensions,
+    /// The worst outages of each kind: of each real client, and of each group of modelled ones.
+    pub outages: Vec<ExplainedOutage>,
+    /// The time at which each step was due, by its index.
+    pub(crate) step_times: BTreeMap<usize, Time>,
+    /// The first promotion of a replica after the first step.
+    pub(crate) promoted_at: Option<Time>,
+    /// The first restart of a node.
+    pub(crate) restarted_at: Option<Time>,
+    pub(crate) lost_by_probes: u64,
+}
+
+impl TrialRun {
+    /// Returns whether the run reached its end, and every step took effect.
+    pub fn is_complete(&self) -> bool {
+        self.report.stopped.is_none() && !self.report.steps.iter().any(StepReport::failed)
+    }
+
+    /// Returns the start of the failover. A drill first stops the Sentinels that are already down.
+    pub(crate) fn began_at(&self) -> Time {
+        let due = self
+            .step_times
+            .iter()
+            .filter(|(index, _)| !stops_sentinel(&self.plan.timeline[**index]));
+        due.map(|(_, at)| *at).min().unwrap_or_default()
+    }
+
+    /// Returns the number of findings with `cause`.
+    pub(crate) fn count(&self, cause: Cause) -> u64 {
+        let causes = self.report.causes.get(cause.check().name());
+        (causes.and_then(|causes| causes.get(cause.name()))).map_or(0, |count| count.findings)
+    }
+
+    /// Returns the request of a program that a finding is about.
+    pub(crate) fn request_of(&self, finding: &Finding) -> Option<String> {
+        let (data, clients) = finding.data.as_ref().zip(self.plan.visit.as_ref())?;
+        let request = clients.command_request(data.client?, data.command?.0)?;
+        Some(request.label(&request.key))
+    }
+}
+
+/// Returns the last time at which the program of a recorded run had a connection or tried for one.
+pub fn last_contact(plan: &Plan) -> Time {
+    let departures = plan.visit.iter().flat_map(|clients| clients.departures());
+    departures.map(|it| it.at).fold(Time::ZERO, Time::max)
+}
+
+/// The sink that collects a [`TrialRun`].
+pub struct TrialObserver {
+    state: DeploymentState,
+    outages: Vec<ClientOutage>,
+    step_times: BTreeMap<usize, Time>,
+    promoted_at: Option<Time>,
+    restarted_at: Option<Time>,
+    lost_by_probes: u64,
+}
+
+impl TrialObserver {
+    pub fn new(plan: &Arc<Plan>) -> TrialObserver {
+        TrialObserver {
+            state: DeploymentState::new(plan, plan.behaviour),
+            outages: Vec::new(),
+            step_times: BTreeMap::new(),
+            promoted_at: None,
+            restarted_at: None,
+            lost_by_probes: 0,
+        }
+    }
+
+    /// Completes the observation. If there were outages, it calls `repeat` to explain them.
+    pub fn finish<E>(
+        self,
+        (report, extensions): (RunReport, RunExtensions),
+        repeat: impl FnOnce(&RunReport, &mut dyn Sink) -> Result<(), E>,
+    ) -> Result<TrialRun, E> {
+        let plan = self.state.plan;
+        let mut recorder = OutageRecorder::new(&plan, self.outages.iter());
+        if !self.outages.is_empty() {
+            repeat(&report, &mut recorder)?;
+        }
+        let outages = Vec::from_iter(self.outages.iter().map(|outage| {
+            let mut explained = DiagnosedOutage::new(&recorder, outage).explain(Wording(&plan));
+            // An outage is dated from the loss of service, but not across a long think time.
+            if !plan.is_external(outage.client)
+                && Time(explained.since_ns) + ClientOutage::LONGEST_SILENCE < outage.since
+            {
+                explained.since_ns = outage.since.0;
+                for phase in &mut explained.phases {
+                    let early = outage
+                        .since
+                        .0
+                        .saturating_sub(phase.since_ns)
+                        .min(phase.length_ns);
+                    (phase.since_ns, phase.length_ns) =
+                        (phase.since_ns + early, phase.length_ns - early);
+                }
+            }
+            explained
+        }));
+        Ok(TrialRun {
+            plan,
+            report,
+            extensions,
+            outages,
+            step_times: self.step_times,
+            promoted_at: self.promoted_at,
+            restarted_at: self.restarted_at,
+            lost_by_probes: self.lost_by_probes,
+        })
+    }
+}
+
+impl Sink for TrialObserver {
+    fn record(&mut self, record: &Record) {
+        match record.event {
+            Event::Node(id, _) if self.promoted_at.is_none() => {
+                self.state.observe(record);
+                let is_promoted = self.state.node(id).promoted_at == record.at;
+                self.promoted_at =
+                    (is_promoted && !self.step_times.is_empty()).then_some(record.at);
+            }
+            Event::Fault {
+                kind: FaultKind::Restart | FaultKind::HostUp,
+                ..
+            } => _ = self.restarted_at.get_or_insert(record.at),
+            Event::Node(..)
+            | Event::Fault { .. }
+            | Event::Net(_)
+            | Event::Client(..)
+            | Event::Sentinel { .. } => {}
+        }
+    }
+
+    fn step(&mut self, at: Time, index: usize) {
+        self.step_times.entry(index).or_insert(at);
+    }
+
+    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        let (plan, mut worst) = (&self.state.plan, BTreeMap::new());
+        for outage in outages {
+            let (group, index) = plan.group_of(outage.client.0);
+            let member = plan.is_external(outage.client).then_some(index);
+            let key = (group, member, outage.kind as usize, outage.has_ended);
+            let known = worst.entry(key).or_insert(outage);
+            if outage.until.since(outage.since) > known.until.since(known.since) {
+                *known = outage;
+            }
+        }
+        self.outages = worst.into_values().collect();
+    }
+
+    fn lost_writes_by_group(&mut self, counts: &BTreeMap<usize, u64>) {
+        let plan = &self.state.plan;
+        // A program takes the name of the group that it replaces, whatever that is.
+        let of_probes = counts
+            .iter()
+            .filter(|(group, _)| plan.programs().is_none() && is_probe(&plan.groups[**group].name));
+        self.lost_by_probes = of_probes.map(|(_, count)| count).sum();
+    }
+}

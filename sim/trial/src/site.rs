@@ -1,0 +1,94 @@
+//! The part of a deployment that a failover strikes, and the way in which it recovers.
+
+pub use rebound_diagnosis::diagnosis::owners::DEMOTION_TIME;
+use rebound_diagnosis::diagnosis::owners::ELECTION_TIME;
+use rebound_engine::Duration;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{AddressBook, Behaviour, NodeId};
+
+use crate::rollout::Rollout;
+
+/// The name of the primary to which a program's request goes.
+pub const REQUEST_PRIMARY: &str = "request/primary";
+
+/// The time in which an operator notices a failure.
+pub const OPERATOR_DELAY: Duration = Duration::secs(2);
+
+/// Returns the time within which a deployment replaces a failed primary, or `None` if it has neither
+/// Sentinel nor a cluster.
+pub fn failover_time(plan: &Plan) -> Option<Duration> {
+    let detection = plan.detection_time()?;
+    Some(match plan.cluster {
+        // Failure reports spread within another half of the timeout.
+        Some(_) => detection + Duration(detection.0 / 2) + Duration::secs(2),
+        None => detection + ELECTION_TIME,
+    })
+}
+
+/// The facts from which the [catalogue](crate::catalogue) builds the steps of a failover.
+pub struct FailoverSite<'a> {
+    pub plan: &'a Plan,
+    pub behaviour: &'static Behaviour,
+    pub primary: &'a str,
+    /// The replica that an operator would promote, and its name in steps.
+    pub replica: Option<(NodeId, &'a str)>,
+    /// The processes that die with the primary's.
+    pub companions: Vec<&'a str>,
+    /// The primary's zone.
+    pub zone: Option<&'a str>,
+    /// True if that zone stands for one host, on which all processes run.
+    pub has_one_host: bool,
+    /// The length of a freeze or a partition.
+    pub fault_length: Duration,
+    /// The time after which the trial brings a dead process or host back, if it does.
+    pub downtime: Option<Duration>,
+    pub restart_policy: RestartPolicy,
+    /// The name that an operator points at the new primary.
+    pub name: Option<&'a str>,
+    /// True if an operator replaces a failed primary, as a managed service does behind its name.
+    pub has_operator: bool,
+    pub rollout: Rollout<'a>,
+}
+
+/// The platform's reaction to a crash.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub enum RestartPolicy {
+    #[default]
+    Unstated,
+    Never,
+    AfterSeconds(u64),
+}
+
+impl RestartPolicy {
+    /// The time that a container takes to start.
+    pub const AT_ONCE: RestartPolicy = RestartPolicy::AfterSeconds(1);
+}
+
+impl FailoverSite<'_> {
+    /// Returns whether something should replace a primary that stays down.
+    pub(crate) fn can_fail_over(&self) -> bool {
+        self.replica.is_some() && (self.has_operator || failover_time(self.plan).is_some())
+    }
+
+    /// Returns the replica's name, and its host and port as the arguments of a command.
+    pub(crate) fn successor(&self) -> Result<(&str, String), &'static str> {
+        let (id, name) = self.replica.ok_or("needs a replica")?;
+        let address = self.plan.addresses.entry(AddressBook::of(id));
+        Ok((name, format!("{} {}", address.host, address.port)))
+    }
+
+    /// Returns whether the servers have `SENTINEL FAILOVER COORDINATED`, which is new in Valkey 9.0.
+    pub(crate) fn coordinates(&self) -> bool {
+        let version = self.behaviour.name_in_scenarios();
+        let major = version.split('.').next().and_then(|it| it.parse().ok());
+        major >= Some(9_u8) && (self.plan.sentinel.iter()).any(|it| it.config.release.coordinates())
+    }
+
+    /// Returns the primary as a sentence names it, without an article.
+    pub(crate) fn subject(&self) -> String {
+        match self.primary {
+            REQUEST_PRIMARY => "primary".to_owned(),
+            name => format!("primary {name}"),
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Constructors of the steps and actions from which failovers are built.
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::AwaitedState;
+use rebound_scenario::scenario::steps::{
+    ActionSpec, BehaviourName, NameList, PathEndHosts, PathOutageSpec, StepSpec, WaitSpec,
+};
+
+/// Returns a step without a time. It happens when the failover begins.
+pub fn first(action: ActionSpec) -> StepSpec {
+    StepSpec {
+        action: Some(action),
+        ..StepSpec::default()
+    }
+}
+
+pub fn then(action: impl Into<Option<ActionSpec>>) -> StepSpec {
+    StepSpec {
+        then: true,
+        action: action.into(),
+        ..StepSpec::default()
+    }
+}
+
+pub fn after(delay: Duration, action: impl Into<Option<ActionSpec>>) -> StepSpec {
+    StepSpec {
+        after: Some(delay),
+        ..then(action)
+    }
+}
+
+/// Returns a step that waits for a state, of a node or of the whole deployment.
+pub fn once<'a>(
+    node: impl Into<Option<&'a str>>,
+    is: AwaitedState,
+    action: impl Into<Option<ActionSpec>>,
+) -> StepSpec {
+    let (node, within) = (node.into().map(str::to_owned), None);
+    StepSpec {
+        wait_for: Some(WaitSpec { node, is, within }),
+        ..then(action)
+    }
+}
+
+pub fn optional(mut step: StepSpec) -> StepSpec {
+    step.may_fail = true;
+    step
+}
+
+pub fn command(node: &str, text: impl Into<String>) -> ActionSpec {
+    let (node, run) = (node.to_owned(), vec![text.into()]);
+    ActionSpec::Command { node, run }
+}
+
+pub fn point(name: &str, node: &str) -> ActionSpec {
+    let (name, to) = (name.to_owned(), NameList::One(node.to_owned()));
+    ActionSpec::Point { name, to }
+}
+
+pub fn terminate(node: &str, grace: Option<Duration>) -> ActionSpec {
+    let node = node.to_owned();
+    ActionSpec::Terminate { node, grace }
+}
+
+pub fn restart(node: &str, version: Option<&str>) -> ActionSpec {
+    ActionSpec::Restart {
+        node: node.to_owned(),
+        behaviour: version.map(|name| BehaviourName(name.to_owned())),
+        address: None,
+        old_address: None,
+    }
+}
+
+pub fn hosts(names: &[&str]) -> PathEndHosts {
+    PathEndHosts(names.iter().map(ToString::to_string).collect())
+}
+
+/// Returns the connections that `from` opens to `to`.
+pub fn path(from: &str, to: &[&str], lasts: Duration) -> PathOutageSpec {
+    PathOutageSpec {
+        from: hosts(&[from]),
+        to: hosts(to),
+        both_ways: false,
+        direction: None,
+        lasts: Some(lasts),
+    }
+}
+
+/// Drops all packets between two sets of hosts.
+pub fn cut(one: &str, others: &[&str], lasts: Duration) -> ActionSpec {
+    ActionSpec::Cut(PathOutageSpec {
+        both_ways: true,
+        ..path(one, others, lasts)
+    })
+}

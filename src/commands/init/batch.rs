@@ -1,0 +1,124 @@
+//! Runs the selected drills as one batch of trials.
+
+use itertools::Itertools;
+use rebound_batch::trials::{TrialBatch, TrialOutline};
+use rebound_batch::{Error, Seeds};
+use rebound_import::drill::DrillError;
+use rebound_import::variation::AssumedRange;
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::judge::TrialResult;
+use rebound_trial::measure::Trial;
+use serde::{Deserialize, Serialize};
+
+use super::options::Arguments;
+use super::outcome::DrillOutcome;
+use super::rehearsal::Rehearsal;
+use super::sensitivity::{self, VariedAssumption};
+use crate::arguments::check_model_can_run;
+use crate::exit::Failure;
+use crate::output::Output;
+use crate::progress;
+
+/// A drill with the assumptions to vary, or the reason why it does not fit.
+pub type PreparedDrill = (FailoverKind, Result<(Trial, Vec<AssumedRange>), DrillError>);
+
+/// The rest of the report follows from the inputs, so a checkpoint stores none of it.
+#[derive(Serialize, Deserialize)]
+struct DrillOutline;
+
+#[derive(Serialize, Deserialize)]
+pub struct DrillRow {
+    /// `None` if only the scenario was asked for.
+    pub outcome: Option<DrillOutcome>,
+    pub varied: Vec<VariedAssumption>,
+}
+
+impl TrialOutline for DrillOutline {
+    type Row = DrillRow;
+
+    const KIND: &str = "rebound.init-state";
+    const JOB: &str = "rehearsal";
+    const PARTS: &str = "drills";
+
+    fn has_failed(row: &DrillRow) -> bool {
+        (row.outcome.iter()).any(|it| it.result == Some(TrialResult::Failed))
+    }
+}
+
+/// Returns a row for each drill, even after Ctrl-C, and any error that ended the batch.
+pub fn run(
+    rehearsal: &Rehearsal<'_>,
+    drills: &[PreparedDrill],
+    arguments: &Arguments,
+    out: &Output,
+) -> Result<(Vec<DrillRow>, Result<(), Error>), Failure> {
+    let (limits, has_table) = (
+        arguments.limits(),
+        drills.len() > 1 || arguments.wants_results(),
+    );
+    let fitting = drills.iter().flat_map(|(_, prepared)| prepared);
+    for (trial, _) in fitting
+        .clone()
+        .filter(|_| has_table && rehearsal.servers.is_none())
+    {
+        if trial.obstacle().is_none() {
+            check_model_can_run(&trial.plan, trial.behaviour, None)?;
+        }
+    }
+    let hash = fitting
+        .clone()
+        .fold(0, |hash, (trial, _)| hash ^ trial.plan.hash);
+    let subjects = fitting.flat_map(|(_, ranges)| ranges).map(|it| it.subject);
+    let inputs = [
+        (
+            "--drill",
+            drills.iter().map(|it| it.0.drill_name()).join(","),
+        ),
+        ("deployment", format!("{hash:032x}")),
+        ("limits", serde_json::json!(limits).to_string()),
+        (
+            "servers",
+            rehearsal
+                .servers
+                .map_or("of the model", |it| it.name)
+                .into(),
+        ),
+        ("variations", format!("[{}]", subjects.unique().join(", "))),
+    ];
+    let batch = TrialBatch {
+        outline: DrillOutline,
+        inputs: inputs.map(|(name, value)| (name.to_owned(), value)).into(),
+        all: Seeds(0..drills.len() as u64),
+        own: Seeds(0..drills.len() as u64),
+        trials: Vec::new(),
+    };
+    let skip = |drill, result, why: &str| DrillRow {
+        outcome: has_table.then(|| DrillOutcome::not_run(drill, result, why)),
+        varied: Vec::new(),
+    };
+    let is_upgrade_optional = arguments.to.is_none() && has_table;
+    let work = |index: usize| {
+        let (drill, ref prepared) = drills[index];
+        Ok(match prepared {
+            Err(DrillError::DoesNotFit(_, why)) => skip(drill, None, why),
+            Err(DrillError::Input(why)) => skip(drill, None, why),
+            Ok((trial, _)) if trial.lacks_binary() && is_upgrade_optional => {
+                skip(drill, None, "needs --server once for each version")
+            }
+            Ok((trial, ranges)) => DrillRow {
+                varied: sensitivity::vary(rehearsal, drill, ranges)?,
+                outcome: (has_table.then(|| DrillOutcome::measure(drill, trial, limits)))
+                    .transpose()?,
+            },
+        })
+    };
+    let (threads, resume) = (arguments.jobs.threads(), arguments.resume.as_deref());
+    let (TrialBatch { mut trials, .. }, ended) = progress::trials("drills", out, |listener| {
+        batch.run(threads, resume, |_| true, work, listener)
+    })??;
+    for (drill, _) in &drills[trials.len()..] {
+        let why = "Rebound stopped before this drill had finished. --resume keeps finished drills.";
+        trials.push(skip(*drill, Some(TrialResult::NotTested), why));
+    }
+    Ok((trials, ended))
+}
