@@ -12,6 +12,7 @@ pub(crate) mod check_config;
 pub(crate) mod check_id;
 mod check_settings;
 mod config_line;
+mod detection;
 mod dns;
 mod dns_format;
 mod error;

@@ -1,0 +1,73 @@
+//! The time that a deployment takes to detect the failure of a primary.
+
+use rebound_engine::Duration;
+use rebound_server::sentinel::InstanceId;
+
+use super::Plan;
+
+/// A process that can declare a primary down.
+struct FailureDetector {
+    process: InstanceId,
+    /// The silence after which it suspects a primary.
+    timeout: Duration,
+    /// The number of suspicions that it requires, or `None` if its own does not count.
+    quorum: Option<usize>,
+}
+
+impl Plan {
+    /// Returns the time from a primary's failure until enough processes consider it down, or `None`
+    /// without Sentinel or a cluster. In a cluster, it is the longest for any primary.
+    #[doc(hidden)]
+    pub fn detection_time(&self) -> Option<Duration> {
+        self.detection_time_among(|_| true)
+    }
+
+    /// Returns [`Plan::detection_time`] if only some processes run. If those can form no quorum, it
+    /// is the timeout of the slowest, after which nothing changes any more.
+    #[doc(hidden)]
+    pub fn detection_time_among(
+        &self,
+        is_running: impl Fn(InstanceId) -> bool,
+    ) -> Option<Duration> {
+        let mut detectors = self.failure_detectors();
+        detectors.sort_by_key(|it| it.timeout);
+        let (running, down): (Vec<_>, Vec<_>) =
+            detectors.iter().partition(|it| is_running(it.process));
+        // The failed primary of a cluster does not report itself. At worst, it is the fastest.
+        let includes_failed = self.cluster.is_some() && down.iter().all(|it| it.quorum.is_none());
+        let voters = running
+            .iter()
+            .filter_map(|it| Some((it.timeout, it.quorum?)));
+        let mut needed = usize::MAX;
+        for (suspicions, (timeout, quorum)) in (1..).zip(voters.skip(includes_failed.into())) {
+            // A process applies its quorum only once it suspects the primary itself.
+            needed = needed.min(quorum);
+            if suspicions >= needed {
+                return Some(timeout);
+            }
+        }
+        running.last().or(down.last()).map(|it| it.timeout)
+    }
+
+    /// Each Sentinel has its own quorum (`sentinelCheckObjectivelyDown`, 8.0.1, sentinel.c:4383). A
+    /// cluster needs a majority of the primaries with slots (`markNodeAsFailingIfNeeded`).
+    fn failure_detectors(&self) -> Vec<FailureDetector> {
+        let Some(cluster) = &self.cluster else {
+            return Vec::from_iter(self.sentinels().filter_map(|id| {
+                let config = self.sentinel_plan(id)?.config;
+                Some(FailureDetector {
+                    process: InstanceId::Sentinel(id),
+                    timeout: config.down_after,
+                    quorum: Some(config.quorum as usize),
+                })
+            }));
+        };
+        let majority = cluster.slots.iter().filter(|it| !it.is_empty()).count() / 2 + 1;
+        let members = self.buses().zip(&self.nodes).zip(&cluster.slots);
+        Vec::from_iter(members.map(|((id, node), slots)| FailureDetector {
+            process: InstanceId::Node(id),
+            timeout: node.config.cluster_node_timeout,
+            quorum: (!slots.is_empty()).then_some(majority),
+        }))
+    }
+}
