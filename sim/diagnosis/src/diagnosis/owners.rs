@@ -8,6 +8,7 @@ use std::ops::Range;
 use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckClass, CheckId, Owner};
+use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{CommandKind, NodeId};
 
 use super::findings::RedirectLoopDiagnosis;
@@ -304,6 +305,16 @@ impl ServiceHistory {
             })
     }
 
+    /// Returns the time in which the processes that run now detect the failure of a primary.
+    pub fn detection_time(&self) -> Option<Duration> {
+        self.state
+            .plan
+            .detection_time_among(|process| match process {
+                InstanceId::Node(id) => self.state.is_running(id),
+                InstanceId::Sentinel(id) => self.state.sentinels[usize::from(id.0)].is_running,
+            })
+    }
+
     /// Returns the owner of a bad state of a shard that lasts until the end of the run. Once a
     /// deployment has detected the state, it may take `repair_time` to correct it.
     pub fn owner_of_final_state(
@@ -312,11 +323,8 @@ impl ServiceHistory {
         period: Range<Time>,
         repair_time: Duration,
     ) -> Owner {
-        let plan = &self.state.plan;
-        let detection_time = match (&plan.sentinel, &plan.cluster) {
-            (Some(sentinel), _) => sentinel.config.down_after,
-            (None, Some(_)) => plan.nodes[0].config.cluster_node_timeout,
-            (None, None) => return self.owner_of_roles(),
+        let Some(detection_time) = self.detection_time() else {
+            return self.owner_of_roles();
         };
         let mut members = self
             .state

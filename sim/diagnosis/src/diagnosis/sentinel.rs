@@ -148,7 +148,8 @@ impl DeploymentState {
             _ if running <= all / 2 => SentinelStage::BelowMajority { running },
             _ if watchers.is_empty() => SentinelStage::Unmonitored,
             Some((SentinelEvent::NoGoodReplica, _, leader)) => {
-                self.why_no_good_replica(plan, primary, leader)
+                let own = self.plan.sentinel_plan(leader);
+                self.why_no_good_replica(own.as_ref().unwrap_or(plan), primary, leader)
             }
             _ if is_electing => SentinelStage::Electing(self.election_handicap()),
             Some((SentinelEvent::NotElected, ..)) => {

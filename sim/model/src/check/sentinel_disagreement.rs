@@ -48,10 +48,11 @@ impl Check for SentinelDisagreementCheck {
             .changes_between(Time::ZERO, end)
             .map(|change| change.at);
         let stable_since = role_changes.fold(state.service.last_fault_at, Time::max);
+        let allowed = state.service.detection_time().unwrap_or_default() + ELECTION_TIME;
         for (id, named, changed_at) in state.service.sentinel_answers() {
             let since = changed_at.max(stable_since);
             let (cause, condition) = match node_of(named) {
-                _ if end <= since + sentinels.config.down_after + ELECTION_TIME => continue,
+                _ if end <= since + allowed => continue,
                 Some(node) if node == primary => continue,
                 Some(node) if primaries().any(|other| other == node) => {
                     (Cause::DifferentPrimaries, "a second primary")

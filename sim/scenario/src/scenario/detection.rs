@@ -71,3 +71,54 @@ impl Plan {
         }))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Returns the detection time while the Sentinels or nodes with the numbers in `down` are down.
+    fn detection_time(scenario: &Value, down: &[u16]) -> Option<Duration> {
+        let plan = crate::scenario::parse(&scenario.to_string(), "s.json").unwrap();
+        plan.detection_time_among(|process| match process {
+            InstanceId::Node(id) => !down.contains(&id.0),
+            InstanceId::Sentinel(id) => !down.contains(&id.0.into()),
+        })
+    }
+
+    #[test]
+    fn the_first_sentinel_to_reach_its_own_quorum_decides() {
+        let mut scenario = json!({"name": "s", "nodes": [{"name": "a"}]});
+        assert_eq!(detection_time(&scenario, &[]), None);
+        for (quorums, down, seconds) in [
+            ([2, 2, 2], &[][..], 10),
+            ([1, 3, 3], &[], 2),
+            ([2, 3, 3], &[], 10),
+            ([3, 3, 1], &[], 30),
+            ([2, 2, 2], &[0], 30),
+            ([3, 3, 3], &[2], 10),
+            ([2, 2, 2], &[0, 1, 2], 30),
+        ] {
+            let own = |(time, quorum)| json!({"down_after": time, "quorum": quorum});
+            let instances = ["2s", "10s", "30s"].into_iter().zip(quorums).map(own);
+            scenario["sentinel"] = json!({"instances": Value::from_iter(instances)});
+            let found = detection_time(&scenario, down);
+            assert_eq!(found, Some(Duration::secs(seconds)), "{quorums:?} {down:?}");
+        }
+    }
+
+    #[test]
+    fn a_cluster_needs_a_majority_of_its_primaries_without_the_failed_one() {
+        let scenario = json!({"name": "s", "cluster": {}, "nodes": [
+            {"name": "a", "config": {"cluster-node-timeout": "1s"}},
+            {"name": "b", "config": {"cluster-node-timeout": "2s"}},
+            {"name": "c", "config": {"cluster-node-timeout": "3s"}},
+            {"name": "a2", "replica_of": "a", "config": {"cluster-node-timeout": "9s"}},
+        ]});
+        for (down, seconds) in [(&[][..], 3), (&[0], 3), (&[2], 2), (&[3], 3), (&[0, 1], 9)] {
+            let found = detection_time(&scenario, down);
+            assert_eq!(found, Some(Duration::secs(seconds)), "{down:?}");
+        }
+    }
+}
