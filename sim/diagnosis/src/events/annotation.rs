@@ -2,6 +2,7 @@
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::DiskFault;
+use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{Addr, NodeId};
 
@@ -22,6 +23,8 @@ pub enum Annotation {
     Monitors(NodeId),
     /// A server has logged that it waits for its replicas before it shuts down.
     WaitsToShutDown,
+    /// An operator, a program or a fault has acted on the process.
+    Intervention(Intervention),
     /// A process has logged a failure.
     Complaint {
         /// The line, to be quoted.

@@ -31,6 +31,7 @@ impl Wording<'_> {
             }
             Annotation::Lookup(..)
             | Annotation::Monitors(_)
+            | Annotation::Intervention(_)
             | Annotation::WaitsToShutDown
             | Annotation::Complaint { .. } => return None,
         })

@@ -3,6 +3,7 @@
 use rebound_engine::Duration;
 use rebound_net::HostId;
 use rebound_scenario::scenario::TimelineAction;
+use rebound_scenario::scenario::intervention::Intervention;
 use rebound_scenario::scenario::programs::ProgramInput;
 use rebound_server::sentinel::InstanceId::{self, Node, Sentinel};
 use rebound_server::sentinel::SentinelEvent;
@@ -11,7 +12,7 @@ use self::AnyProcessId::{Program, Server};
 use super::faults::FaultUndo;
 use super::{ActiveRun, Scheduler};
 use crate::real::Input;
-use crate::trace::FaultKind;
+use crate::trace::{Annotation, FaultKind};
 
 /// A node, a Sentinel, or a program by its index.
 #[derive(Copy, Clone, Debug)]
@@ -98,7 +99,11 @@ impl ActiveRun<'_> {
         match process {
             Server(Node(id)) => self.trace_node_fault(kind, of, id, sched),
             Server(Sentinel(id)) => self.trace_sentinel(id, note, sched.now()),
-            Program(index) => self.log_program(index, text, sched),
+            Program(index) => {
+                self.log_program(index, text, sched);
+                let annotation = Annotation::Intervention(Intervention::Disruption);
+                self.annotate(sched.now(), self.program_host(index), &annotation);
+            }
         }
     }
 

@@ -9,6 +9,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
+use super::intervention::Intervention;
 use super::programs::requests::{ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
 use super::programs::{ProgramEvent, ProgramInput};
@@ -87,6 +88,12 @@ pub trait ExternalClients: ExternalCommandHandler {
     /// Returns the bytes of a [`Message::Bytes`] that has reached a real server.
     #[doc(hidden)]
     fn opaque_bytes(&mut self, _on: ConnSlot) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Returns the interventions that the replies in [`server_wrote`](Self::server_wrote) have proven.
+    #[doc(hidden)]
+    fn take_interventions(&mut self, _on: ConnSlot) -> Vec<Intervention> {
         Vec::new()
     }
 

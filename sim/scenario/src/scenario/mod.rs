@@ -22,6 +22,8 @@ pub mod external_clients;
 mod fault_names;
 mod format;
 mod identity;
+#[doc(hidden)]
+pub mod intervention;
 mod json_path;
 mod lifecycle;
 mod live_support;

@@ -27,6 +27,7 @@ use rebound_sim::real::{ServerError, program_ip};
 use rebound_sim::scenario::external_clients::{
     Effects, ExternalClients, RealReply, ReplyingRealServer,
 };
+use rebound_sim::scenario::intervention::Intervention;
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestNames};
 use rebound_sim::scenario::programs::sockets::{DeliveryQuery, PeerArrival, SynResponse};
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput, RunChoices};
@@ -471,6 +472,10 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
         self.relay_output(conn, bytes, server)
+    }
+
+    fn take_interventions(&mut self, conn: ConnSlot) -> Vec<Intervention> {
+        std::mem::take(&mut self.connections[conn.0 as usize].relay.interventions)
     }
 
     fn possible_write(&self, call: ExternalRequestId) -> Option<PossibleWrite> {

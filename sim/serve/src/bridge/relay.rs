@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 
 use rebound_sim::client::ConnSlot;
 use rebound_sim::scenario::external_clients::{RealReply, ReplyingRealServer};
+use rebound_sim::scenario::intervention::{ExecutionEvidence, Intervention, InterventionReader};
 use rebound_sim::scenario::wire_evidence::PossibleWrite;
 use rebound_sim::valkey::{
     Command, CommandKind, ExternalRequestId, HashSlot, Message, Reply, Request,
@@ -49,6 +50,8 @@ pub(super) struct RealServerConnectionState {
     /// In a cluster, the slot of the last write, which is also that of an `EXEC` after it.
     last_slot: Option<HashSlot>,
     incoming: VecDeque<OutputPiece>,
+    reader: InterventionReader,
+    pub interventions: Vec<Intervention>,
 }
 
 /// Returns the message for a piece that completes no request or reply.
@@ -126,6 +129,15 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             let pushed = relay.subscriber.is_pushed(&frame, asked);
             let answered = (!pushed).then(|| relay.pending.pop_front()).flatten();
             if let Some((_, call)) = answered {
+                let evidence = match (frame[0].kind, &frame[0].text[..]) {
+                    (b'+', b"QUEUED") => ExecutionEvidence::Queued,
+                    (b'-' | b'!' | b'_', _) | (b':', b"0") | (b'*', b"-1") => {
+                        ExecutionEvidence::NoEffect
+                    }
+                    _ => ExecutionEvidence::Executed,
+                };
+                let found = relay.reader.read(asked.iter().map(|arg| &**arg), evidence);
+                relay.interventions.extend(found);
                 self.record_evidence(call, &frame, &mut relay.last_slot);
             }
             let error = (frame[0].kind == b'-')

@@ -10,6 +10,7 @@ use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::external_clients::ReplyingRealServer;
 use rebound_sim::scenario::wire_evidence::WriteEvidence;
+use rebound_sim::trace::Annotation;
 use rebound_sim::valkey::{
     Command, ErrorKind, Gate, GateVerdict, Message, MessageId, NodeId, ReplOp, ReplicationStatus,
     Reply, Request, RequestTag, Role, ServerEvent,
@@ -263,6 +264,10 @@ impl ServerSideClientConnection {
             }
             let tag = request.map_or(RequestTag::PUSHED, |request| request.tag);
             context.effects.push(self.reply_effect(tag, reply));
+        }
+        for intervention in external.take_interventions(self.slot) {
+            let annotation = Annotation::Intervention(intervention);
+            context.effects.push(Effect::Annotate(annotation));
         }
         let send = |message| Effect::Send(self.socket.0.into(), message, Duration::ZERO);
         context

@@ -6,10 +6,11 @@ use rebound_engine::Time;
 use rebound_kernel::{FileId, OpenFileTable};
 use rebound_sim::inspection::RawCommandReply;
 use rebound_sim::real::{Context, Effect};
+use rebound_sim::scenario::intervention::{ExecutionEvidence, InterventionReader};
 use rebound_sim::scenario::{Plan, is_unprintable, split_config_line, truncate};
 use rebound_sim::sentinel::{InstanceId, SentinelCommand, SentinelEvent, SentinelId};
 use rebound_sim::text::mask_secrets;
-use rebound_sim::trace::Event;
+use rebound_sim::trace::{Annotation, Event};
 use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
 
 use super::translation::translate;
@@ -143,24 +144,30 @@ impl OperatorCommand {
 }
 
 /// The operator's connections to a server's current process, by number.
-pub(crate) struct OperatorConnections(BTreeMap<u8, AdminConnection<OperatorCommand>>);
+pub(crate) struct OperatorConnections {
+    open: BTreeMap<u8, AdminConnection<OperatorCommand>>,
+    readers: BTreeMap<u8, InterventionReader>,
+}
 
 impl OperatorConnections {
     pub(crate) fn new(server: &RealServerInstance) -> OperatorConnections {
         let mut first = server.admin_connection();
         first.stays_open = server.node().is_some();
-        OperatorConnections(BTreeMap::from([(0, first)]))
+        OperatorConnections {
+            open: BTreeMap::from([(0, first)]),
+            readers: BTreeMap::new(),
+        }
     }
 
     /// Returns the connection that has this socket, after its number.
     fn find(&mut self, socket: FileId) -> Option<(&u8, &mut AdminConnection<OperatorCommand>)> {
-        self.0
+        self.open
             .iter_mut()
             .find(|(_, connection)| connection.socket() == Some(socket))
     }
 
     pub(crate) fn owns(&self, socket: FileId) -> bool {
-        self.0
+        self.open
             .values()
             .any(|connection| connection.socket() == Some(socket))
     }
@@ -173,7 +180,7 @@ impl OperatorConnections {
         server: &mut RealServerInstance,
     ) {
         let connection = self
-            .0
+            .open
             .entry(command.connection)
             .or_insert_with(|| server.admin_connection());
         let Some(kernel) = server.kernel_mut() else {
@@ -188,12 +195,12 @@ impl OperatorConnections {
     }
 
     pub(crate) fn begin_turn(&mut self, now: Time) {
-        (self.0.values_mut()).for_each(|connection| connection.begin_turn(now));
+        (self.open.values_mut()).for_each(|connection| connection.begin_turn(now));
     }
 
     /// Delivers the commands that have waited for the server to listen.
     pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
-        self.0
+        self.open
             .values_mut()
             .for_each(|connection| connection.flush(files));
     }
@@ -206,6 +213,21 @@ impl OperatorConnections {
     ) -> Result<Vec<(OperatorCommand, Resp)>, String> {
         self.find(socket)
             .map_or(Ok(Vec::new()), |(_, connection)| connection.receive(bytes))
+    }
+
+    /// Returns the annotations for the interventions that a reply proves.
+    pub(crate) fn annotate(&mut self, command: &OperatorCommand, reply: &Resp) -> Vec<Effect> {
+        let evidence = match reply {
+            Resp::Simple(text) if text == "QUEUED" => ExecutionEvidence::Queued,
+            Resp::Error(_) | Resp::Nil | Resp::Int(0) => ExecutionEvidence::NoEffect,
+            Resp::Simple(_) | Resp::Int(_) | Resp::Bulk(_) | Resp::Array(_) => {
+                ExecutionEvidence::Executed
+            }
+        };
+        let reader = self.readers.entry(command.connection).or_default();
+        let found = reader.read(command.words.iter().map(String::as_bytes), evidence);
+        let annotations = found.into_iter().map(Annotation::Intervention);
+        annotations.map(Effect::Annotate).collect()
     }
 
     /// Forgets a connection that the server has closed, and returns its number.

@@ -15,6 +15,7 @@ use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{ConnId, HostId};
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::intervention::InterventionReader;
 use rebound_server::valkey::{
     AddressBook, Behaviour, Command, ConnSlot, HostClock, InitialClusterLayout, Input, NodeId,
     PrimaryLinkId, ProcessEvent, Server, ServerStartMode,
@@ -48,6 +49,7 @@ pub(super) struct ModelledServer {
     pub(super) handover_slot: Option<ConnSlot>,
     /// The operator's commands so far. A command's index determines its tag.
     pub(super) operator_commands: Vec<Command>,
+    pub(super) interventions: InterventionReader,
     /// The key and the time of the operator's last acknowledged `SET`.
     pub(super) last_set: Option<(u32, Time)>,
     /// A stream entry that has arrived. Another replaces it once the server has applied it.
@@ -83,6 +85,7 @@ impl ModelledServer {
             clock_stream: stream("clock"),
             handover_slot: None,
             operator_commands: Vec::new(),
+            interventions: InterventionReader::default(),
             last_set: None,
             stream_arrival: None,
         }
@@ -106,6 +109,7 @@ impl ModelledServer {
             clock_stream: _,
             handover_slot: _,
             operator_commands,
+            interventions,
             last_set,
             stream_arrival,
         } = self;
@@ -115,6 +119,7 @@ impl ModelledServer {
         *wake_at = Time::NEVER;
         *interrupted = false;
         operator_commands.clear();
+        *interventions = InterventionReader::default();
         *last_set = None;
         *stream_arrival = None;
     }

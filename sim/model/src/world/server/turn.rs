@@ -11,7 +11,7 @@
 //! those, and truncates the vector to its previous length.
 
 use super::ModelledServer;
-use crate::trace::Event as TraceEvent;
+use crate::trace::{Annotation, Event as TraceEvent};
 use crate::world::bus::NodeRandomSource;
 
 use crate::world::memory::LARGE_TURN;
@@ -19,11 +19,12 @@ use crate::world::prefetch::EFFECTS_AHEAD;
 use crate::world::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
 use rebound_engine::Time;
 use rebound_net::{ConnectFailure, ConnectionSide, HostId, TcpEvent};
+use rebound_scenario::scenario::intervention::ExecutionEvidence;
 use rebound_scenario::scenario::programs::requests::RequestStage;
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::valkey::{
     Addr, Command, ConnSlot, Effect, EventLoopTurn, FailoverState, Input, Message, NodeId,
-    PrimaryLinkId, Request, RequestTag, Server, ServerEvent, ServerStartMode,
+    PrimaryLinkId, Reply, Request, RequestTag, Server, ServerEvent, ServerStartMode, codec,
 };
 
 /// Returns the tag of the operator's command at this index.
@@ -403,12 +404,33 @@ impl ActiveRun<'_> {
         let Some(command) = command else { return };
         let now = sched.now();
         self.inspect_operator_reply(id, command, reply, now);
+        self.annotate_interventions(id, command, reply, now);
         let event = ServerEvent::Operator {
             command: command.kind(),
             reply,
             claim: self.modelled_server(id).server.claim(),
         };
         self.emit(now, &TraceEvent::Node(id, event));
+    }
+
+    fn annotate_interventions(&mut self, id: NodeId, command: Command, reply: Reply, now: Time) {
+        let evidence = if reply == Reply::Queued {
+            ExecutionEvidence::Queued
+        } else if matches!(
+            reply,
+            Reply::Error(_) | Reply::Redirect(_) | Reply::Nil | Reply::Int(0)
+        ) {
+            ExecutionEvidence::NoEffect
+        } else {
+            ExecutionEvidence::Executed
+        };
+        // No intervention depends on a key or an address.
+        let words = codec::encode(command, |_| String::new(), |_| (String::new(), 0));
+        let words = words.iter().flatten().map(String::as_bytes);
+        let host = self.state.plan.node_host(id);
+        for found in self.modelled_server(id).interventions.read(words, evidence) {
+            self.annotate(now, host, &Annotation::Intervention(found));
+        }
     }
 
     /// Runs an operator command on the node's own host, so no network fault affects it.
