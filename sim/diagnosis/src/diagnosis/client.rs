@@ -67,7 +67,7 @@ impl ClientView<'_> {
     pub(super) fn may_have_taken_slot(&self, state: &DeploymentState, node: NodeId) -> bool {
         let shard = state.node(node).shard;
         shard != self.requests.shard
-            && state.plan.moves_slots()
+            && state.moves_slots
             && state.primaries(shard).first() == Some(&node)
     }
 

@@ -58,7 +58,7 @@ pub enum RedirectLoopDiagnosis<'a> {
     SlotMigration(HashSlot, NodeId, Option<&'a TrackedRedirect>),
     /// Each of the two nodes considered the other the owner of the slot.
     OwnersDisagree(HashSlot, NodeId, NodeId),
-    /// The scenario has a `CLUSTER SETSLOT` for this slot.
+    /// A node has executed `CLUSTER SETSLOT` for this slot.
     SetSlot(HashSlot),
     /// This redirect named a node that no longer owned the slot.
     LateNews(HashSlot, &'a TrackedRedirect, SlotOwner),

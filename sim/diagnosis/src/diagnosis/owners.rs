@@ -2,6 +2,8 @@
 //!
 //! Most follow from one question: could a correct client have been served then? If it could, the
 //! client is responsible. If not, the scenario is, unless the deployment never recovers.
+//!
+//! The rules read only what has happened, never the scenario's steps. The first that applies decides.
 
 use std::ops::Range;
 
@@ -9,7 +11,7 @@ use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckClass, CheckId, Owner};
 use rebound_server::sentinel::InstanceId;
-use rebound_server::valkey::{CommandKind, NodeId};
+use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
 use super::findings::RedirectLoopDiagnosis;
 use super::obstacle::{Obstacle, PathProblem};
@@ -91,15 +93,12 @@ impl ServiceHistory {
         (spans.is_empty() && !servers.is_empty()).then_some(servers)
     }
 
-    /// Returns whether the scenario does nothing that could keep a node from answering a client.
-    fn is_calm(&self, client: ClientId) -> bool {
-        let (state, plan) = (&self.state, &self.state.plan);
-        plan.actions().next().is_none()
-            && !plan.has_operator_program()
-            && self.last_fault_at == Time::ZERO
-            && state
-                .nodes()
-                .all(|(id, _)| !state.is_lossy(plan.client_host(client), id))
+    /// Returns whether nothing had happened yet that could keep a node from answering a request.
+    fn is_calm(&self, request: &UnservedRequest) -> bool {
+        let state = &self.state;
+        let host = state.plan.client_host(request.demand.client);
+        !self.was_disturbed(request.period.end)
+            && state.nodes().all(|(id, _)| !state.is_lossy(host, id))
     }
 
     fn is_at_right_node(&self, request: &UnservedRequest) -> bool {
@@ -146,7 +145,7 @@ impl ServiceHistory {
             {
                 Owner::Client
             }
-            _ if self.is_calm(demand.client) => Owner::Client,
+            _ if self.is_calm(request) => Owner::Client,
             FailureKind::Unanswered if self.is_at_right_node(request) => Owner::Scenario,
             _ if start > noticed + REACTION_TIME => Owner::Client,
             FailureKind::Refused
@@ -172,9 +171,9 @@ impl ServiceHistory {
         } else if is_ignored && spans.len() == 1 {
             // The client asked the right node, and no known fault kept that from answering.
             Owner::Unknown
-        } else if longest.is_some_and(|time| {
-            time > REACTION_TIME || (spans.len() == 1 && self.is_calm(demand.client))
-        }) {
+        } else if longest
+            .is_some_and(|time| time > REACTION_TIME || (spans.len() == 1 && self.is_calm(request)))
+        {
             Owner::Client
         } else if servers.is_empty() && !has_ended {
             self.owner_of_gap(demand, last.clone())
@@ -222,7 +221,7 @@ impl ServiceHistory {
         if client.zip(node).is_some_and(ignored_switch) {
             Owner::Client
         } else if cause == Cause::OtherShard {
-            self.owner_of_slot_maps()
+            self.owner_of_slot_maps(None)
         } else if ASYNCHRONOUS_LOSSES.contains(&cause) {
             Owner::Scenario
         } else {
@@ -250,7 +249,9 @@ impl ServiceHistory {
                 Owner::Client
             }
             MutualReplicas(..) => self.owner_of_roles(),
-            OwnersDisagree(..) | SlotMigration(.., Some(_)) => self.owner_of_slot_maps(),
+            OwnersDisagree(slot, ..) | SlotMigration(slot, _, Some(_)) => {
+                self.owner_of_slot_maps(Some(*slot))
+            }
             OwnName(..) | Repeated(..) | RoleChanges(_) | ReplicaChain | SlotMigration(..)
             | SetSlot(_) | SlotMoved(..) => Owner::Scenario,
             Unknown(_)
@@ -266,9 +267,8 @@ impl ServiceHistory {
     }
 
     /// Returns the owner of nodes' disagreement about a slot. `SETSLOT` tells one node at a time.
-    fn owner_of_slot_maps(&self) -> Owner {
-        let mut commands = self.state.plan.operators_commands();
-        if commands.any(|command| command.kind() == CommandKind::ClusterSetSlot) {
+    fn owner_of_slot_maps(&self, slot: Option<HashSlot>) -> Owner {
+        if self.has_set_slot(slot) {
             Owner::Scenario
         } else {
             Owner::Servers
@@ -277,32 +277,27 @@ impl ServiceHistory {
 
     /// Returns the owner of wrong roles that nothing in the deployment is there to correct.
     fn owner_of_roles(&self) -> Owner {
-        if self.has_imposed_roles {
+        if self.has_node_died || self.has_assigned_roles() {
             Owner::Scenario
         } else {
             Owner::Servers
         }
     }
 
-    /// Returns whether no operator assigns roles, so that only Sentinel can have given a wrong one.
-    fn are_roles_automatic(&self) -> bool {
-        let plan = &self.state.plan;
-        plan.sentinel.is_some()
-            && !plan.has_operator_program()
-            && plan
-                .operators_commands()
-                .all(|command| command.kind() != CommandKind::ReplicaOf)
+    /// Returns whether only Sentinel can have given a node a wrong role. A role changes before the
+    /// reply that names its author, so ask afterwards.
+    pub fn are_roles_automatic(&self) -> bool {
+        self.state.plan.sentinel.is_some() && !self.has_assigned_roles()
     }
 
-    /// Returns whether Sentinel has made a node its own replica, which no fault makes unavoidable.
+    /// Returns whether a node is its own replica.
     pub fn has_own_replica(&self) -> bool {
-        self.are_roles_automatic()
-            && self.state.nodes().any(|(id, node)| {
-                node.is
-                    .primary
-                    .and_then(|address| self.state.resolve(address))
-                    == Some(id)
-            })
+        self.state.nodes().any(|(id, node)| {
+            node.is
+                .primary
+                .and_then(|address| self.state.resolve(address))
+                == Some(id)
+        })
     }
 
     /// Returns the time in which the processes that run now detect the failure of a primary.
@@ -386,7 +381,7 @@ impl ServiceHistory {
             {
                 Owner::Client
             }
-            Obstacle::Loop(..) if is_cluster => self.owner_of_slot_maps(),
+            Obstacle::Loop(..) if is_cluster => self.owner_of_slot_maps(None),
             Obstacle::Servers(ServerObstacle::ReplicationCycle(nodes))
                 if nodes.len() == 1 && self.are_roles_automatic() =>
             {

@@ -8,6 +8,7 @@ mod client;
 #[doc(hidden)]
 mod cluster;
 mod node;
+mod pauses;
 #[doc(hidden)]
 mod reconfiguration;
 #[doc(hidden)]
@@ -19,14 +20,14 @@ pub mod service;
 pub(crate) mod traffic;
 mod update;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use rebound_engine::{CompactSort, Time};
 use rebound_net::HostId;
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::SentinelId;
-use rebound_server::valkey::{Addr, Behaviour, NodeId};
+use rebound_server::valkey::{Addr, Behaviour, HashSlot, NodeId};
 
 pub(crate) use self::client::ClientKnowledge;
 #[doc(hidden)]
@@ -75,6 +76,10 @@ pub struct DeploymentState {
     pub(crate) routing_changed_at: Time,
     /// By host: the last error with which its process has refused a Sentinel.
     pub(crate) sentinel_refusals: BTreeMap<HostId, String>,
+    /// True once a command has begun to move slots between shards.
+    pub(crate) moves_slots: bool,
+    /// The slots that `CLUSTER SETSLOT` has opened or reassigned.
+    pub(crate) set_slots: BTreeSet<HashSlot>,
     /// The nodes whose printed state the latest record may have changed.
     pub changed: Vec<NodeId>,
 }
@@ -100,6 +105,8 @@ impl DeploymentState {
             names,
             routing_changed_at: Time::ZERO,
             sentinel_refusals: BTreeMap::new(),
+            moves_slots: false,
+            set_slots: BTreeSet::new(),
             changed: Vec::new(),
         }
     }

@@ -10,7 +10,7 @@ use super::node::ReplicationRoleState;
 const ORDER_DELAY: Duration = Duration::millis(500);
 
 /// The longest time between the effect of an operator's command and its reply.
-const REPLY_DELAY: Duration = Duration::millis(5);
+pub(super) const REPLY_DELAY: Duration = Duration::millis(5);
 
 /// The sender of a `REPLICAOF`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

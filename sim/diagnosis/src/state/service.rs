@@ -11,14 +11,16 @@ use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
-use rebound_scenario::scenario::{ActionTarget, Plan};
+use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{
-    Addr, ClusterHealth, Command, CommandKind, FailoverState, NodeId, ProcessEvent, Reply,
-    ServerEvent,
+    Addr, ClusterHealth, CommandKind, FailoverState, HashSlot, NodeId, ProcessEvent, ServerEvent,
 };
 use smallvec::{SmallVec, smallvec};
 
+use super::pauses::PauseHistory;
+use super::reconfiguration::REPLY_DELAY;
 use super::{DeploymentState, ProcessState};
 use crate::events::{Annotation, Event, FaultKind, Record};
 
@@ -130,13 +132,17 @@ pub struct ServiceHistory {
     path_faults: BTreeMap<(HostId, HostId), History<u32>>,
     /// The end of each [interruption](Self::interrupt), by its host and its start. None overlap.
     interruptions: BTreeMap<(HostId, Time), Time>,
+    pauses: Vec<PauseHistory>,
     /// Every time at which one of the above changes.
     changes: BTreeSet<Time>,
-    moves_slots: bool,
+    /// The time of the first fault or change of service, apart from pauses.
+    disturbed_at: Option<Time>,
+    /// Each `REPLICAOF` that a node has accepted from an operator or a program.
+    role_orders: Vec<(NodeId, Time)>,
+    role_changes: BTreeSet<(NodeId, Time)>,
     /// The time at which the last fault of a server began or ended.
     pub last_fault_at: Time,
-    /// True once a node has died, or the operator has assigned a role.
-    pub(crate) has_imposed_roles: bool,
+    pub(crate) has_node_died: bool,
 }
 
 impl ServiceHistory {
@@ -150,10 +156,12 @@ impl ServiceHistory {
             path_faults: BTreeMap::new(),
             interruptions: BTreeMap::new(),
             changes: BTreeSet::new(),
-            moves_slots: plan.cluster.is_some()
-                && (plan.moves_slots() || !plan.real.commands.is_empty()),
+            pauses: vec![PauseHistory::default(); plan.nodes.len()],
+            disturbed_at: None,
+            role_orders: Vec::new(),
+            role_changes: BTreeSet::new(),
             last_fault_at: Time::ZERO,
-            has_imposed_roles: false,
+            has_node_died: false,
         };
         for id in plan.sentinels() {
             history.update_sentinel(Time::ZERO, id);
@@ -171,6 +179,7 @@ impl ServiceHistory {
     #[inline(never)]
     pub fn observe(&mut self, record: &Record) {
         let now = record.at;
+        self.disturb_if(matches!(record.event, Event::Fault { .. }), now);
         match record.event {
             Event::Net(_) | Event::Client(..) | Event::Node(_, ServerEvent::Gate { .. }) => {}
             Event::Fault { kind, from, to, .. } if from != to => {
@@ -189,23 +198,21 @@ impl ServiceHistory {
             Event::Fault { kind, from, .. } => {
                 self.state.observe(record);
                 self.last_fault_at = now;
-                self.has_imposed_roles |= matches!(kind, FaultKind::Crash | FaultKind::HostDown);
+                self.has_node_died |= matches!(kind, FaultKind::Crash | FaultKind::HostDown);
                 if let Some(id) = self.state.plan.node_at(from) {
                     self.update_node(now, id);
                 }
             }
             Event::Node(id, event) => {
+                let primary = self.state.node(id).is.primary;
                 self.state.observe(record);
+                if self.state.node(id).is.primary != primary {
+                    self.role_changes.insert((id, now));
+                    self.disturb_if(self.state.node(id).previous_report.is_some(), now);
+                }
                 self.update_node(now, id);
                 if let ServerEvent::Process(ProcessEvent::ReachedBy { name }) = event {
                     self.update_name(now, name);
-                } else if let ServerEvent::Operator {
-                    command,
-                    reply: Reply::Ok,
-                    ..
-                } = event
-                {
-                    self.on_operator_command(now, id, command);
                 }
             }
             Event::Sentinel { by, what, .. } => {
@@ -219,7 +226,12 @@ impl ServiceHistory {
     }
 
     pub fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
-        if let Annotation::Lookup(name, answer) = annotation {
+        self.disturb_if(matches!(annotation, Annotation::DiskFaultBegins(_)), now);
+        if let Annotation::Intervention(intervention) = *annotation {
+            self.state.annotate(now, host, annotation);
+            self.on_intervention(now, host, intervention);
+        } else if let Annotation::Lookup(name, answer) = annotation {
+            self.disturb_if(answer.iter().any(|it| it.latency > Duration::ZERO), now);
             let is_current = |found: &Addr| self.state.resolve(*found) == self.state.resolve(*name);
             let useless_for = match answer {
                 None => REACTION_TIME,
@@ -227,6 +239,7 @@ impl ServiceHistory {
                 Some(answer) => answer.latency + answer.ttl,
             };
             self.interrupt(host, now..now + useless_for);
+            self.disturbed_at.get_or_insert(now);
         } else if matches!(
             annotation,
             Annotation::Monitors(_) | Annotation::WaitsToShutDown
@@ -259,24 +272,49 @@ impl ServiceHistory {
         self.interruptions.insert((host, since), until);
     }
 
-    fn on_operator_command(&mut self, now: Time, id: NodeId, command: CommandKind) {
-        self.has_imposed_roles |= command == CommandKind::ReplicaOf;
-        if command != CommandKind::ClientPause {
+    fn on_intervention(&mut self, now: Time, host: HostId, intervention: Intervention) {
+        let is_disruption = intervention == Intervention::Disruption;
+        self.disturb_if(is_disruption || self.state.moves_slots, now);
+        let Some(id) = self.state.plan.node_at(host) else {
             return;
-        }
-        // The trace has neither the length of a pause nor an event at its end.
-        let plan = Arc::clone(&self.state.plan);
-        let own = plan
-            .actions()
-            .filter(|action| action.target() == ActionTarget::Node(id));
-        for command in own.flat_map(|action| action.commands()) {
-            if let Command::ClientPause(_, millis) = *command {
-                self.interrupt(
-                    plan.node_host(id),
-                    now..now + Duration::millis(millis.into()),
-                );
+        };
+        let pauses = &mut self.pauses[usize::from(id.0)];
+        match intervention {
+            Intervention::Pause(kind, length) => {
+                pauses.begin(now..now + length, kind);
+                self.changes.insert(now + length);
+            }
+            Intervention::Unpause => pauses.end(now),
+            Intervention::ReplicaOf => return self.role_orders.push((id, now)),
+            Intervention::SetSlot(..) | Intervention::MoveSlots | Intervention::Disruption => {
+                return;
             }
         }
+        self.changes.insert(now);
+    }
+
+    fn disturb_if(&mut self, is_disturbed: bool, now: Time) {
+        self.disturbed_at = self.disturbed_at.or(is_disturbed.then_some(now));
+    }
+
+    /// Returns whether anything that can make a request fail had happened by `time`.
+    pub(crate) fn was_disturbed(&self, time: Time) -> bool {
+        self.disturbed_at.is_some_and(|at| at <= time)
+            || self.pauses.iter().any(|it| !it.begun_by(time).is_empty())
+    }
+
+    /// Returns whether a `REPLICAOF` of an operator or a program has changed a node's primary.
+    pub(crate) fn has_assigned_roles(&self) -> bool {
+        self.role_orders.iter().any(|&(id, at)| {
+            let around = (id, Time(at.0.saturating_sub(REPLY_DELAY.0)))..=(id, at + REPLY_DELAY);
+            self.role_changes.range(around).next().is_some()
+        })
+    }
+
+    /// Returns whether `CLUSTER SETSLOT` has opened or reassigned this slot, or with `None` any.
+    pub fn has_set_slot(&self, slot: Option<HashSlot>) -> bool {
+        let slots = &self.state.set_slots;
+        slot.map_or(!slots.is_empty(), |slot| slots.contains(&slot))
     }
 
     fn update_node(&mut self, now: Time, id: NodeId) {
@@ -293,6 +331,13 @@ impl ServiceHistory {
             shard: node.shard,
         };
         self.members.entry(node.shard).or_default().insert(id);
+        if !node.up {
+            self.pauses[usize::from(id.0)].end(now);
+        }
+        // A node that is still starting has no service to disturb.
+        let before = self.node(id, now);
+        let has_served = now > Time::ZERO && before.answers && !before.is_cluster_down;
+        self.disturb_if(has_served && service != before, now);
         self.nodes[usize::from(id.0)].set(now, service, &mut self.changes);
     }
 
@@ -308,6 +353,8 @@ impl ServiceHistory {
                 .filter(is_usable)
                 .and_then(|node| self.state.plan.addresses.node(Addr(node.0))),
         };
+        let before = self.sentinels[usize::from(id.0)].at(now);
+        self.disturb_if(before.answers && service != before, now);
         self.sentinels[usize::from(id.0)].set(now, service, &mut self.changes);
     }
 
@@ -317,11 +364,11 @@ impl ServiceHistory {
             .state
             .name_target(name)
             .filter(|target| target.nodes.len() == 1);
-        self.names.entry(name).or_default().set(
-            now,
-            target.map(|target| target.nodes[0]),
-            &mut self.changes,
-        );
+        let target = target.map(|target| target.nodes[0]);
+        let history = self.names.entry(name).or_default();
+        let has_moved = now > Time::ZERO && history.at(now) != target;
+        history.set(now, target, &mut self.changes);
+        self.disturb_if(has_moved, now);
     }
 
     /// Returns the address that each running Sentinel names now, and the time of its last change.
@@ -359,6 +406,7 @@ impl ServiceHistory {
             && self.answers(demand.client, id, time)
             && !node.is_cluster_down
             && !(demand.writes && node.pauses_writes)
+            && !self.pauses[usize::from(id.0)].postpones(demand.writes, time)
             && !self.is_interrupted(self.state.plan.node_host(id), time)
     }
 
@@ -421,7 +469,7 @@ impl ServiceHistory {
                     .filter(|id| self.answers(demand.client, *id, time))
                     .collect();
             }
-            Route::Shard(id) if !self.moves_slots => {
+            Route::Shard(id) if !self.state.moves_slots => {
                 smallvec![self.newest_primary(plan.shard_of(id), time)]
             }
             Route::Shard(_) | Route::UnknownShard => {

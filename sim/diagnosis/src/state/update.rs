@@ -3,10 +3,11 @@
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::scenario::HostRole;
+use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::{
-    Addr, AddressBook, ClusterEvent, CommandKind, Message, NodeId, ProcessEvent, Reply, RequestTag,
-    ServerEvent,
+    Addr, AddressBook, ClusterEvent, CommandKind, HashSlot, Message, NodeId, ProcessEvent, Reply,
+    RequestTag, ServerEvent,
 };
 
 use super::cluster::PeerFailureOrVoteEvent;
@@ -49,12 +50,26 @@ impl DeploymentState {
             (HostRole::Node(node), Annotation::WaitsToShutDown) => {
                 self.node_mut(node).shuts_down = true;
             }
+            (_, Annotation::Intervention(Intervention::MoveSlots)) => self.moves_slots = true,
+            (_, &Annotation::Intervention(Intervention::SetSlot(slot, owner)))
+                if owner.is_none() || owner != self.known_owner(slot) =>
+            {
+                self.moves_slots = true;
+                self.set_slots.insert(slot);
+            }
             (HostRole::Client(_), Annotation::Lookup(name, answer)) => {
                 let known = self.clients.entry(host).or_default();
                 known.lookups.insert(*name, answer.clone());
             }
             _ => {}
         }
+    }
+
+    /// Returns the owner of a slot, unless it may have left its first shard.
+    fn known_owner(&self, slot: HashSlot) -> Option<NodeId> {
+        let cluster = self.plan.cluster.as_ref().filter(|_| !self.moves_slots)?;
+        let shard = self.plan.shard_of(cluster.initial_owner(slot)?);
+        self.primaries(shard).first().copied()
     }
 
     fn on_sentinel_event(

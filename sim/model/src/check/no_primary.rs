@@ -113,9 +113,11 @@ impl Check for NoPrimaryCheck {
 
 impl PrimaryOutage {
     fn owner(&self, state: &CheckState) -> Owner {
-        if self.is_self_inflicted {
+        // No fault forces Sentinel to make a primary its own replica, but an operator may do that.
+        if self.is_self_inflicted && state.service.are_roles_automatic() {
             return Owner::Servers;
         }
+        // The deployment has recovered, and its settings decide how long that takes.
         if !self.lasts_until_end {
             return Owner::Scenario;
         }

@@ -6,9 +6,7 @@ use super::role_log::{RoleLogEntry, RoleTransition};
 use rebound_diagnosis::diagnosis::findings::{RedirectLoopDiagnosis, SlotOwner};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{
-    ClusterEvent, Command, FailoverState, HashSlot, NodeId, RedirectKind, Role,
-};
+use rebound_server::valkey::{ClusterEvent, FailoverState, HashSlot, NodeId, RedirectKind, Role};
 
 /// A command's redirect chain, with the state needed to explain it.
 pub(super) struct RedirectChainAnalysis<'a> {
@@ -162,9 +160,7 @@ impl<'a> RedirectChainAnalysis<'a> {
         {
             return RedirectLoopDiagnosis::OwnersDisagree(slot, one.from, other.from);
         }
-        let mut by_hand = self.plan.operators_commands();
-        if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(set, _) if *set == slot))
-        {
+        if self.state.service.has_set_slot(Some(slot)) {
             self.dead_target()
                 .unwrap_or(RedirectLoopDiagnosis::SetSlot(slot))
         } else {
