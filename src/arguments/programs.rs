@@ -4,7 +4,7 @@ use std::ffi::{OsStr, OsString};
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use clap::Args;
 use itertools::Itertools;
@@ -227,6 +227,14 @@ fn split_target(argument: &str) -> Result<(&str, &str), Failure> {
     })
 }
 
+/// Warns, once, if this system's limits can change the traces of real processes.
+pub(super) fn warn_of_address_limits() {
+    static WARNED: Once = Once::new();
+    if let Some(warning) = rebound_host::address_warning() {
+        WARNED.call_once(|| print_message(&format!("warning: {warning}")));
+    }
+}
+
 /// Finds the program of a command in the shell's syntax. As in `make`, a shell runs the command only
 /// if it is more than a list of words.
 pub(super) fn resolve_command(
@@ -248,6 +256,7 @@ pub(super) fn resolve_command(
         // The shell ignores the words after its own name, but the hash covers the files among them.
         words.splice(..0, ["sh", "-c", text, "sh"].map(str::to_owned));
     }
+    warn_of_address_limits();
     let name = quoted(&words[0]);
     let secrets = variables
         .secret

@@ -14,6 +14,7 @@ use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
 use super::load::{behaviour_named, load};
+use super::programs::warn_of_address_limits;
 use super::scripts::ScriptArguments;
 use crate::exit::Failure;
 use crate::interrupts;
@@ -131,6 +132,7 @@ impl RealServerArguments {
         }
         if self.is_given() {
             interrupts::install_handler()?;
+            warn_of_address_limits();
         }
         let mut behaviours = Vec::new();
         for (number, programs) in (1..).zip(defaults.chunks(group)) {

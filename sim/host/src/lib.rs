@@ -56,6 +56,16 @@ pub fn remove_run_directories_before_exit() {
     rebound_kernel::directory::remove_all_before_exit();
 }
 
+/// Returns a warning if this system's limits change the addresses of servers and programs.
+#[doc(hidden)]
+pub fn address_warning() -> Option<String> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    if let Err(missing) = rebound_kernel::check_addresses() {
+        return Some(missing.to_string());
+    }
+    None
+}
+
 impl ServerBinarySelection {
     /// Checks that each program is a server that can be hosted, and returns their behaviour.
     ///

@@ -4,8 +4,9 @@
 
 use std::path::Path;
 
+use rebound_preload::mapping_base::MappingBase;
 use rustix::io::Errno;
-use rustix::process::{self, PidfdFlags, Resource};
+use rustix::process::{self, PidfdFlags};
 
 use crate::error::MissingPrerequisite;
 
@@ -20,9 +21,16 @@ pub(crate) fn check() -> Result<(), MissingPrerequisite> {
         Err(MissingPrerequisite::Seccomp)
     } else if process::virtual_memory_map_config_struct_size().is_err() {
         Err(MissingPrerequisite::MemoryMap)
-    } else if process::getrlimit(Resource::As).current.is_some() {
-        Err(MissingPrerequisite::AddressSpace)
     } else {
         Ok(())
+    }
+}
+
+/// Checks that processes get the same addresses as on other machines. They run even if not.
+pub fn check_addresses() -> Result<(), MissingPrerequisite> {
+    match MappingBase::of_children() {
+        MappingBase::Reserved | MappingBase::Lowered => Ok(()),
+        MappingBase::High => Err(MissingPrerequisite::StackLimit),
+        MappingBase::Random => Err(MissingPrerequisite::AddressSpace),
     }
 }

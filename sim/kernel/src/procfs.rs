@@ -30,6 +30,14 @@ pub(crate) fn is_thread_asleep(thread: &Path) -> bool {
         .is_some_and(|(_, rest)| rest.starts_with('S'))
 }
 
+/// Returns whether a process runs under `ulimit -v`.
+pub(crate) fn has_address_limit(pid: i32) -> bool {
+    let limits = fs::read_to_string(format!("/proc/{pid}/limits")).unwrap_or_default();
+    limits
+        .split_once("Max address space")
+        .is_some_and(|(_, rest)| !rest.trim_start().starts_with("unlimited"))
+}
+
 /// Returns the addresses in a line of `/proc/PID/maps`.
 pub(crate) fn mapped_range(line: &str) -> Option<Range<u64>> {
     let (start, end) = line.split(' ').next()?.split_once('-')?;

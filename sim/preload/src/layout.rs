@@ -26,6 +26,10 @@ pub const ALLOCATION_AREA: MappingArea = MappingArea {
 pub const CEILING: u64 = 0x5670_0000_0000;
 /// The size of the main thread's stack.
 pub const STACK_BYTES: u64 = 8 << 20;
+/// Under `ulimit -v`, the room above [`CEILING`] for the libraries that Linux itself loads.
+pub const HEADROOM_BYTES: u64 = 128 << 20;
+/// The end of the addresses that Linux gives a process by default.
+pub const USER_SPACE_END: u64 = 0x7fff_ffff_f000;
 
 pub(crate) const HUGE_PAGE_BYTES: u64 = 2 << 20;
 

@@ -18,6 +18,9 @@ mod channel;
 mod guest;
 #[doc(hidden)]
 pub mod layout;
+#[cfg(not(preload))]
+#[doc(hidden)]
+pub mod mapping_base;
 #[cfg(any(preload, test))]
 mod paths;
 mod seccomp;

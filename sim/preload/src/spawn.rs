@@ -9,7 +9,7 @@ use std::path::Path;
 use std::ptr;
 
 use crate::abi::CHANNEL_FD;
-use crate::layout;
+use crate::mapping_base::{self, limits};
 use crate::seccomp::{ALLOW, SeccompFilter, fail_with};
 use crate::syscall::{self as sys, syscall};
 
@@ -131,10 +131,7 @@ impl<'a> PreloadProcessBuilder<'a> {
 pub(crate) fn check_open_file_limit() -> io::Result<()> {
     const RLIMIT_NOFILE: u64 = 7;
     const NEEDED: u64 = 128;
-    let mut limits = [0_u64; 2];
-    // SAFETY: The kernel writes a `struct rlimit`.
-    checked(unsafe { syscall(sys::GETRLIMIT, [RLIMIT_NOFILE, &raw mut limits as u64]) })?;
-    match limits[0] {
+    match limits(RLIMIT_NOFILE)[0] {
         NEEDED.. => Ok(()),
         limit => Err(io::Error::other(format!(
             "the limit on open files is {limit}; raise it to at least {NEEDED} with `ulimit -n`"
@@ -246,14 +243,11 @@ pub(crate) fn detach(directory: &CStr) -> io::Result<()> {
 }
 
 pub(crate) fn confine(parent: i64) -> io::Result<()> {
-    const RLIMIT_STACK: u64 = 3;
     const RLIMIT_CORE: u64 = 4;
     let no_core_dump = [0_u64; 2];
-    // With an unlimited stack, Linux would put its random base below `layout::CEILING`.
-    let stack = [layout::STACK_BYTES; 2];
-    // SAFETY: These calls only change attributes of the process. The kernel reads the two limits.
+    mapping_base::prepare_exec();
+    // SAFETY: These calls only change attributes of the process. The kernel reads the limit.
     let orphaned = unsafe {
-        syscall(sys::SETRLIMIT, [RLIMIT_STACK, stack.as_ptr() as u64]);
         syscall(sys::SETRLIMIT, [RLIMIT_CORE, no_core_dump.as_ptr() as u64]);
         syscall(sys::PRCTL, [sys::PR_SET_PDEATHSIG, sys::SIGKILL]);
         syscall(sys::GETPPID, []) != parent

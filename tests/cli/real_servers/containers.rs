@@ -69,11 +69,6 @@ fn a_missing_prerequisite_is_named_with_its_remedy() {
             [server, program],
             "CONFIG_CHECKPOINT_RESTORE",
         ),
-        (
-            "ulimit -v 16000000;",
-            [server, program],
-            "`ulimit -v unlimited`",
-        ),
         ("./confine no-ptrace", [hook, program], "SYS_PTRACE"),
     ] {
         for options in uses {

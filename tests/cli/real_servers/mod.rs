@@ -20,6 +20,7 @@ mod explanations;
 mod identities;
 mod init;
 mod library;
+mod limits;
 mod logs;
 mod manual;
 mod misbehaving;

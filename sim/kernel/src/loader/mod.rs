@@ -12,8 +12,8 @@ use std::io;
 use std::ops::Range;
 
 use rebound_preload::layout::{
-    ALLOCATION_AREA, CEILING, EXECUTABLE, INTERPRETER, SHARED_MEMORY, SHARED_MEMORY_BYTES,
-    STACK_BYTES,
+    ALLOCATION_AREA, CEILING, EXECUTABLE, HEADROOM_BYTES, INTERPRETER, SHARED_MEMORY,
+    SHARED_MEMORY_BYTES, STACK_BYTES, USER_SPACE_END,
 };
 use syscalls::Sysno;
 
@@ -24,7 +24,6 @@ use crate::memory::{Address, ProcessMemory, words_to_bytes};
 use crate::procfs;
 
 const PAGE: u64 = 4_096;
-const USER_SPACE_END: Address = 0x7fff_ffff_f000;
 const STACK: Range<Address> = CEILING - STACK_BYTES..CEILING;
 /// Holds the paths and structures that calls point to, while the stack is not in use.
 const SCRATCH: Address = STACK.start;
@@ -65,6 +64,7 @@ pub(crate) fn reload(
     let mut loader = ProgramLoader {
         real_pid,
         memory,
+        has_address_limit: procfs::has_address_limit(real_pid),
         remote_call,
     };
     loader.clear_address_space()?;
@@ -73,8 +73,8 @@ pub(crate) fn reload(
     let shift = salt % 1_024 * (2 << 20);
     if shift > 0 {
         // Linux then places all allocations below the gap under the stack.
-        loader.map_zeros(ALLOCATION_AREA.range(), libc::PROT_NONE, 0)?;
-        loader.map_zeros(STACK.start - shift..STACK.start, libc::PROT_NONE, 0)?;
+        loader.reserve(ALLOCATION_AREA.range())?;
+        loader.reserve(STACK.start - shift..STACK.start)?;
     }
     let executable = loader.map_image(b"/proc/self/exe\0", EXECUTABLE + shift)?;
     let interpreter = (executable.interpreter.as_ref())
@@ -108,6 +108,7 @@ pub(crate) fn require_success(number: Sysno, result: i64) -> Result<u64, KernelE
 struct ProgramLoader<'a> {
     real_pid: i32,
     memory: ProcessMemory,
+    has_address_limit: bool,
     remote_call: RemoteCall<'a>,
 }
 
@@ -141,6 +142,15 @@ impl ProgramLoader<'_> {
         Ok(())
     }
 
+    /// Keeps Linux from using `range`. Reserved addresses count towards `ulimit -v`, so a process
+    /// with that limit leaves large ranges free, and relies on [`rebound_preload::mapping_base`].
+    fn reserve(&mut self, range: Range<Address>) -> Result<(), KernelError> {
+        if self.has_address_limit && range.end > range.start + HEADROOM_BYTES {
+            return Ok(());
+        }
+        self.map_zeros(range, libc::PROT_NONE, 0)
+    }
+
     /// Unmaps what is below the ceiling, and reserves what is free above it.
     ///
     /// The mappings above it stay. A server's guest runs there, and Linux writes to the `rseq` area
@@ -161,11 +171,11 @@ impl ProgramLoader<'_> {
             .filter_map(procfs::mapped_range)
         {
             if (CEILING..USER_SPACE_END).contains(&mapping.start) {
-                self.map_zeros(gap_start..mapping.start, libc::PROT_NONE, 0)?;
+                self.reserve(gap_start..mapping.start)?;
                 gap_start = mapping.end;
             }
         }
-        self.map_zeros(gap_start..USER_SPACE_END, libc::PROT_NONE, 0)
+        self.reserve(gap_start..USER_SPACE_END)
     }
 
     /// Maps the ELF file that the C string `path` names, at `base` if it is position-independent.

@@ -5,6 +5,9 @@ use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_preload::abi::request::{ENTER, HELLO, LOADING};
+use rebound_preload::layout::STACK_BYTES;
+use rebound_preload::mapping_base::MappingBase;
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use super::{EmulatedKernel, process};
 use crate::entropy::SeededEntropy;
@@ -21,6 +24,13 @@ impl EmulatedKernel {
         address_salt: u64,
     ) -> Result<[u64; 6], KernelError> {
         let [real_pid, ..] = self.await_request(LOADING, directory)?;
+        if MappingBase::of_children() == MappingBase::Lowered {
+            // The C library sizes the stacks of threads by the real limit. The call fails if a
+            // wrapper script has set a smaller one, which then stays.
+            let [current, maximum] = [Some(STACK_BYTES); 2];
+            let pid = Pid::from_raw(real_pid as i32);
+            let _ = prlimit(pid, Resource::Stack, Rlimit { current, maximum });
+        }
         let values = AuxiliaryValues {
             program: program.as_os_str().as_bytes(),
             random_bytes: &SeededEntropy::new(seed).next_bytes(16),

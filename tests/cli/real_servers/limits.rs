@@ -1,0 +1,50 @@
+//! Servers and programs under resource limits.
+
+use super::{Workspace, assert_has, server};
+
+const LIMIT: &str = "ulimit -v 4000000;";
+
+/// Returns the standard output and the standard error of Rebound after the shell words `prefix`.
+fn outputs(workspace: &Workspace, prefix: &str, arguments: &str) -> [String; 2] {
+    let line = format!("{prefix} \"$REBOUND\" {arguments}");
+    let output = workspace.shell_with_confine(&line).output().unwrap();
+    [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
+}
+
+fn assert_runs_under_limits(workspace: &Workspace, arguments: &str, expected: &str) {
+    let run = |prefix: &str| {
+        let [report, warning] = outputs(workspace, prefix, arguments);
+        assert!(report.contains(expected), "{prefix}: {report}{warning}");
+        (report, warning)
+    };
+    // The machine of this test may itself limit the stack, or be a container.
+    let allows_same_addresses = "[ $(ulimit -H -s) = unlimited ] && setarch -R true";
+    if workspace
+        .shell_with_confine(allows_same_addresses)
+        .status()
+        .unwrap()
+        .success()
+    {
+        assert_eq!(run(LIMIT), run(""));
+        let both = format!("{LIMIT} ulimit -s 8192;");
+        let first = run(&both);
+        assert_has(&first.1, &["another trace"]);
+        assert_eq!(first, run(&both));
+    }
+    let (_, warning) = run(&format!("{LIMIT} ./confine docker"));
+    assert_has(&warning, &["may not reproduce", "`ulimit -v unlimited`"]);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_server_has_the_same_trace_with_limited_virtual_memory() {
+    let run = format!("run clean-failover --json --server {:?}", server("9.1.0"));
+    assert_runs_under_limits(&Workspace::new(), &run, "trace_hash");
+}
+
+#[test]
+fn a_program_has_the_same_addresses_with_limited_virtual_memory() {
+    let workspace = Workspace::new();
+    workspace.write("probe.sh", "cat /proc/self/maps; echo done");
+    assert_runs_under_limits(&workspace, "replay -- sh probe.sh", "[stack]");
+}
