@@ -24,7 +24,7 @@ pub const ALLOCATION_AREA: MappingArea = MappingArea {
 /// The end of the main thread's stack. Everything above it is reserved, so Linux places the
 /// remaining mappings downwards from the stack, and not from its random base.
 pub const CEILING: u64 = 0x5670_0000_0000;
-/// The size of the main thread's stack.
+/// The default size of the main thread's stack.
 pub const STACK_BYTES: u64 = 8 << 20;
 /// Under `ulimit -v`, the room above [`CEILING`] for the libraries that Linux itself loads.
 pub const HEADROOM_BYTES: u64 = 128 << 20;

@@ -48,3 +48,15 @@ fn a_program_has_the_same_addresses_with_limited_virtual_memory() {
     workspace.write("probe.sh", "cat /proc/self/maps; echo done");
     assert_runs_under_limits(&workspace, "replay -- sh probe.sh", "[stack]");
 }
+
+#[test]
+fn a_program_gets_the_stack_that_its_script_asks_for() {
+    let workspace = Workspace::new();
+    let source = "int main(void) { volatile char frame[40 << 20]; return frame[0] = 0; }";
+    workspace.write("deep.c", source);
+    let script =
+        "for size in 8192 65536 unlimited; do ulimit -s $size; ./deep; echo $size=$?; done";
+    workspace.write("deep.sh", script);
+    let [story, _] = outputs(&workspace, "cc deep.c -o deep;", "replay -- sh deep.sh");
+    assert_has(&story, &["8192=139", "65536=0", "unlimited=0"]);
+}

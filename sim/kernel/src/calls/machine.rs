@@ -54,6 +54,10 @@ impl ResourceLimits {
         self.0.get(&resource).copied().unwrap_or([default; 2])
     }
 
+    pub(crate) fn stack_bytes(&self) -> u64 {
+        self.get(libc::RLIMIT_STACK as _)[0]
+    }
+
     pub(crate) fn open_files(&self) -> u64 {
         self.get(libc::RLIMIT_NOFILE as _)[0]
     }

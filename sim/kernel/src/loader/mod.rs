@@ -24,9 +24,10 @@ use crate::memory::{Address, ProcessMemory, words_to_bytes};
 use crate::procfs;
 
 const PAGE: u64 = 4_096;
-const STACK: Range<Address> = CEILING - STACK_BYTES..CEILING;
+/// The size of an unlimited stack.
+const MAX_STACK_BYTES: u64 = 256 << 20;
 /// Holds the paths and structures that calls point to, while the stack is not in use.
-const SCRATCH: Address = STACK.start;
+const SCRATCH: Address = CEILING - STACK_BYTES;
 const READ_WRITE: i32 = libc::PROT_READ | libc::PROT_WRITE;
 
 /// Makes the process execute a real system call, and returns its result or a negated `errno`.
@@ -53,11 +54,12 @@ pub(crate) struct EntryRegisters {
 
 /// Loads the executable of a process again. The process must have only one thread.
 ///
-/// Each `salt` gives other addresses.
+/// Each `salt` gives other addresses. `stack_limit` is the soft limit that the process has set.
 pub(crate) fn reload(
     real_pid: i32,
     values: &AuxiliaryValues<'_>,
     salt: u64,
+    stack_limit: u64,
     remote_call: RemoteCall<'_>,
 ) -> Result<EntryRegisters, KernelError> {
     let memory = ProcessMemory::open(real_pid).map_err(KernelError::Inspection)?;
@@ -68,13 +70,21 @@ pub(crate) fn reload(
         remote_call,
     };
     loader.clear_address_space()?;
-    loader.map_zeros(STACK, READ_WRITE, libc::MAP_GROWSDOWN | libc::MAP_STACK)?;
+    let stack_bytes = stack_limit
+        .clamp(STACK_BYTES, MAX_STACK_BYTES)
+        .next_multiple_of(PAGE);
+    let stack_start = CEILING - stack_bytes;
+    loader.map_zeros(
+        stack_start..CEILING,
+        READ_WRITE,
+        libc::MAP_GROWSDOWN | libc::MAP_STACK,
+    )?;
     // Whole huge pages keep the alignment of every segment.
     let shift = salt % 1_024 * (2 << 20);
     if shift > 0 {
         // Linux then places all allocations below the gap under the stack.
         loader.reserve(ALLOCATION_AREA.range())?;
-        loader.reserve(STACK.start - shift..STACK.start)?;
+        loader.reserve(stack_start - shift..stack_start)?;
     }
     let executable = loader.map_image(b"/proc/self/exe\0", EXECUTABLE + shift)?;
     let interpreter = (executable.interpreter.as_ref())
@@ -82,7 +92,7 @@ pub(crate) fn reload(
         .transpose()?;
     if executable.needs_executable_stack {
         let protection = (READ_WRITE | libc::PROT_EXEC) as u64;
-        loader.call(Sysno::mprotect, &[STACK.start, STACK_BYTES, protection])?;
+        loader.call(Sysno::mprotect, &[stack_start, stack_bytes, protection])?;
     }
     let stack = InitialStack::build(real_pid, &executable, interpreter.as_ref(), values)
         .map_err(KernelError::Inspection)?;

@@ -40,6 +40,7 @@ impl EmulatedKernel {
             real_pid as i32,
             &values,
             address_salt,
+            STACK_BYTES,
             &mut |number, arguments| {
                 self.instruct_guest(number.id() as u64, &arguments);
                 let [_, result, ..] = self.await_request(LOADING, directory)?;

@@ -118,7 +118,9 @@ pub static TABLE: &[SupportSection] = &[
         Approximate("The scheduler ignores priorities, policies and affinity.")
             => getpriority setpriority sched_getscheduler sched_setscheduler sched_setaffinity
             sched_get_priority_min sched_get_priority_max;
-        Approximate("Limits are stored, and only that on open files is enforced.")
+        Approximate("Limits are stored, and only that on open files is enforced. A main stack has \
+            8 MiB. A higher limit, as from `ulimit -s` in a program's script, gives it up to 256 MiB \
+            from the next `execve`.")
             => getrlimit setrlimit prlimit64;
         Approximate("The death of an owner does not release a robust mutex.") => set_robust_list;
         Absent(Errno::NOSYS) => clone3 rseq capget sched_getparam;

@@ -243,6 +243,7 @@ impl TracedKernel {
             tracee.real_id(),
             &values,
             self.address_salt(),
+            self.process().limits.stack_bytes(),
             &mut |number, arguments| self.inject(registers, number, arguments),
         )?;
         (registers.rip, registers.rsp) = (entry.instruction, entry.stack);
