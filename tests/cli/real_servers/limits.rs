@@ -1,4 +1,4 @@
-//! Servers and programs under resource limits.
+//! Servers and programs under the limits of the real and the simulated machine.
 
 use super::{Workspace, assert_has, server};
 
@@ -59,4 +59,14 @@ fn a_program_gets_the_stack_that_its_script_asks_for() {
     workspace.write("deep.sh", script);
     let [story, _] = outputs(&workspace, "cc deep.c -o deep;", "replay -- sh deep.sh");
     assert_has(&story, &["8192=139", "65536=0", "unlimited=0"]);
+}
+
+#[test]
+fn sanitizers_find_their_options_with_leak_detection_off() {
+    let replay = "replay --plain-env ASAN_OPTIONS=exitcode=9 -- grep -aoh 'SAN_[A-Za-z0-9_=]*' /proc/self/environ";
+    let [story, _] = outputs(&Workspace::new(), "", replay);
+    assert_has(
+        &story,
+        &["SAN_OPTIONS=detect_leaks=0", "SAN_OPTIONS=exitcode=9"],
+    );
 }

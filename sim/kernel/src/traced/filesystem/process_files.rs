@@ -14,6 +14,10 @@ use crate::traced::processes::TracedProcess;
 /// Valkey writes this file for `oom-score-adj`, and its tests read the value back.
 const OOM_SCORE_FILE: &str = "oom_score_adj";
 
+/// `LeakSanitizer` needs `ptrace`, and fails a correct program without it. The sanitizers read their
+/// options from `/proc/self/environ`. In the real environment, this entry would move every program's heap.
+const NO_LEAK_CHECK: &[u8] = b"LSAN_OPTIONS=detect_leaks=0\0";
+
 /// Removes the devices, inodes, real paths and random addresses from the text of `/proc/PID/maps`.
 fn anonymize_mappings(maps: &str) -> String {
     let anonymize = |line: &str| {
@@ -179,6 +183,7 @@ impl TracedKernel {
                  VmRSS:\t{} kB\nThreads:\t{threads}\n",
                 PAGES << 2
             ),
+            "environ" => return Ok(Some([NO_LEAK_CHECK, &real(file)?].concat())),
             "auxv" | "cmdline" | "comm" => return real(file).map(Some),
             _ => return Ok(None),
         };
