@@ -215,7 +215,9 @@ fn shared_memory_behaves_as_on_linux() {
         key = 0x5eb00000 + os.getpid(); one = c.shmget(key, 56, 0o3600); at = c.shmat(one, None, 0)\n\
         seen = [c.shmget(key, 56, 0o3600), ctypes.get_errno(), c.shmget(key, 57, 0), ctypes.get_errno()]\n\
         if os.fork() == 0: ctypes.memmove(c.shmat(c.shmget(key, 0, 0), None, 0), b'hello', 5); os._exit(0)\n\
-        os.wait(); state = ctypes.create_string_buffer(112); c.shmctl(one, 2, state); c.shmctl(one, 0, None)\n\
+        os.wait(); state = ctypes.create_string_buffer(112); c.shmctl(one, 0, None); c.shmctl(one, 2, state)\n\
+        seen += [c.shmat(one, ctypes.c_void_p(at), 0), ctypes.get_errno()]; view = ctypes.c_void_p(c.shmat(one, None, 0o10000))\n\
+        seen += [c.mprotect(view, 56, 3), ctypes.get_errno(), c.shmdt(view)]\n\
         print(seen, struct.unpack('20xH26xQ32xQ16x', state), ctypes.string_at(at), c.shmget(key, 0, 0), c.shmdt(ctypes.c_void_p(at)), c.shmctl(one, 2, state))");
     let on_linux = lab.shell("python3 -S shm.py").stdout;
     assert_in_order(&on_linux, &["hello"]);

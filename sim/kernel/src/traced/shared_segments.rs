@@ -12,12 +12,14 @@ use syscalls::Sysno;
 use super::TracedKernel;
 use super::processes::TracedProcess;
 use crate::calls::{CallHandler, CallResult, Caller, SUCCESS, returning, system_calls};
-use crate::error::unsupported;
+use crate::error::{CallError, unsupported};
 use crate::memory::{Address, words_to_bytes};
 
 /// Each segment takes one of Rebound's own descriptors.
 const MAX_SEGMENTS: usize = 128;
 const MAX_TOTAL_BYTES: u64 = 1 << 30;
+/// The bit of the mode that `IPC_RMID` sets. The segment then lasts while a process has it attached.
+const SHM_DEST: i32 = 0o1000;
 
 struct Segment {
     file: File,
@@ -26,8 +28,6 @@ struct Segment {
     mode: i32,
     owner: [u32; 2],
     creator: u32,
-    /// True after `IPC_RMID`. The segment then lasts while a process has it attached.
-    is_removed: bool,
 }
 
 /// The segments of one machine.
@@ -74,7 +74,7 @@ impl TracedKernel {
         );
         self.segments
             .by_id
-            .retain(|id, segment| !segment.is_removed || attached.contains(id));
+            .retain(|id, segment| segment.mode & SHM_DEST == 0 || attached.contains(id));
         attached
     }
 
@@ -110,7 +110,6 @@ impl TracedKernel {
                     mode: flags & 0o777,
                     owner,
                     creator: self.current_pid,
-                    is_removed: false,
                 };
                 segments.by_id.insert(segments.last_id, segment);
                 returning(segments.last_id)
@@ -119,9 +118,10 @@ impl TracedKernel {
     }
 
     fn attach_segment(&mut self, id: i32, address: Address, flags: i32) -> CallResult {
-        let protection = match flags {
-            0 => libc::PROT_READ | libc::PROT_WRITE,
-            libc::SHM_RDONLY => libc::PROT_READ,
+        // A mapping of a read-only descriptor cannot be made writable later.
+        let (protection, access) = match flags {
+            0 => (libc::PROT_READ | libc::PROT_WRITE, libc::O_RDWR),
+            libc::SHM_RDONLY => (libc::PROT_READ, libc::O_RDONLY),
             _ => return unsupported(format!("shmat with the flags {flags:#o}")),
         };
         self.collect_segments();
@@ -142,12 +142,15 @@ impl TracedKernel {
             given => (given, libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE),
         };
         let path = self.shared.stage_string(link.as_bytes())?;
-        let fd = self.execute_on_linux(Sysno::open, [path, libc::O_RDWR as u64])? as u64;
+        let fd = self.execute_on_linux(Sysno::open, [path, access as u64])? as u64;
         let mapped = self.execute_on_linux(
             Sysno::mmap,
             [address, size, protection as u64, sharing as u64, fd, 0],
         );
         self.execute_on_linux(Sysno::close, [fd])?;
+        if matches!(mapped, Err(CallError::Errno(Errno::EXIST))) {
+            return Err(Errno::INVAL.into());
+        }
         returning(mapped?)
     }
 
@@ -170,7 +173,9 @@ impl TracedKernel {
             .count();
         let segment = self.segments.by_id.get_mut(&id).ok_or(Errno::INVAL)?;
         match command {
-            libc::IPC_RMID => (segment.is_removed, segment.key) = (true, libc::IPC_PRIVATE),
+            libc::IPC_RMID => {
+                (segment.mode, segment.key) = (segment.mode | SHM_DEST, libc::IPC_PRIVATE)
+            }
             libc::IPC_STAT => {
                 // The fields of `struct shmid_ds`: its `ipc_perm`, and then the rest.
                 let [user, group] = segment.owner;
