@@ -35,7 +35,8 @@ impl fmt::Display for ProcessExit {
 pub enum MissingPrerequisite {
     #[error(
         "this system lacks pidfd_open. Use Linux 5.3 or later and, in a container, a seccomp \
-         profile that allows the call, as that of a current Docker does"
+         profile that allows the call, as that of a current Docker does. A runtime that emulates \
+         Linux, such as gVisor, may lack the call on any kernel: use runc"
     )]
     Pidfd,
     #[error("/proc is not mounted. Mount it with `mount -t proc proc /proc`")]

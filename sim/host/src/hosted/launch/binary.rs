@@ -107,7 +107,8 @@ fn not_a_server(output: &str) -> String {
 }
 
 const NOT_LOADED: &str = "cannot load Rebound's library; it must be dynamically linked against \
-    glibc and export its symbols (-rdynamic), as a default build does";
+    glibc and export its symbols (-rdynamic), as a default build does. Linux also ignores the \
+    library for a file with capabilities: if `getcap` lists any, pass a copy made with `cp`";
 
 impl VerifiedServerBinary {
     /// Runs `--version` under the simulated kernel.
