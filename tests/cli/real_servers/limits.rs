@@ -70,3 +70,14 @@ fn sanitizers_find_their_options_with_leak_detection_off() {
         &["SAN_OPTIONS=detect_leaks=0", "SAN_OPTIONS=exitcode=9"],
     );
 }
+
+#[test]
+fn a_server_that_prints_without_end_is_refused() {
+    let workspace = Workspace::new();
+    workspace.write("endless", "#!/bin/sh\nexec yes\n");
+    for command in ["run", "conform"] {
+        let arguments = format!("{command} clean-failover --server ./endless");
+        let [_, message] = outputs(&workspace, "chmod +x endless;", &arguments);
+        assert_has(&message, &["more than", "MiB"]);
+    }
+}

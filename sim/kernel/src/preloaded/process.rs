@@ -50,6 +50,19 @@ pub(super) fn kill_group(child: Pid) {
     let _ = rustix::io::retry_on_intr(|| waitid(WaitId::Pid(child), WaitIdOptions::EXITED));
 }
 
+/// Fails if a program is filling the disk with its [`EARLY_OUTPUT`].
+pub(super) fn check_early_output(child: Pid) -> Result<(), KernelError> {
+    const MAX_MEBIBYTES: u64 = 8;
+    let output = format!("/proc/{}/fd/1", child.as_raw_pid());
+    // A wrapper script may have redirected its output to a long log of its own.
+    if fs::read_link(&output).is_ok_and(|path| path.ends_with(EARLY_OUTPUT))
+        && fs::metadata(&output).is_ok_and(|file| file.len() > MAX_MEBIBYTES << 20)
+    {
+        return Err(KernelError::OutputFlood(format!("{MAX_MEBIBYTES} MiB")));
+    }
+    Ok(())
+}
+
 /// Describes a program that ended without loading the preloaded library.
 pub(super) fn not_hosted_error(status: ProcessExit, directory: &Path) -> KernelError {
     let mut bytes = Vec::new();

@@ -373,6 +373,9 @@ impl EmulatedKernel {
             if dead {
                 return Ok(None);
             }
+            if pid.is_none() {
+                process::check_early_output(self.spawned_pid)?;
+            }
             // A failed probe matters only if the thread never calls back.
             let probed = if checks < 4 || checks % 8 == 0 {
                 self.interrupt_if_spinning()

@@ -24,6 +24,7 @@ pub struct ServerBinary {
 }
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_VERSION_BYTES: u64 = 1 << 20;
 
 impl ServerBinary {
     /// Runs the binary with `--version` and selects its behaviour, unless one is `forced`.
@@ -94,10 +95,16 @@ fn version(path: &Path) -> Result<String, String> {
         .map_err(|error| format!("cannot be run: {error}; expected a valkey-server binary"))?;
     let process = cleanup::pid(&child);
     let started = Instant::now();
+    let floods = || {
+        spool
+            .as_file()
+            .metadata()
+            .is_ok_and(|file| file.len() > MAX_VERSION_BYTES)
+    };
     let ended = loop {
         match child.try_wait() {
             Ok(Some(_)) => break true,
-            Ok(None) if started.elapsed() < TIMEOUT => {
+            Ok(None) if started.elapsed() < TIMEOUT && !floods() => {
                 std::thread::sleep(Duration::from_millis(5));
             }
             Ok(None) | Err(_) => break false,
@@ -109,6 +116,11 @@ fn version(path: &Path) -> Result<String, String> {
         let _ = child.wait();
     }
     cleanup::ended(process);
+    if floods() {
+        return Err(
+            "prints more than 1 MiB for --version; expected a valkey-server binary".to_owned(),
+        );
+    }
     if !ended {
         return Err(format!(
             "does not answer --version within {} s; expected a valkey-server binary",
