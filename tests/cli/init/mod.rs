@@ -1,6 +1,7 @@
 //! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
 
 mod answers;
+mod commands;
 mod connectivity;
 mod containers;
 mod export;

@@ -1,19 +1,15 @@
 //! Runs the user's `valkey-cli`, without a shell and with a timeout.
 
-use std::io::Read;
-use std::process::{Command, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::time::{Duration, Instant};
+use std::process::Command;
+use std::time::Duration;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{escape, truncate};
 
+use super::child::{OutputEnd, capture};
 use super::{CollectError, InstanceAddress};
 use crate::files::is_error_reply;
 use crate::source::is_listed;
-
-/// `CLIENT LIST` has about 400 bytes for each connection.
-const MAX_REPLY: u64 = 64 << 20;
 
 /// Returns whether an input of `init` is the URL of a server.
 pub fn is_url(text: &str) -> bool {
@@ -67,46 +63,23 @@ impl CliCommand {
         // `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
         let is_remote = self.0.iter().any(|word| is_listed(word, "ssh */ssh"));
         let added = target.chain(["--no-raw"]).chain(request.iter().copied());
-        let mut child = Command::new(&self.0[0])
-            .args(&self.0[1..])
-            .args(added.map(|word| {
-                if is_remote {
-                    shell_words::quote(word).into_owned()
-                } else {
-                    word.to_owned()
-                }
-            }))
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
+        let mut command = Command::new(&self.0[0]);
+        command.args(&self.0[1..]).args(added.map(|word| {
+            if is_remote {
+                shell_words::quote(word).into_owned()
+            } else {
+                word.to_owned()
+            }
+        }));
+        let ([reply, complaints], end) = capture(&mut command, timeout)
             .map_err(|error| CollectError::Start(self.summarize(&self.0[0]), error.kind()))?;
-        let (sender, chunks) = mpsc::channel();
-        forward(child.stdout.take().expect("it is piped"), 0, sender.clone());
-        forward(child.stderr.take().expect("it is piped"), 1, sender);
-        let (deadline, mut outputs) = (Instant::now() + timeout, [Vec::new(), Vec::new()]);
-        let has_ended = loop {
-            match chunks.recv_timeout(Duration::from_millis(100)) {
-                Ok((stream, bytes)) => outputs[stream].extend(bytes),
-                Err(RecvTimeoutError::Disconnected) => break true,
-                // A tunnel that the command leaves running keeps the pipes open.
-                Err(RecvTimeoutError::Timeout) if matches!(child.try_wait(), Ok(Some(_))) => {
-                    break true;
-                }
-                Err(RecvTimeoutError::Timeout) => {}
-            }
-            if Instant::now() >= deadline {
-                break false;
-            }
-        };
-        // Both calls fail only for a process that is gone already.
-        let _ = child.kill().and_then(|()| child.wait());
-        let [reply, complaints] = outputs.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
+        if end == OutputEnd::TooLong {
+            Err(CollectError::TooLong)
+        } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
             Err(CollectError::Refused(self.summarize(
                 error.trim_start_matches("(error) ").trim_end_matches('.'),
             )))
-        } else if !has_ended && request[0] != "SUBSCRIBE" {
+        } else if end == OutputEnd::TimedOut && request[0] != "SUBSCRIBE" {
             Err(CollectError::Timeout(timeout.as_secs()))
         } else if reply.trim().is_empty() {
             let complaint = complaints
@@ -147,14 +120,4 @@ impl CliCommand {
             200,
         )
     }
-}
-
-/// Sends what `pipe` yields, from a thread that ends with the pipe or the receiver.
-fn forward(pipe: impl Read + Send + 'static, stream: usize, sender: Sender<(usize, Vec<u8>)>) {
-    std::thread::spawn(move || {
-        let (mut pipe, mut buffer) = (pipe.take(MAX_REPLY), [0; 8192]);
-        while let Ok(length @ 1..) = pipe.read(&mut buffer)
-            && sender.send((stream, buffer[..length].to_vec())).is_ok()
-        {}
-    });
 }

@@ -7,6 +7,7 @@
     reason = "real servers time out in real time"
 )]
 
+mod child;
 mod cli;
 mod redact;
 
@@ -42,6 +43,8 @@ pub enum CollectError {
     Start(String, std::io::ErrorKind),
     #[strum(to_string = "no reply within {0} s")]
     Timeout(u64),
+    #[strum(to_string = "the command printed more than 64 MiB or 200,000 lines for one request")]
+    TooLong,
     #[strum(to_string = "{0}")]
     Refused(String),
     #[strum(to_string = "the command's output is not the reply of a server")]

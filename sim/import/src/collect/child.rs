@@ -1,0 +1,95 @@
+//! Reads the output of a child process, within bounds of time and size.
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::{read, retry_on_intr};
+
+/// `CLIENT LIST` has a line of about 400 bytes for each connection.
+const MAX_BYTES: usize = 64 << 20;
+/// A parsed line takes far more memory than a short line's text.
+const MAX_LINES: usize = 200_000;
+/// The silence that ends a reply if the command has left a process, such as a tunnel, on its output.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// The reason why reading has stopped.
+#[derive(PartialEq, Eq)]
+pub(super) enum OutputEnd {
+    Complete,
+    TimedOut,
+    TooLong,
+}
+
+/// Runs `command`, and returns its standard output and standard error.
+pub(super) fn capture(
+    command: &mut Command,
+    timeout: Duration,
+) -> io::Result<([String; 2], OutputEnd)> {
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.stdin(Stdio::null()).spawn()?;
+    let mut outputs = [Vec::new(), Vec::new()];
+    let end = read_pipes(&mut child, &mut outputs, Instant::now() + timeout);
+    // Both calls fail only for a process that is gone already.
+    let _ = child.kill().and_then(|()| child.wait());
+    let decode = |bytes| {
+        String::from_utf8(bytes)
+            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
+    };
+    Ok((outputs.map(decode), end?))
+}
+
+fn read_pipes(
+    child: &mut Child,
+    outputs: &mut [Vec<u8>; 2],
+    deadline: Instant,
+) -> io::Result<OutputEnd> {
+    let stdout = child.stdout.take().map(OwnedFd::from);
+    let mut pipes = [stdout, child.stderr.take().map(OwnedFd::from)];
+    let (mut buffer, mut lines, mut last_read) = (vec![0; 1 << 16], 0, Instant::now());
+    while pipes.iter().any(Option::is_some) {
+        // Both are sampled before the pipes, so no delay of this thread can lose output.
+        let (exit, now) = (child.try_wait()?, Instant::now());
+        if let Some((stream, pipe)) = find_readable(&pipes, now < deadline)? {
+            let length = retry_on_intr(|| read(pipe, &mut buffer[..]))?;
+            pipes[stream].take_if(|_| length == 0);
+            outputs[stream].extend(&buffer[..length]);
+            lines += buffer[..length]
+                .iter()
+                .filter(|byte| **byte == b'\n')
+                .count();
+            last_read = Instant::now();
+            if outputs[0].len() + outputs[1].len() > MAX_BYTES || lines > MAX_LINES {
+                *outputs = Default::default();
+                return Ok(OutputEnd::TooLong);
+            }
+        } else if exit.is_some_and(|status| {
+            let awaits_reply = status.success() && outputs[0].is_empty();
+            pipes[0].is_none() || (!awaits_reply && now >= deadline.min(last_read + LINGER))
+        }) {
+            break;
+        } else if now >= deadline {
+            return Ok(OutputEnd::TimedOut);
+        }
+    }
+    Ok(OutputEnd::Complete)
+}
+
+/// Returns a pipe that has data or has ended, with its index.
+fn find_readable(
+    pipes: &[Option<OwnedFd>],
+    may_wait: bool,
+) -> io::Result<Option<(usize, &OwnedFd)>> {
+    let open = || {
+        (0..)
+            .zip(pipes)
+            .filter_map(|(index, pipe)| Some((index, pipe.as_ref()?)))
+    };
+    let mut polled = Vec::from_iter(open().map(|(_, pipe)| PollFd::new(pipe, PollFlags::IN)));
+    let tv_nsec = if may_wait { 50_000_000 } else { 0 };
+    retry_on_intr(|| poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec })))?;
+    let ready = polled.iter().position(|pipe| !pipe.revents().is_empty());
+    Ok(ready.and_then(|position| open().nth(position)))
+}
