@@ -7,11 +7,12 @@ mod spinner;
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Stdout, Write};
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use clap::builder::StyledStr;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rebound_batch::files;
+use rebound_import::collect::PasswordMask;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
 
@@ -241,6 +242,17 @@ fn messages_have_color() -> bool {
         .is_some_and(|mode| mode.applies(io::stderr().is_terminal()))
 }
 
+/// Masks the passwords of the command line. Any message may quote an argument that was misplaced.
+fn mask_passwords(message: &str) -> String {
+    static MASK: LazyLock<PasswordMask> = LazyLock::new(|| {
+        let words = std::env::args_os()
+            .skip(1)
+            .map(|word| word.display().to_string());
+        PasswordMask::of_words(&Vec::from_iter(words))
+    });
+    MASK.apply(message)
+}
+
 fn print_error(escaped: &str) {
     let name = if messages_have_color() {
         &Style::Bad.apply("rebound:")
@@ -250,35 +262,35 @@ fn print_error(escaped: &str) {
     let _ = writeln!(io::stderr(), "{name} {escaped}");
 }
 
-/// Prints an error of the argument parser. A line loses its colours if it must be escaped or shortened.
+/// Prints an error of the argument parser. A line loses its colours if it must be masked, escaped or shortened.
 pub fn print_usage_error(error: &StyledStr) {
     let (plain, styled) = (error.to_string(), error.ansi().to_string());
-    let lines =
-        plain
-            .lines()
-            .zip(styled.lines())
-            .map(|(plain, styled)| match sanitize::message(plain) {
-                safe if safe == plain && messages_have_color() => {
-                    sanitize::lines(styled, &STYLE_CODES).into_owned()
-                }
-                safe => safe,
-            });
+    let lines = plain.lines().zip(styled.lines()).map(|(plain, styled)| {
+        match sanitize::message(&mask_passwords(plain)) {
+            safe if safe == plain && messages_have_color() => {
+                sanitize::lines(styled, &STYLE_CODES).into_owned()
+            }
+            safe => safe,
+        }
+    });
     let text = Vec::from_iter(lines).join("\n");
     print_error(text.strip_prefix("error: ").unwrap_or(&text).trim_end());
 }
 
 /// Prints a one-line message on standard error, after the program's name. Write errors are ignored.
 pub fn print_message(message: &str) {
-    let _ = writeln!(io::stderr(), "rebound: {}", sanitize::message(message));
+    let message = sanitize::message(&mask_passwords(message));
+    let _ = writeln!(io::stderr(), "rebound: {message}");
 }
 
 /// Prints the error that ends the program. An internal error is never shortened, because it may
 /// hold the scenario that reproduces it.
 pub fn print_failure(failure: &Failure) {
+    let message = mask_passwords(&failure.message);
     if failure.exit == Exit::Internal {
-        print_error(&escape(&failure.message));
+        print_error(&escape(&message));
     } else {
-        print_error(&sanitize::message(&failure.message));
+        print_error(&sanitize::message(&message));
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rebound_batch::files;
-use rebound_import::collect::{CliCommand, collect};
+use rebound_import::collect::{CliCommand, CollectError, collect};
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::files::InitInputs;
 use rebound_import::notes::ImportNotes;
@@ -36,7 +36,7 @@ fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
         .commands()
         .map(CliCommand::parse)
         .try_collect()
-        .map_err(refuse)?;
+        .map_err(|error| Failure::usage(format!("--cli or URL: {error}")))?;
     let replies = collect(&commands, arguments.service.as_deref(), &|server| {
         print_message(&format!("asking {server}"))
     })
@@ -53,6 +53,27 @@ fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
         .map_err(Failure::usage)
 }
 
+/// Refuses a URL or a command in place of a file, without quoting it or the words after it.
+fn check_paths(arguments: &Arguments) -> Result<(), Failure> {
+    for (number, path) in (1..)
+        .zip(arguments.paths())
+        .filter(|(_, path)| !path.exists())
+    {
+        let text = path.to_string_lossy();
+        let remedy = if text.split(' ').any(|word| word.ends_with("-cli")) {
+            "pass a command in quotes after --cli, as in --cli 'valkey-cli -h HOST'".to_owned()
+        } else if text.contains("://") {
+            CollectError::UnknownScheme.to_string()
+        } else {
+            continue;
+        };
+        return Err(Failure::usage(format!(
+            "input {number} is not a file: {remedy}"
+        )));
+    }
+    Ok(())
+}
+
 fn read_input(path: &Path) -> Result<InputText, String> {
     if path != Path::new(stdin::ARGUMENT) {
         return InputText::read(path);
@@ -65,6 +86,7 @@ pub fn read_deployment(
     arguments: &Arguments,
     options: &ImportOptions,
 ) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+    check_paths(arguments)?;
     let mut notes = ImportNotes::ignoring(arguments.ignore.clone());
     let mut texts: Vec<_> = arguments
         .paths()

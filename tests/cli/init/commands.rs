@@ -53,3 +53,65 @@ fn an_endless_output_is_refused() {
         assert!(refusal(&lab, "--cli 'sh endless'").contains("more than 64 MiB"));
     }
 }
+
+/// Runs Rebound with the folder's `valkey-cli`, and returns its exit code and all that it prints.
+fn run(lab: &Lab, arguments: &str) -> (i32, String) {
+    let ended = lab.shell(&format!("PATH=$PWD:$PATH rebound {arguments} 2>&1"));
+    (ended.code, ended.stdout)
+}
+
+#[test]
+fn no_mistake_repeats_a_password() {
+    let lab = lab();
+    for (arguments, expected) in [
+        ("init redis+sentinel://:canary@down", "Could not connect"),
+        ("init VALKEY://app:canary@down", "Could not connect"),
+        ("init redis://:p@canary:w/rd@down", "%40"),
+        ("init redis://app:canary", "HOST:PORT"),
+        ("init 'redis://down/?password=a@canary'", "%40"),
+        ("init reddis://:canary@down", "begins with"),
+        ("init redis:/canary@down", "cannot read"),
+        ("init app:canary@down", "cannot read"),
+        ("init down:6379,password=canary", "cannot read"),
+        ("init 'valkey-cli -a canary'", "after --cli"),
+        ("init -- redis-cli canary", "after --cli"),
+        ("init --cli 'valkey-cli -u redis://p@canary@down'", "%40"),
+        ("init --cli 'valkey-cli -h down -acanary'", "-h down"),
+        ("init --cli 'valkey-cli -h down -pcanary'", "-h down"),
+        ("init --cli 'valkey-cli -h down --pas canary'", "--pas ***"),
+        (
+            "init --cli 'valkey-cli -h down -a p@ss'",
+            "option -p: -h down -a *** ",
+        ),
+        ("init --cli '--pass canary'", "unexpected argument"),
+        (
+            "init --drill \"x -a 'a canary\" --color always",
+            "invalid value",
+        ),
+        ("redis://:canary@down", "redis://:***@down"),
+        ("run 'redis://:a\"\ncanary@down'", "***"),
+    ] {
+        let (code, text) = run(&lab, arguments);
+        assert!(
+            code == 2 && text.contains(expected) && !text.contains("canary"),
+            "{arguments}: {text}"
+        );
+    }
+}
+
+#[test]
+fn a_url_leads_to_its_first_host_that_answers() {
+    let lab = lab();
+    for (url, passed) in [
+        (
+            "redis+sentinel://:a:b@down,s/shop/0",
+            "redis://a%3Ab@s:26379",
+        ),
+        ("Rediss-Sentinel://pw@[::1]:5/0#shop", "rediss://pw@[::1]:5"),
+        ("VALKEY://app:a/b@db?protocol=3", "redis://app:a/b@db"),
+    ] {
+        let (_, text) = run(&lab, &format!("init --no-variations '{url}'"));
+        let request = format!("-u {passed} --no-raw CLIENT LIST");
+        assert!(lab.read("asked").contains(&request), "{url}: {text}");
+    }
+}

@@ -7,45 +7,63 @@ use itertools::Itertools;
 use rebound_sim::scenario::{escape, truncate};
 
 use super::child::{OutputEnd, capture};
-use super::{CollectError, InstanceAddress};
+use super::{CollectError, InstanceAddress, PasswordMask, is_url, url};
 use crate::files::is_error_reply;
 use crate::source::is_listed;
 
-/// Returns whether an input of `init` is the URL of a server.
-pub fn is_url(text: &str) -> bool {
-    is_listed(text, "redis://* rediss://* valkey://* valkeys://*")
+/// A command that ends with `valkey-cli` and its options. It has no `Debug`, because it may hold a password.
+#[derive(Default)]
+pub struct CliCommand {
+    words: Vec<String>,
+    /// The commands for the further hosts of a URL.
+    pub(super) fallbacks: Vec<CliCommand>,
+    /// The primary that a URL of Sentinels names.
+    pub(super) service: Option<String>,
 }
 
-/// A command that ends with `valkey-cli` and its options. It has no `Debug`, because it may hold a password.
-pub struct CliCommand(Vec<String>);
-
 impl CliCommand {
+    fn new(words: Vec<String>) -> CliCommand {
+        CliCommand {
+            words,
+            ..CliCommand::default()
+        }
+    }
+
     /// Parses the value of `--cli`, or a URL.
     pub fn parse(text: &str) -> Result<CliCommand, CollectError> {
-        if is_url(text) {
-            let path = std::env::var_os("PATH").unwrap_or_default();
-            let is_installed = |name: &&str| {
-                std::env::split_paths(&path).any(|folder| folder.join(name).is_file())
-            };
-            let program = ["valkey-cli", "redis-cli"]
-                .into_iter()
-                .find(is_installed)
-                .ok_or(CollectError::NoCli)?;
-            // Every release of both programs knows the older scheme.
-            let url = text
-                .strip_prefix("valkey")
-                .map_or(text.to_owned(), |rest| format!("redis{rest}"));
-            // `valkey-cli` would take the empty text before the colon for the name of a user.
-            return Ok(CliCommand(vec![
-                program.to_owned(),
-                "-u".to_owned(),
-                url.replacen("://:", "://", 1),
-            ]));
+        if text
+            .split_whitespace()
+            .next()
+            .is_some_and(|first| first.contains("://"))
+        {
+            return CliCommand::for_url(text);
         }
         let words = shell_words::split(text)
             .ok()
-            .filter(|words| words.first().is_some_and(|program| !program.contains('=')));
-        words.map(CliCommand).ok_or(CollectError::Malformed)
+            .filter(|words| words.first().is_some_and(|program| !program.contains('=')))
+            .ok_or(CollectError::Malformed)?;
+        // A shell has yet to complete a URL with a variable.
+        for word in flatten(&words).iter().filter(|word| is_url(word)) {
+            if !word.contains('$') || word.matches('@').count() > 1 {
+                url::parse(word)?;
+            }
+        }
+        Ok(CliCommand::new(words))
+    }
+
+    fn for_url(text: &str) -> Result<CliCommand, CollectError> {
+        let (urls, service) = url::parse(text)?;
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let program = ["valkey-cli", "redis-cli"]
+            .into_iter()
+            .find(|name| std::env::split_paths(&path).any(|folder| folder.join(name).is_file()))
+            .ok_or(CollectError::NoCli)?;
+        let words = |url: &String| vec![program.to_owned(), "-u".to_owned(), url.clone()];
+        Ok(CliCommand {
+            words: words(&urls[0]),
+            fallbacks: urls[1..].iter().map(words).map(CliCommand::new).collect(),
+            service,
+        })
     }
 
     /// Returns the reply to `request`. Without an address, the command's own server gets it.
@@ -61,10 +79,10 @@ impl CliCommand {
             .into_iter()
             .flat_map(|address| ["-h", &address.host, "-p", &address.port]);
         // `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
-        let is_remote = self.0.iter().any(|word| is_listed(word, "ssh */ssh"));
+        let is_remote = self.words.iter().any(|word| is_listed(word, "ssh */ssh"));
         let added = target.chain(["--no-raw"]).chain(request.iter().copied());
-        let mut command = Command::new(&self.0[0]);
-        command.args(&self.0[1..]).args(added.map(|word| {
+        let mut command = Command::new(&self.words[0]);
+        command.args(&self.words[1..]).args(added.map(|word| {
             if is_remote {
                 shell_words::quote(word).into_owned()
             } else {
@@ -72,7 +90,7 @@ impl CliCommand {
             }
         }));
         let ([reply, complaints], end) = capture(&mut command, timeout)
-            .map_err(|error| CollectError::Start(self.summarize(&self.0[0]), error.kind()))?;
+            .map_err(|error| CollectError::Start(self.summarize(&self.words[0]), error.kind()))?;
         if end == OutputEnd::TooLong {
             Err(CollectError::TooLong)
         } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
@@ -95,29 +113,39 @@ impl CliCommand {
 
     /// Returns a line for a message, without the passwords of the command.
     fn summarize(&self, line: &str) -> String {
-        let after_option = self
-            .0
+        const HARMLESS_OPTIONS: &str = "-h -s -u --user --sni --cacert --cacertdir --cert --key";
+        let mut mask = PasswordMask::of_words(&self.words);
+        let words = flatten(&self.words);
+        for (_, value) in words.iter().filter_map(|word| word.split_once('=')) {
+            mask.add(value);
+        }
+        // After a typing error, any argument of `valkey-cli` without a known meaning may be a password.
+        for (option, word) in words
             .iter()
+            .skip_while(|word| !is_cli(word))
             .tuple_windows()
-            .filter(|(option, _)| is_listed(option, "-a --pass*"))
-            .map(|(_, value)| value.as_str());
-        let embedded = self
-            .0
-            .iter()
-            .filter_map(|word| match word.rsplit_once('@') {
-                Some((login, _)) => login.rsplit([':', '/']).next(),
-                None => Some(word.split_once('=')?.1),
-            });
-        let secrets = after_option
-            .chain(embedded)
-            .filter(|secret| !secret.is_empty());
-        truncate(
-            &escape(
-                secrets
-                    .fold(line.to_owned(), |text, secret| text.replace(secret, "***"))
-                    .trim(),
-            ),
-            200,
-        )
+        {
+            let is_port = option == "-p" && word.parse::<u16>().is_ok();
+            match word.strip_prefix('-') {
+                Some(name) if name.starts_with('-') => {}
+                Some(letters) if letters.len() == 1 => {}
+                None if is_port || is_listed(option, HARMLESS_OPTIONS) => {}
+                Some(_) | None => mask.add(word),
+            }
+        }
+        truncate(&escape(mask.apply(&truncate(line, 2_000)).trim()), 200)
     }
+}
+
+fn is_cli(word: &str) -> bool {
+    is_listed(word, "*valkey-cli *redis-cli")
+}
+
+/// Replaces each quoted command that runs `valkey-cli`, such as the script of `sh -c`, by its words.
+fn flatten(words: &[String]) -> Vec<String> {
+    let expand = |word: &String| match shell_words::split(word) {
+        Ok(inner) if inner.len() > 1 && word.contains("-cli") => flatten(&inner),
+        Ok(_) | Err(_) => vec![word.clone()],
+    };
+    words.iter().flat_map(expand).collect()
 }

@@ -9,7 +9,9 @@
 
 mod child;
 mod cli;
+mod passwords;
 mod redact;
+mod url;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
@@ -22,7 +24,9 @@ use rebound_sim::scenario::MAX_NODES;
 use crate::directive::ConfigDirective;
 use crate::files::{ClientList, InfoOutput, SentinelReplyEntry, parse_pairs};
 use crate::source::InputPlace;
-pub use cli::{CliCommand, is_url};
+pub use cli::CliCommand;
+pub use passwords::PasswordMask;
+pub use url::is_url;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// After this many timeouts in a row, the remaining addresses are probably behind the same firewall.
@@ -39,6 +43,14 @@ pub enum CollectError {
         to_string = "expected a program and its arguments, with balanced quotes and no variable in front"
     )]
     Malformed,
+    #[strum(
+        to_string = "expected a URL that begins with valkey://, valkeys:// or valkey+sentinel://, or the same with redis"
+    )]
+    UnknownScheme,
+    #[strum(
+        to_string = "expected a URL of the form SCHEME://USER:PASSWORD@HOST:PORT, with %40 for each @ of the password"
+    )]
+    MalformedUrl,
     #[strum(to_string = "cannot run {0}: {1}")]
     Start(String, std::io::ErrorKind),
     #[strum(to_string = "no reply within {0} s")]
@@ -201,14 +213,22 @@ pub fn collect(
     announce: &dyn Fn(&str),
 ) -> Result<String, CollectError> {
     let mut collector = Collector {
-        service: service.map(str::to_owned),
+        service: service
+            .or_else(|| commands.iter().find_map(|cli| cli.service.as_deref()))
+            .map(str::to_owned),
         ..Collector::default()
     };
     for cli in commands {
         announce("the server of your command");
         let mut instance = AskedInstance::new(cli, None);
-        let info = instance.info()?;
-        collector.add(instance, &info);
+        let mut info = instance.info();
+        for fallback in &cli.fallbacks {
+            info = info.or_else(|_| {
+                instance = AskedInstance::new(fallback, None);
+                instance.info()
+            });
+        }
+        collector.add(instance, &info?);
     }
     while let Some(address) = collector.queue.pop_front() {
         collector.visit(&address, commands, announce);
