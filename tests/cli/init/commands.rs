@@ -115,3 +115,40 @@ fn a_url_leads_to_its_first_host_that_answers() {
         assert!(lab.read("asked").contains(&request), "{url}: {text}");
     }
 }
+
+#[test]
+fn replies_survive_terminals_and_remote_shells() {
+    let lab = lab();
+    lab.write(
+        "terminal",
+        r#"printf 'Welcome\r\nAUTH failed: ERR AUTH called without any password\r\n'
+./valkey-cli "$@"; echo 'Connection to db closed.'"#,
+    );
+    assert_complete(&lab, "sh terminal");
+    lab.write("ssh", r#"shift; sh -c "$*""#);
+    assert_complete(&lab, "sh ssh jump sh ssh db ./valkey-cli");
+    assert_complete(&lab, r#"sh ssh jump "sh ssh db ./valkey-cli""#);
+}
+
+#[test]
+fn a_script_that_loses_words_gets_its_remedy() {
+    let lab = lab();
+    assert!(refusal(&lab, "--cli 'sh -c ./valkey-cli'").contains("\"$@\""));
+    lab.write("unquoted", "./valkey-cli $*");
+    let unknowns = init(&lab, "--cli 'sh unquoted'")["scenario"]["unknowns"].to_string();
+    assert!(unknowns.contains("expanded the *"), "{unknowns}");
+}
+
+#[test]
+fn other_servers_are_asked_at_their_own_address() {
+    let lab = lab();
+    let with_replica = lab
+        .read("valkey-cli")
+        .replace("connected_slaves:0", "slave0:ip=down,port=1");
+    lab.write("valkey-cli", &with_replica);
+    for command in ["./valkey-cli -s db.sock", r#"sh -c "./valkey-cli \"$@\"""#] {
+        lab.write("asked", "");
+        init(&lab, &format!("--cli '{command}'"));
+        assert!(lab.read("asked").contains("\n-h down -p 1 "), "{command}");
+    }
+}

@@ -8,7 +8,7 @@ use rebound_sim::scenario::{escape, truncate};
 
 use super::child::{OutputEnd, capture};
 use super::{CollectError, InstanceAddress, PasswordMask, is_url, url};
-use crate::files::is_error_reply;
+use crate::files::{is_error_reply, is_notice};
 use crate::source::is_listed;
 
 /// A command that ends with `valkey-cli` and its options. It has no `Debug`, because it may hold a password.
@@ -38,7 +38,7 @@ impl CliCommand {
         {
             return CliCommand::for_url(text);
         }
-        let words = shell_words::split(text)
+        let mut words = shell_words::split(text)
             .ok()
             .filter(|words| words.first().is_some_and(|program| !program.contains('=')))
             .ok_or(CollectError::Malformed)?;
@@ -47,6 +47,14 @@ impl CliCommand {
             if !word.contains('$') || word.matches('@').count() > 1 {
                 url::parse(word)?;
             }
+        }
+        // A shell would take the first appended word for its own name, and leave it out of "$@".
+        if let [.., option, script] = &words[..]
+            && is_listed(option, "-*c")
+            && script.contains("$@")
+            && !script.contains("$0")
+        {
+            words.push("sh".to_owned());
         }
         Ok(CliCommand::new(words))
     }
@@ -75,22 +83,10 @@ impl CliCommand {
         request: &[&str],
         timeout: Duration,
     ) -> Result<String, CollectError> {
-        let target = address
-            .into_iter()
-            .flat_map(|address| ["-h", &address.host, "-p", &address.port]);
-        // `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
-        let is_remote = self.words.iter().any(|word| is_listed(word, "ssh */ssh"));
-        let added = target.chain(["--no-raw"]).chain(request.iter().copied());
-        let mut command = Command::new(&self.words[0]);
-        command.args(&self.words[1..]).args(added.map(|word| {
-            if is_remote {
-                shell_words::quote(word).into_owned()
-            } else {
-                word.to_owned()
-            }
-        }));
-        let ([reply, complaints], end) = capture(&mut command, timeout)
+        let ([output, complaints], end) = capture(&mut self.command(address, request), timeout)
             .map_err(|error| CollectError::Start(self.summarize(&self.words[0]), error.kind()))?;
+        // `ssh -tt` and `docker exec -t` merge the two streams.
+        let reply = output.lines().filter(|line| !is_notice(line)).join("\n");
         if end == OutputEnd::TooLong {
             Err(CollectError::TooLong)
         } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
@@ -102,13 +98,43 @@ impl CliCommand {
         } else if reply.trim().is_empty() {
             let complaint = complaints
                 .lines()
-                .find(|line| !is_listed(line, "Warning:* Defaulted*"));
-            Err(complaint.map_or(CollectError::Unrecognized, |line| {
+                .find(|line| !is_notice(line) && !line.trim().is_empty());
+            Err(complaint.map_or(CollectError::NoOutput, |line| {
                 CollectError::Refused(self.summarize(line))
             }))
+        } else if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
+            Err(CollectError::ExpandedPattern)
         } else {
             Ok(reply)
         }
+    }
+
+    fn command(&self, address: Option<&InstanceAddress>, request: &[&str]) -> Command {
+        let mut words = self.words.clone();
+        // With a socket, `valkey-cli` ignores `-h` or takes its value for the path.
+        if address.is_some()
+            && let Some(cli) = words.iter().rposition(|word| is_cli(word))
+            && let Some(socket) = (cli..words.len() - 1).find(|at| words[*at] == "-s")
+        {
+            words.drain(socket..socket + 2);
+        }
+        // Each `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
+        let shells = flatten(&words)
+            .iter()
+            .filter(|word| is_listed(word, "ssh */ssh"))
+            .count();
+        let quote = |word: &str| {
+            (0..shells).fold(word.to_owned(), |word, _| {
+                shell_words::quote(&word).into_owned()
+            })
+        };
+        let target = address
+            .into_iter()
+            .flat_map(|address| ["-h", &address.host, "-p", &address.port]);
+        let added = target.chain(["--no-raw"]).chain(request.iter().copied());
+        let mut command = Command::new(&words[0]);
+        command.args(&words[1..]).args(added.map(quote));
+        command
     }
 
     /// Returns a line for a message, without the passwords of the command.

@@ -62,6 +62,14 @@ pub enum CollectError {
     #[strum(to_string = "the command's output is not the reply of a server")]
     Unrecognized,
     #[strum(
+        to_string = "the command printed no reply; a script must pass its arguments on, as in sh -c 'valkey-cli \"$@\"' sh"
+    )]
+    NoOutput,
+    #[strum(
+        to_string = "no setting matched, perhaps because a shell expanded the *; quote \"$@\" in a script, and use ssh -J for a jump host"
+    )]
+    ExpandedPattern,
+    #[strum(
         to_string = "a reply has a name or an address with special characters, which is not passed on"
     )]
     UnsafeWord,

@@ -32,6 +32,7 @@ pub use haproxy::ImportedProxy;
 pub use info::InfoOutput;
 pub use reply::parse_pairs;
 pub use sentinel_reply::SentinelReplyEntry;
+pub use terminal::is_notice;
 
 /// The content of all inputs.
 #[derive(Default)]

@@ -55,7 +55,14 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
 /// Returns the pairs in the whole output of one command, unless it is malformed.
 pub fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
     let mut notes = ImportNotes::default();
-    match super::terminal::trim(&InputPlace::default().with_lines(output)) {
+    let mut lines = InputPlace::default().with_lines(output);
+    // A terminal merges standard error, with any banner or warning, into a numbered reply.
+    let is_item =
+        |line: &InputLine| strip_index(&line.text).is_some() || line.text.starts_with("(empty ");
+    if lines.iter().any(is_item) {
+        lines.retain(is_item);
+    }
+    match super::terminal::trim(&lines) {
         Some(lines) => parse(&lines, &mut notes).filter(|_| notes.errors.is_empty()),
         None => Some(Vec::new()),
     }

@@ -7,15 +7,16 @@ use itertools::Itertools;
 use super::concatenation::split_lines;
 use super::detect::resembles_yaml;
 use crate::catalog::is_known;
-use crate::source::{InputLine, node_name};
+use crate::source::{InputLine, is_listed, node_name};
 
-/// The beginnings of lines that `valkey-cli`, `kubectl` and `helm` print besides their output.
-const NOTICES: [&str; 5] = [
+/// The beginnings of lines that `valkey-cli`, `ssh`, `kubectl` and `helm` print besides their output.
+const NOTICES: [&str; 6] = [
+    "AUTH failed: ",
+    "Connection to ",
+    "Shared connection to ",
     "Warning: ",
     "WARNING: ",
     "Defaulted container ",
-    "(empty ",
-    "```",
 ];
 
 /// The programs with which a pasted session usually starts.
@@ -96,10 +97,15 @@ fn margin_of(lines: &[InputLine]) -> usize {
         .unwrap_or(0)
 }
 
+/// Returns whether a line is a remark of a tool, and no part of a reply.
+pub fn is_notice(line: &str) -> bool {
+    NOTICES.iter().any(|it| line.starts_with(it))
+}
+
 pub fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
     let is_output = |line: &InputLine| {
         let text = line.text.trim();
-        line.has_content() && text != "OK" && !NOTICES.iter().any(|it| text.starts_with(it))
+        line.has_content() && !is_listed(text, "OK (empty* ```*") && !is_notice(text)
     };
     let first = lines.iter().position(is_output)?;
     let mut last = lines.iter().rposition(is_output)?;
