@@ -35,7 +35,8 @@ impl fmt::Display for ProcessExit {
 pub enum MissingPrerequisite {
     #[error(
         "this system lacks pidfd_open. Use Linux 5.3 or later and, in a container, a seccomp \
-         profile that allows the call, as that of a current Docker does"
+         profile that allows the call, as that of a current Docker does. A runtime that emulates \
+         Linux, such as gVisor, may lack the call on any kernel: use runc"
     )]
     Pidfd,
     #[error("/proc is not mounted. Mount it with `mount -t proc proc /proc`")]
@@ -51,10 +52,15 @@ pub enum MissingPrerequisite {
     )]
     MemoryMap,
     #[error(
-        "virtual memory is limited, and Rebound reserves unused addresses to make the others \
-         reproducible. Remove the limit with `ulimit -v unlimited`"
+        "virtual memory is limited and this system forbids personality(), so addresses are random \
+         and a seed may not reproduce its run. Remove the limit with `ulimit -v unlimited`"
     )]
     AddressSpace,
+    #[error(
+        "virtual memory and the stack both have limits, so addresses differ and a seed may give \
+         another trace than without them. Remove `ulimit -v`, or limit the stack with `ulimit -S -s`"
+    )]
+    StackLimit,
     #[error(
         "Linux has given it the legacy memory layout. Set vm.legacy_va_layout to 0, and remove any \
          `setarch -L`, or `ulimit -s unlimited` in a wrapper script"

@@ -12,8 +12,8 @@ use std::io;
 use std::ops::Range;
 
 use rebound_preload::layout::{
-    ALLOCATION_AREA, CEILING, EXECUTABLE, INTERPRETER, SHARED_MEMORY, SHARED_MEMORY_BYTES,
-    STACK_BYTES,
+    ALLOCATION_AREA, CEILING, EXECUTABLE, HEADROOM_BYTES, INTERPRETER, SHARED_MEMORY,
+    SHARED_MEMORY_BYTES, STACK_BYTES, USER_SPACE_END,
 };
 use syscalls::Sysno;
 
@@ -24,10 +24,10 @@ use crate::memory::{Address, ProcessMemory, words_to_bytes};
 use crate::procfs;
 
 const PAGE: u64 = 4_096;
-const USER_SPACE_END: Address = 0x7fff_ffff_f000;
-const STACK: Range<Address> = CEILING - STACK_BYTES..CEILING;
+/// The size of an unlimited stack.
+const MAX_STACK_BYTES: u64 = 256 << 20;
 /// Holds the paths and structures that calls point to, while the stack is not in use.
-const SCRATCH: Address = STACK.start;
+const SCRATCH: Address = CEILING - STACK_BYTES;
 const READ_WRITE: i32 = libc::PROT_READ | libc::PROT_WRITE;
 
 /// Makes the process execute a real system call, and returns its result or a negated `errno`.
@@ -54,27 +54,37 @@ pub(crate) struct EntryRegisters {
 
 /// Loads the executable of a process again. The process must have only one thread.
 ///
-/// Each `salt` gives other addresses.
+/// Each `salt` gives other addresses. `stack_limit` is the soft limit that the process has set.
 pub(crate) fn reload(
     real_pid: i32,
     values: &AuxiliaryValues<'_>,
     salt: u64,
+    stack_limit: u64,
     remote_call: RemoteCall<'_>,
 ) -> Result<EntryRegisters, KernelError> {
     let memory = ProcessMemory::open(real_pid).map_err(KernelError::Inspection)?;
     let mut loader = ProgramLoader {
         real_pid,
         memory,
+        has_address_limit: procfs::has_address_limit(real_pid),
         remote_call,
     };
     loader.clear_address_space()?;
-    loader.map_zeros(STACK, READ_WRITE, libc::MAP_GROWSDOWN | libc::MAP_STACK)?;
+    let stack_bytes = stack_limit
+        .clamp(STACK_BYTES, MAX_STACK_BYTES)
+        .next_multiple_of(PAGE);
+    let stack_start = CEILING - stack_bytes;
+    loader.map_zeros(
+        stack_start..CEILING,
+        READ_WRITE,
+        libc::MAP_GROWSDOWN | libc::MAP_STACK,
+    )?;
     // Whole huge pages keep the alignment of every segment.
     let shift = salt % 1_024 * (2 << 20);
     if shift > 0 {
         // Linux then places all allocations below the gap under the stack.
-        loader.map_zeros(ALLOCATION_AREA.range(), libc::PROT_NONE, 0)?;
-        loader.map_zeros(STACK.start - shift..STACK.start, libc::PROT_NONE, 0)?;
+        loader.reserve(ALLOCATION_AREA.range())?;
+        loader.reserve(stack_start - shift..stack_start)?;
     }
     let executable = loader.map_image(b"/proc/self/exe\0", EXECUTABLE + shift)?;
     let interpreter = (executable.interpreter.as_ref())
@@ -82,7 +92,7 @@ pub(crate) fn reload(
         .transpose()?;
     if executable.needs_executable_stack {
         let protection = (READ_WRITE | libc::PROT_EXEC) as u64;
-        loader.call(Sysno::mprotect, &[STACK.start, STACK_BYTES, protection])?;
+        loader.call(Sysno::mprotect, &[stack_start, stack_bytes, protection])?;
     }
     let stack = InitialStack::build(real_pid, &executable, interpreter.as_ref(), values)
         .map_err(KernelError::Inspection)?;
@@ -108,6 +118,7 @@ pub(crate) fn require_success(number: Sysno, result: i64) -> Result<u64, KernelE
 struct ProgramLoader<'a> {
     real_pid: i32,
     memory: ProcessMemory,
+    has_address_limit: bool,
     remote_call: RemoteCall<'a>,
 }
 
@@ -141,6 +152,15 @@ impl ProgramLoader<'_> {
         Ok(())
     }
 
+    /// Keeps Linux from using `range`. Reserved addresses count towards `ulimit -v`, so a process
+    /// with that limit leaves large ranges free, and relies on [`rebound_preload::mapping_base`].
+    fn reserve(&mut self, range: Range<Address>) -> Result<(), KernelError> {
+        if self.has_address_limit && range.end > range.start + HEADROOM_BYTES {
+            return Ok(());
+        }
+        self.map_zeros(range, libc::PROT_NONE, 0)
+    }
+
     /// Unmaps what is below the ceiling, and reserves what is free above it.
     ///
     /// The mappings above it stay. A server's guest runs there, and Linux writes to the `rseq` area
@@ -161,11 +181,11 @@ impl ProgramLoader<'_> {
             .filter_map(procfs::mapped_range)
         {
             if (CEILING..USER_SPACE_END).contains(&mapping.start) {
-                self.map_zeros(gap_start..mapping.start, libc::PROT_NONE, 0)?;
+                self.reserve(gap_start..mapping.start)?;
                 gap_start = mapping.end;
             }
         }
-        self.map_zeros(gap_start..USER_SPACE_END, libc::PROT_NONE, 0)
+        self.reserve(gap_start..USER_SPACE_END)
     }
 
     /// Maps the ELF file that the C string `path` names, at `base` if it is position-independent.
