@@ -243,7 +243,7 @@ fn messages_have_color() -> bool {
 }
 
 /// Masks the passwords of the command line. Any message may quote an argument that was misplaced.
-fn mask_passwords(message: &str) -> String {
+pub fn mask_passwords(message: &str) -> String {
     static MASK: LazyLock<PasswordMask> = LazyLock::new(|| {
         let words = std::env::args_os()
             .skip(1)

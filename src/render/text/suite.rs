@@ -101,7 +101,7 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
         )
     };
     [
-        if figures.outage().ends_with_fault() {
+        if figures.outage().needs_repair() {
             figures.outage().to_string()
         } else {
             time(figures.outage_ns)

@@ -1,1 +1,125 @@
-//! Tests.
+//! One row for each rule that decides a result.
+
+use std::sync::Arc;
+
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_engine::Duration;
+use rebound_scenario::results::{BudgetExhaustion, StepReport};
+use rebound_scenario::scenario::parse;
+use serde_json::{from_value, json};
+
+use super::*;
+use crate::catalogue::FailoverIntent;
+use crate::measure::Trial;
+use Owner::{Client, Scenario, Servers, Unknown};
+
+const SECOND: u64 = 1_000_000_000;
+
+/// Edits a run, given the second at which its fault ends.
+type Edit = fn(&mut TrialRun, u64);
+
+fn outage(run: &mut TrialRun, until: u64, owner: Owner) -> &mut ExplainedOutage {
+    let phase = json!({"since_ns": 10 * SECOND, "length_ns": (until - 10) * SECOND, "cause": "no-primary", "owner": owner, "why": ""});
+    let outage = json!({"group": "app", "client": "app/0", "of_writes": true, "since_ns": 10 * SECOND, "until_ns": until * SECOND, "ended": true, "phases": [phase]});
+    run.outages.push(from_value(outage).unwrap());
+    run.outages.last_mut().unwrap()
+}
+
+fn find(run: &mut TrialRun, cause: Cause, owner: Owner, second: u64) -> &mut TrialRun {
+    let finding = json!({"check": cause.check(), "cause": cause.name(), "owner": owner, "at_ns": second * SECOND, "chain": [], "why": "", "replay": ""});
+    run.report.findings.push(from_value(finding).unwrap());
+    run.report.writes.lost += u64::from(cause.check() == CheckId::LostWrite);
+    run
+}
+
+fn lose(run: &mut TrialRun, owner: Owner) -> &mut TrialRun {
+    find(run, Cause::Promotion, owner, 10)
+}
+
+fn exit(run: &mut TrialRun, second: u64) -> &mut TrialRun {
+    find(run, Cause::ExitCode, Client, second)
+}
+
+/// Judges a freeze from 10 s to 18 s, in which a replica is promoted at 12 s.
+fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
+    let scenario = json!({
+        "name": "s", "nodes": [{"name": "a"}], "phases": {"faults_until": "18s", "load_until": "90s"},
+        "timeline": [{"at": "10s", "do": {"pause": {"node": "a", "lasts": "8s"}}}],
+    });
+    let report = json!({
+        "schema": "", "scenario": "", "scenario_hash": "", "behaviour": "", "model": "", "seed": "1",
+        "verdict": "clean", "trace_hash": "", "events": 0, "virtual_ns": 90 * SECOND, "errors": {},
+        "clients": {"total": 1, "flagged": 0}, "writes": {"lost": 0, "duplicated": 0},
+        "commands": {"issued": 1, "served": 1, "failed": 0, "unfinished": 0},
+        "hops": {"total": 0, "max_chain": 0, "histogram": []}, "bounces": {"total": 0, "max": 0},
+        "connections_opened": 1, "findings": [], "findings_total": {},
+    });
+    let plan = Arc::new(parse(&scenario.to_string(), "s").unwrap());
+    let intent = FailoverIntent { moves_primary: true, arbitrary_length: Some(Duration::secs(8)) };
+    let trial = Trial { behaviour: plan.behaviour, plan, intent };
+    let measured = trial.measure(|plan| {
+        let end = 10 + plan.timeline[0].action.duration().unwrap().0 / SECOND;
+        let mut run = TrialRun {
+            plan,
+            report: from_value(report.clone()).unwrap(),
+            extensions: Default::default(),
+            outages: Vec::new(),
+            step_times: [(0, Time(10 * SECOND))].into(),
+            promoted_at: Some(Time(12 * SECOND)),
+            restarted_at: None,
+            lost_by_probes: 0,
+        };
+        edit(&mut run, end);
+        Ok::<_, ()>(run)
+    });
+    let remarks = measured.unwrap().judge(criteria);
+    remarks.iter().map(|it| it.result).fold(TrialResult::Ok, Ord::max)
+}
+
+#[test]
+fn each_rule_gives_its_result() {
+    use TrialResult::Ok;
+    // The results without limits, and with limits that alone decide: 80 s, and no lost write.
+    #[rustfmt::skip]
+    let rows: &[(&str, Edit, [TrialResult; 2])] = &[
+        ("a prompt recovery", |run, _| _ = outage(run, 13, Scenario), [Ok, Ok]),
+        ("a late client", |run, _| _ = outage(run, 13, Client), [Harm, Harm]),
+        ("a long outage", |run, _| _ = outage(run, 30, Scenario), [Harm, Harm]),
+        ("a timeout that outlasts both faults", |run, _| _ = outage(run, 70, Client), [Failed, Harm]),
+        ("servers that need the fault's end", |run, end| _ = outage(run, end, Scenario), [Harm, Failed]),
+        ("a client that needs it", |run, end| _ = outage(run, end, Client), [Failed, Failed]),
+        ("no recovery", |run, _| outage(run, 90, Scenario).ended = false, [Harm, Failed]),
+        ("an unseen recovery", |run, _| outage(run, 11, Scenario).ended = false, [Inconclusive; 2]),
+        ("an unavoidable loss", |run, _| _ = lose(run, Scenario), [Harm, Failed]),
+        ("an unexplained loss", |run, _| _ = lose(run, Unknown), [Inconclusive, Failed]),
+        ("a probe's loss", |run, _| lose(run, Scenario).lost_by_probes = 1, [Harm, Inconclusive]),
+        ("an unchecked loss", |run, _| run.report.checks_off.push(CheckId::LostWrite), [Harm, Inconclusive]),
+        ("a lost message", |run, _| _ = find(run, Cause::ConnectionLost, Scenario, 11), [Harm, Harm]),
+        ("a wait during the fault", |run, _| _ = find(run, Cause::NoReply, Scenario, 11), [Ok, Ok]),
+        ("a server's finding", |run, _| _ = find(run, Cause::DifferentData, Servers, 11), [Harm, Harm]),
+        ("a server's crash", |run, _| _ = find(run, Cause::ServerCrashed, Servers, 11), [Inconclusive; 2]),
+        ("a failed program", |run, _| _ = exit(run, 20), [Failed, Harm]),
+        ("a failure after a loss", |run, _| _ = exit(lose(run, Scenario), 20), [Harm, Failed]),
+        ("a failure before the promotion", |run, _| _ = exit(lose(run, Scenario), 11), [Failed; 2]),
+        ("a failure after the client's loss", |run, _| _ = exit(lose(run, Client), 20), [Failed; 2]),
+        ("a failure without a recovery", |run, _| outage(exit(lose(run, Scenario), 13), 13, Scenario).ended = false, [Failed; 2]),
+        ("no promotion", |run, _| run.promoted_at = None, [NotTested; 2]),
+        ("a rejected step", |run, _| run.report.steps.push(StepReport::new(0, "".into(), StepOutcome::Rejected)), [NotTested; 2]),
+        ("an exhausted budget", |run, _| run.report.stopped = Some(BudgetExhaustion::new(Time(1), Time(2), "", 1)), [NotTested; 2]),
+    ];
+    let limited = TrialCriteria {
+        limits: HarmLimits { outage: Some(Duration::secs(80)), failed_calls: None, lost_writes: Some(0) },
+        tolerates_clients: true,
+        ..TrialCriteria::default()
+    };
+    for (name, edit, expected) in rows {
+        let found = [TrialCriteria::default(), limited].map(|it| result(*edit, it));
+        assert_eq!(&found, expected, "{name}");
+    }
+}
+
+#[test]
+fn a_program_that_cannot_start_is_not_tested() {
+    let criteria = TrialCriteria { is_at_start: true, ..TrialCriteria::default() };
+    assert_eq!(result(|run, _| _ = exit(run, 11), criteria), NotTested);
+}

@@ -1,0 +1,54 @@
+//! The figures of drills come from the user's clients, and the drills run as a batch.
+
+use serde_json::Value;
+
+use super::{LIGHT_LOAD, lab};
+
+fn figures(arguments: &str) -> (i32, Value) {
+    let line = format!("init --no-variations {arguments}");
+    let (code, mut report) = lab().json(&Vec::from_iter(line.split(' ')));
+    (code, report["drills"][0]["figures"].take())
+}
+
+#[test]
+fn a_probe_hides_no_outage() {
+    let (code, found) = figures("observed-pair.txt role-check.cfg --drill planned-failover --max-outage 5s");
+    assert_eq!((code, found["write_outage"].as_str()), (1, Some("never-ends")));
+}
+
+#[test]
+fn a_probe_adds_to_no_loss() {
+    let (code, found) = figures("observed-pair.txt --drill planned-failover --max-lost-writes 200");
+    assert_eq!((code, found["lost_writes"].as_u64()), (0, Some(172)));
+}
+
+#[test]
+fn think_time_is_no_outage() {
+    let (code, found) = figures("--mode cluster --clients 20 --set pace.closed.think=3s --drill planned-failover --max-outage 2s");
+    assert_eq!(code, 0, "{found}");
+}
+
+#[test]
+fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
+    let lab = lab();
+    let init = |more| lab.shell(&format!("rebound init --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --resume state.json {more}"));
+    let first = init("--max-outage 30s -j 2 --junit j.xml --summary s.md");
+    assert_eq!(first.code, 1, "{}", first.stderr);
+    assert!(first.stdout.starts_with("Failover drills: FAILED in 2"), "{}", first.stdout);
+    let cases = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
+    assert_eq!((cases.tests, cases.failures), (9, 2));
+    assert!(lab.read("s.md").contains("until the fault ends"));
+    assert_eq!(init("--max-outage 30s -j 1").stdout, first.stdout);
+    for (other, input) in [("--max-outage 1s", "limits"), ("--max-outage 30s --set hz=20", "deployment")] {
+        let refused = init(other);
+        assert!(refused.code == 2 && refused.stderr.contains(input), "{}", refused.stderr);
+    }
+}
+
+#[test]
+fn a_ci_format_repeats_no_password() {
+    let lab = lab();
+    let ended = lab.shell("rebound init app:hunter22@db:6379 --junit j.xml --annotations");
+    let text = ended.stderr + &lab.read("j.xml");
+    assert!(ended.code == 2 && !text.contains("hunter22"), "{text}");
+}

@@ -1,0 +1,123 @@
+//! The results of `rebound test`, and their agreement with `rebound init` and with a referee.
+
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::{assert_in_order, output, report};
+use crate::equivalence::EquivalentRewrite;
+use crate::program::Lab;
+use crate::snapshots::assert_snapshot;
+
+const TEST: &str = "test --behaviour 9.1 --duration 5s --max-time 0";
+
+/// Counts upwards. Its arguments turn its timeout off, and make it exit on an error or a loss.
+const COUNTER: &str = "\
+import sys, time, wire
+if 'hangs' in sys.argv: wire.TIMEOUT = None
+env, db, last = wire.os.environ, None, 0
+seed = wire.parse_address((env.get('REBOUND_SENTINELS') or env['REBOUND_NODES']).split(',')[-1])
+end = time.monotonic() + float(env['REBOUND_SECONDS'])
+while time.monotonic() < end:
+    try:
+        db = db or wire.Connection(wire.ask_for_primary(seed, 0))
+        last, before = int(db.call('RPUSH', '{b}n', time.monotonic())), last
+        if 'asserts' in sys.argv and last <= before: sys.exit('the list shrank')
+    except OSError:
+        if 'fragile' in sys.argv: raise
+        db = None
+    time.sleep(0.4)
+";
+
+fn lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write("app.py", COUNTER);
+    lab.write("wire.py", include_str!("../../ground_truth/wire.py"));
+    lab
+}
+
+fn sentinel_drill(down_after: &str) -> Value {
+    json!({
+        "name": "s", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        "sentinel": {"down_after": down_after}, "clients": [{"name": "app"}],
+        "timeline": [{"at": "3s", "do": {"crash": {"node": "a"}}}],
+    })
+}
+
+fn row(scenario: &Value, failover: &str) -> Value {
+    let lab = lab();
+    lab.write("s.json", &scenario.to_string());
+    let mut result = report(&lab, &format!("{TEST} s.json --failover {failover} -- python3 -S app.py"));
+    result["programs"][0]["failovers"][0].take()
+}
+
+#[test]
+fn a_client_that_waits_for_the_end_of_a_freeze_fails() {
+    let command = format!("{TEST} --mode cluster --failover frozen-primary -- python3 -S app.py hangs");
+    assert_in_order(&output(&lab(), &command, 1), &["until the fault ends", "FAILED: stuck-client", "the servers had recovered"]);
+}
+
+#[test]
+fn a_loss_excuses_only_a_failure_that_it_can_have_caused() {
+    for (limit, style, code, result) in [
+        ("", "asserts", 0, "the program fails: the list shrank"),
+        ("--max-lost-writes 0", "asserts", 1, "FAILED: --max-lost-writes"),
+        ("", "fragile", 1, "FAILED: program-failed"),
+    ] {
+        let command = format!("{TEST} --mode sentinel --failover lagging-replica {limit} -- python3 -S app.py {style}");
+        assert_in_order(&output(&lab(), &command, code), &["in 1 of 1 failover", result]);
+    }
+}
+
+#[test]
+fn a_fault_outlasts_the_timeouts_of_the_quorum() {
+    let mut drill = sentinel_drill("2s");
+    drill["sentinel"]["instances"] = json!([{}, {"down_after": "15s"}, {"down_after": "15s"}]);
+    let row = row(&drill, "partition");
+    let outage = row["worst"]["write_outage"]["ns"].as_f64().unwrap() / 1e9;
+    assert!((15.0..19.0).contains(&outage), "{row}");
+    assert_eq!(row["result"], "harm");
+}
+
+#[test]
+fn a_failover_that_promotes_nobody_is_not_tested() {
+    let mut drill = sentinel_drill("2s");
+    drill["config"] = json!({"replica-priority": 0});
+    assert_eq!(row(&drill, "split-brain")["result"], "not-tested");
+}
+
+#[test]
+fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
+    let lab = lab();
+    output(&lab, "init --mode sentinel --set down-after-milliseconds=2000 --drill partition --no-variations -o d.json", 0);
+    let command = format!("{TEST} d.json --failover partition,drill --max-lost-writes 0 -- python3 -S app.py");
+    assert_in_order(&output(&lab, &command, 1), &["ok drill", "FAILED", "including its clients", "everything but its clients"]);
+}
+
+#[test]
+fn snapshot() {
+    let command = format!("rebound {TEST} --mode sentinel --failover planned,crash,lagging-replica -- python3 -S app.py asserts");
+    // The figures depend slightly on the interpreter, and a file's name on the figures.
+    let text = lab().shell(&format!("{command} | sed -E 's/-[0-9a-f]{{8}}[.]json/.json/; s/[0-9]+[.][0-9]+s/N.Ns/g; s/[0-9]{{2,}}/N/g' | sed '/^lagging-replica: /q'"));
+    assert_snapshot("test", &text.stdout);
+}
+
+#[test]
+fn the_tables_agree_with_the_referee() {
+    let (root, rebound) = (env!("CARGO_MANIFEST_DIR"), env!("CARGO_BIN_EXE_rebound"));
+    let ended = Lab::empty().shell(&format!("python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases 0..4"));
+    assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2))]
+
+    #[test]
+    fn rewrites_keep_the_result_of_a_trial(
+        rewrites in prop::collection::vec(EquivalentRewrite::any(), 1..5),
+        (failover, result) in prop::sample::select(&[("partition", "ok"), ("drill", "ok"), ("lagging-replica", "harm")][..]),
+    ) {
+        let drill = rewrites.iter().fold(sentinel_drill("2s"), |it, rewrite| rewrite.apply(it));
+        let row = row(&drill, failover);
+        prop_assert_eq!(&row["result"], result, "{}", row);
+    }
+}
