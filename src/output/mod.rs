@@ -245,10 +245,8 @@ fn messages_have_color() -> bool {
 /// Masks the passwords of the command line. Any message may quote an argument that was misplaced.
 fn mask_passwords(message: &str) -> String {
     static MASK: LazyLock<PasswordMask> = LazyLock::new(|| {
-        let words = std::env::args_os()
-            .skip(1)
-            .map(|word| word.display().to_string());
-        PasswordMask::of_words(&Vec::from_iter(words))
+        let words = std::env::args_os().map(|word| word.display().to_string());
+        PasswordMask::of_words(&Vec::from_iter(words.skip(1)))
     });
     MASK.apply(message)
 }

@@ -55,10 +55,8 @@ fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
 
 /// Refuses a URL or a command in place of a file, without quoting it or the words after it.
 fn check_paths(arguments: &Arguments) -> Result<(), Failure> {
-    for (number, path) in (1..)
-        .zip(arguments.paths())
-        .filter(|(_, path)| !path.exists())
-    {
+    let numbered = (1..).zip(arguments.paths());
+    for (number, path) in numbered.filter(|(_, path)| !path.exists()) {
         let text = path.to_string_lossy();
         let remedy = if text.split(' ').any(|word| word.ends_with("-cli")) {
             "pass a command in quotes after --cli, as in --cli 'valkey-cli -h HOST'".to_owned()
@@ -67,9 +65,8 @@ fn check_paths(arguments: &Arguments) -> Result<(), Failure> {
         } else {
             continue;
         };
-        return Err(Failure::usage(format!(
-            "input {number} is not a file: {remedy}"
-        )));
+        let message = format!("input {number} is not a file: {remedy}");
+        return Err(Failure::usage(message));
     }
     Ok(())
 }

@@ -83,6 +83,7 @@ fn no_mistake_repeats_a_password() {
             "init --cli 'valkey-cli -h down -a p@ss'",
             "option -p: -h down -a *** ",
         ),
+        ("init --passcanary", "--pass***"),
         ("init --cli '--pass canary'", "unexpected argument"),
         (
             "init --drill \"x -a 'a canary\" --color always",

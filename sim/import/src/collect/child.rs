@@ -34,10 +34,7 @@ pub(super) fn capture(
     let end = read_pipes(&mut child, &mut outputs, Instant::now() + timeout);
     // Both calls fail only for a process that is gone already.
     let _ = child.kill().and_then(|()| child.wait());
-    let decode = |bytes| {
-        String::from_utf8(bytes)
-            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
-    };
+    let decode = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
     Ok((outputs.map(decode), end?))
 }
 
@@ -55,11 +52,9 @@ fn read_pipes(
         if let Some((stream, pipe)) = find_readable(&pipes, now < deadline)? {
             let length = retry_on_intr(|| read(pipe, &mut buffer[..]))?;
             pipes[stream].take_if(|_| length == 0);
-            outputs[stream].extend(&buffer[..length]);
-            lines += buffer[..length]
-                .iter()
-                .filter(|byte| **byte == b'\n')
-                .count();
+            let chunk = &buffer[..length];
+            outputs[stream].extend(chunk);
+            lines += chunk.iter().filter(|byte| **byte == b'\n').count();
             last_read = Instant::now();
             if outputs[0].len() + outputs[1].len() > MAX_BYTES || lines > MAX_LINES {
                 *outputs = Default::default();
@@ -82,14 +77,10 @@ fn find_readable(
     pipes: &[Option<OwnedFd>],
     may_wait: bool,
 ) -> io::Result<Option<(usize, &OwnedFd)>> {
-    let open = || {
-        (0..)
-            .zip(pipes)
-            .filter_map(|(index, pipe)| Some((index, pipe.as_ref()?)))
-    };
-    let mut polled = Vec::from_iter(open().map(|(_, pipe)| PollFd::new(pipe, PollFlags::IN)));
+    let open = (0..pipes.len()).filter_map(|index| Some((index, pipes[index].as_ref()?)));
+    let mut polled = Vec::from_iter(open.clone().map(|(_, fd)| PollFd::new(fd, PollFlags::IN)));
     let tv_nsec = if may_wait { 50_000_000 } else { 0 };
     retry_on_intr(|| poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec })))?;
-    let ready = polled.iter().position(|pipe| !pipe.revents().is_empty());
-    Ok(ready.and_then(|position| open().nth(position)))
+    let ready = open.zip(polled).find(|(_, it)| !it.revents().is_empty());
+    Ok(ready.map(|(pipe, _)| pipe))
 }

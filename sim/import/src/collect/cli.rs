@@ -31,11 +31,8 @@ impl CliCommand {
 
     /// Parses the value of `--cli`, or a URL.
     pub fn parse(text: &str) -> Result<CliCommand, CollectError> {
-        if text
-            .split_whitespace()
-            .next()
-            .is_some_and(|first| first.contains("://"))
-        {
+        let first = text.split_whitespace().next().unwrap_or_default();
+        if first.contains("://") {
             return CliCommand::for_url(text);
         }
         let mut words = shell_words::split(text)
@@ -118,22 +115,16 @@ impl CliCommand {
         {
             words.drain(socket..socket + 2);
         }
+        let target = address.map(|address| ["-h", &address.host, "-p", &address.port]);
+        let added = target.iter().flatten().chain(&["--no-raw"]).chain(request);
+        let mut added = Vec::from_iter(added.map(ToString::to_string));
         // Each `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
-        let shells = flatten(&words)
-            .iter()
-            .filter(|word| is_listed(word, "ssh */ssh"))
-            .count();
-        let quote = |word: &str| {
-            (0..shells).fold(word.to_owned(), |word, _| {
-                shell_words::quote(&word).into_owned()
-            })
-        };
-        let target = address
-            .into_iter()
-            .flat_map(|address| ["-h", &address.host, "-p", &address.port]);
-        let added = target.chain(["--no-raw"]).chain(request.iter().copied());
+        let is_ssh = |word: &String| is_listed(word, "ssh */ssh");
+        for _ in flatten(&words).into_iter().filter(is_ssh) {
+            added = Vec::from_iter(added.iter().map(|word| shell_words::quote(word).into()));
+        }
         let mut command = Command::new(&words[0]);
-        command.args(&words[1..]).args(added.map(quote));
+        command.args(&words[1..]).args(added);
         command
     }
 
@@ -146,17 +137,12 @@ impl CliCommand {
             mask.add(value);
         }
         // After a typing error, any argument of `valkey-cli` without a known meaning may be a password.
-        for (option, word) in words
-            .iter()
-            .skip_while(|word| !is_cli(word))
-            .tuple_windows()
-        {
+        let own = words.iter().skip_while(|word| !is_cli(word));
+        for (option, word) in own.tuple_windows() {
             let is_port = option == "-p" && word.parse::<u16>().is_ok();
-            match word.strip_prefix('-') {
-                Some(name) if name.starts_with('-') => {}
-                Some(letters) if letters.len() == 1 => {}
-                None if is_port || is_listed(option, HARMLESS_OPTIONS) => {}
-                Some(_) | None => mask.add(word),
+            let is_option = word.starts_with("--") || (word.starts_with('-') && word.len() == 2);
+            if !is_port && !is_option && !is_listed(option, HARMLESS_OPTIONS) {
+                mask.add(word);
             }
         }
         truncate(&escape(mask.apply(&truncate(line, 2_000)).trim()), 200)

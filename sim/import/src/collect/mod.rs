@@ -220,10 +220,9 @@ pub fn collect(
     service: Option<&str>,
     announce: &dyn Fn(&str),
 ) -> Result<String, CollectError> {
+    let named_by_url = commands.iter().find_map(|cli| cli.service.clone());
     let mut collector = Collector {
-        service: service
-            .or_else(|| commands.iter().find_map(|cli| cli.service.as_deref()))
-            .map(str::to_owned),
+        service: service.map(str::to_owned).or(named_by_url),
         ..Collector::default()
     };
     for cli in commands {

@@ -7,21 +7,29 @@ use percent_encoding::percent_decode_str;
 use rebound_sim::scenario::escape;
 use regex_lite::Regex;
 
-/// Each pattern captures a password in a word, or in two words that a NUL separates.
-static PATTERNS: LazyLock<[Regex; 7]> = LazyLock::new(|| {
-    const OPTION: &str = r"(?:[-–—]+(?:a|[\w-]*(?:pass(?:word|wd)?|auth))|auth)";
+use crate::source::is_listed;
+
+/// Words of both passwords and messages. Masking one within another word would give it away.
+const COMMON_WORDS: [&str; 5] = ["valkey", "redis", "pass", "password", "server"];
+/// Messages truncate what they quote, so the start of a password counts from this length.
+const MIN_PREFIX: usize = 10;
+
+/// The first pattern matches the word before a password. The others capture one within a word.
+static PATTERNS: LazyLock<[Regex; 8]> = LazyLock::new(|| {
+    let name = "(?:pass(?:word|wd)?|pwd|auth|secret|token)";
+    let option = format!(r"(?:[-–—]+(?:a|[\w-]*{name})|auth)");
+    // A word of a command, whose quotes may be unbalanced.
+    let value = r#"((?:'[^']*'?|"[^"]*"?|\\.|\S)+)"#;
     [
-        &format!(r"^{OPTION}\x00(.+)"),
-        // Within a command, whose quotes may be unbalanced.
-        &format!(
-            r#"(?:^|[\s'"=])(?:{OPTION}[\s=]+|-a|sshpass -p\s*)((?:'[^']*|"[^"]*|\\.|[^\s\x00])+)"#
-        ),
-        r"(?:pass(?:word|wd)?|pwd|auth|secret|token)=([^\x00]+)",
-        // A URL, and then one without its scheme, without its colon, and without its host.
-        r"(?::/+|//)(?:[^:@\x00]*:)?([^\x00]+)@",
-        r":([^/\x00][^\x00]*)@",
-        r"^([^:\s\x00]+)@[\w.-]+:\d",
-        r"://[\w-]*:(\d{6,}|\d*[^\d/?#,@\s\x00][^@\s\x00]*)$",
+        &format!("^{option}$"),
+        &format!(r#"(?:(?:^|[\s'"=])(?:{option}[\s=]+|-a|sshpass -p\s*)|{name}=){value}"#),
+        &format!(r"^\S*?{name}=(.+)"),
+        r"--pass(?:word)?[:=]?(\S*)",
+        // A URL, and then one without its scheme, without its user, and without its host.
+        r"(?::/+|//)(?:[^:@]*:)?(.+)@",
+        r"^[\w+.=-]*:([^/].*)@",
+        r"^([^:\s]+)@[\w.-]+:\d",
+        r"://[\w-]*:(\d{6,}|\d*[^\d/?#,@\s][^@\s]*)$",
     ]
     .map(|pattern| Regex::new(&format!("(?is){pattern}")).expect("a valid pattern"))
 });
@@ -34,78 +42,56 @@ impl PasswordMask {
     /// Finds the passwords in `words`, and in the commands that are quoted among them.
     pub fn of_words(words: &[String]) -> PasswordMask {
         let mut mask = PasswordMask::default();
-        let pairs = words.windows(2).map(|pair| pair.join("\0"));
-        for text in words.iter().cloned().chain(pairs) {
-            for found in PATTERNS.iter().flat_map(|it| it.captures_iter(&text)) {
+        let [option, embedded @ ..] = &*PATTERNS;
+        for pair in words.windows(2).filter(|pair| option.is_match(&pair[0])) {
+            mask.add(&pair[1]);
+        }
+        // A command line can have thousands of plain paths.
+        let may_embed = |it: &&String| it.starts_with('-') || it.contains([':', '=', '@', ' ']);
+        for word in words.iter().filter(may_embed) {
+            for found in embedded.iter().flat_map(|it| it.captures_iter(word)) {
                 mask.add(&found[1]);
             }
-        }
-        for inner in words
-            .iter()
-            .filter_map(|word| shell_words::split(word).ok())
-        {
-            if inner.len() > 1 {
-                mask.0.extend(PasswordMask::of_words(&inner).0);
+            if let Ok(inner @ [_, _, ..]) = shell_words::split(word).as_deref() {
+                mask.0.extend(PasswordMask::of_words(inner).0);
             }
         }
         mask
     }
 
     pub(super) fn add(&mut self, password: &str) {
-        let decoded = percent_decode_str(password)
-            .decode_utf8_lossy()
-            .into_owned();
-        for text in [password, &decoded] {
+        for text in [password, &percent_decode_str(password).decode_utf8_lossy()] {
             // A parser may split a password at any sign, and quote one part.
             let parts = text.split(|char: char| !char.is_alphanumeric());
-            self.0.extend(
-                parts
-                    .filter(|part| part.len() >= 4 && !is_vocabulary(part))
-                    .map(str::to_owned),
-            );
-            self.0.extend([
-                text.to_owned(),
-                escape(text),
-                text.escape_debug().to_string(),
-            ]);
+            let parts = parts.filter(|part| is_distinct(part)).map(str::to_owned);
+            let whole = [text.into(), escape(text), text.escape_debug().to_string()];
+            self.0.extend(parts.chain(whole));
         }
     }
 
     /// Replaces each password by `***`, unless it merely occurs within a longer word.
     pub fn apply(&self, text: &str) -> String {
-        /// Messages truncate what they quote, so the start of a password counts from this length.
-        const MIN_PREFIX: usize = 10;
-        let mut is_secret = vec![false; text.len()];
+        let (mut masked, mut done) = (String::new(), 0);
         for ((start, _), password) in text.char_indices().cartesian_product(&self.0) {
             let (before, rest) = text.split_at(start);
             let pairs = rest.bytes().zip(password.bytes());
-            let shared = pairs.take_while(|(seen, own)| seen == own).count();
-            let joins = |char: char| {
-                char.is_alphanumeric()
-                    || (char == '-' && (password.len() < 4 || is_vocabulary(password)))
-            };
-            let is_word = (before.ends_with("-a") || !before.ends_with(joins))
-                && rest
-                    .strip_prefix(password)
-                    .is_some_and(|after| !after.starts_with(joins));
-            if is_word || shared >= MIN_PREFIX {
-                is_secret[start..start + shared].fill(true);
+            let length = rest.floor_char_boundary(pairs.take_while(|(a, b)| a == b).count());
+            let joins = |it: char| it.is_alphanumeric() || (it == '-' && !is_distinct(password));
+            let follows_option = is_listed(before, "*-a *--pass *--password");
+            let is_word = length == password.len().max(1)
+                && (follows_option || !before.ends_with(joins))
+                && !rest[length..].starts_with(joins);
+            if is_word || length >= MIN_PREFIX {
+                if start >= done {
+                    masked.extend([&text[done..start], "***"]);
+                }
+                done = done.max(start + length);
             }
         }
-        let runs = text.char_indices().chunk_by(|(index, _)| is_secret[*index]);
-        runs.into_iter()
-            .map(|(is_secret, run)| {
-                if is_secret {
-                    "***".to_owned()
-                } else {
-                    run.map(|(_, char)| char).collect()
-                }
-            })
-            .collect()
+        masked + &text[done..]
     }
 }
 
-/// Returns whether a word is common in both passwords and messages, where a gap would give it away.
-fn is_vocabulary(word: &str) -> bool {
-    ["valkey", "redis", "pass", "password", "server"].contains(&word)
+fn is_distinct(word: &str) -> bool {
+    word.len() >= 4 && !COMMON_WORDS.contains(&word)
 }

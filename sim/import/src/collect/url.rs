@@ -51,14 +51,12 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
         Some(format!("redis{tls}://{login}{host}{default_port}"))
     };
     let urls: Option<_> = hosts.split(',').map(for_host).collect();
+    let urls = urls.ok_or(CollectError::MalformedUrl)?;
     let service = query
         .split('&')
         .filter_map(|pair| pair.strip_prefix("sentinelMasterId="))
         .chain([fragment])
         .chain(path.split('/').filter(|part| part.parse::<u32>().is_err()))
         .find(|name| is_sentinel && !name.is_empty());
-    Ok((
-        urls.ok_or(CollectError::MalformedUrl)?,
-        service.map(str::to_owned),
-    ))
+    Ok((urls, service.map(str::to_owned)))
 }

@@ -95,12 +95,7 @@ fn version(path: &Path) -> Result<String, String> {
         .map_err(|error| format!("cannot be run: {error}; expected a valkey-server binary"))?;
     let process = cleanup::pid(&child);
     let started = Instant::now();
-    let floods = || {
-        spool
-            .as_file()
-            .metadata()
-            .is_ok_and(|file| file.len() > MAX_VERSION_BYTES)
-    };
+    let floods = || std::fs::metadata(&spool).is_ok_and(|file| file.len() > MAX_VERSION_BYTES);
     let ended = loop {
         match child.try_wait() {
             Ok(Some(_)) => break true,
@@ -117,9 +112,7 @@ fn version(path: &Path) -> Result<String, String> {
     }
     cleanup::ended(process);
     if floods() {
-        return Err(
-            "prints more than 1 MiB for --version; expected a valkey-server binary".to_owned(),
-        );
+        return Err("prints more than 1 MiB for --version; expected a valkey-server binary".into());
     }
     if !ended {
         return Err(format!(
