@@ -230,8 +230,10 @@ fn split_target(argument: &str) -> Result<(&str, &str), Failure> {
 /// Warns, once, if this system's limits can change the traces of real processes.
 pub(super) fn warn_of_address_limits() {
     static WARNED: Once = Once::new();
-    if let Some(warning) = rebound_host::address_warning() {
-        WARNED.call_once(|| print_message(&format!("warning: {warning}")));
+    let warning = "warning: virtual memory and the stack both have limits, so a seed may give \
+        another trace than without them. Remove `ulimit -v`, or limit the stack with `ulimit -S -s`";
+    if rebound_host::limits_change_addresses() {
+        WARNED.call_once(|| print_message(warning));
     }
 }
 

@@ -41,6 +41,8 @@ mod selection;
 #[doc(hidden)]
 pub mod server_log;
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+use rebound_preload::mapping_base::MappingBase;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
@@ -56,14 +58,13 @@ pub fn remove_run_directories_before_exit() {
     rebound_kernel::directory::remove_all_before_exit();
 }
 
-/// Returns a warning if this system's limits change the addresses of servers and programs.
+/// Returns whether this system's limits change the addresses of servers and programs.
 #[doc(hidden)]
-pub fn address_warning() -> Option<String> {
+pub fn limits_change_addresses() -> bool {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    if let Err(missing) = rebound_kernel::check_addresses() {
-        return Some(missing.to_string());
-    }
-    None
+    return MappingBase::of_children() == MappingBase::High;
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    false
 }
 
 impl ServerBinarySelection {

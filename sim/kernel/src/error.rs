@@ -52,15 +52,10 @@ pub enum MissingPrerequisite {
     )]
     MemoryMap,
     #[error(
-        "virtual memory is limited and this system forbids personality(), so addresses are random \
-         and a seed may not reproduce its run. Remove the limit with `ulimit -v unlimited`"
+        "virtual memory is limited and this system forbids personality(), so addresses would be \
+         random. Remove the limit with `ulimit -v unlimited`, or allow the call in the seccomp profile"
     )]
     AddressSpace,
-    #[error(
-        "virtual memory and the stack both have limits, so addresses differ and a seed may give \
-         another trace than without them. Remove `ulimit -v`, or limit the stack with `ulimit -S -s`"
-    )]
-    StackLimit,
     #[error(
         "Linux has given it the legacy memory layout. Set vm.legacy_va_layout to 0, and remove any \
          `setarch -L`, or `ulimit -s unlimited` in a wrapper script"

@@ -36,4 +36,3 @@ pub use disk::{DiskChangeId, DiskEvent, EmulatedDisk, InodeNumber, PowerLossDama
 pub use error::{KernelError, MissingPrerequisite, ProcessExit};
 pub use files::{FileId, KernelOutput, OpenFileTable};
 pub use preloaded::{Delays, EmulatedKernel, EmulatedKernelOptions, ServerDiskOrLogEvent};
-pub use prerequisites::check_addresses;

@@ -21,16 +21,9 @@ pub(crate) fn check() -> Result<(), MissingPrerequisite> {
         Err(MissingPrerequisite::Seccomp)
     } else if process::virtual_memory_map_config_struct_size().is_err() {
         Err(MissingPrerequisite::MemoryMap)
+    } else if MappingBase::of_children() == MappingBase::Random {
+        Err(MissingPrerequisite::AddressSpace)
     } else {
         Ok(())
-    }
-}
-
-/// Checks that processes get the same addresses as on other machines. They run even if not.
-pub fn check_addresses() -> Result<(), MissingPrerequisite> {
-    match MappingBase::of_children() {
-        MappingBase::Reserved | MappingBase::Lowered => Ok(()),
-        MappingBase::High => Err(MissingPrerequisite::StackLimit),
-        MappingBase::Random => Err(MissingPrerequisite::AddressSpace),
     }
 }

@@ -31,14 +31,17 @@ fn assert_runs_under_limits(workspace: &Workspace, arguments: &str, expected: &s
         assert_has(&first.1, &["another trace"]);
         assert_eq!(first, run(&both));
     }
-    let (_, warning) = run(&format!("{LIMIT} ./confine docker"));
-    assert_has(&warning, &["may not reproduce", "`ulimit -v unlimited`"]);
+    let [_, refusal] = outputs(workspace, &format!("{LIMIT} ./confine docker"), arguments);
+    assert_has(&refusal, &["personality", "`ulimit -v unlimited`"]);
 }
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_server_has_the_same_trace_with_limited_virtual_memory() {
-    let run = format!("run clean-failover --json --server {:?}", server("9.1.0"));
+    let run = format!(
+        "run clean-failover --set pace.closed.think=100ms --json --server {:?}",
+        server("9.1.0")
+    );
     assert_runs_under_limits(&Workspace::new(), &run, "trace_hash");
 }
 
