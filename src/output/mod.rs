@@ -263,14 +263,11 @@ fn print_error(escaped: &str) {
 /// Prints an error of the argument parser. A line loses its colours if it must be masked, escaped or shortened.
 pub fn print_usage_error(error: &StyledStr) {
     let (plain, styled) = (error.to_string(), error.ansi().to_string());
-    let lines = plain.lines().zip(styled.lines()).map(|(plain, styled)| {
-        match sanitize::message(&mask_passwords(plain)) {
-            safe if safe == plain && messages_have_color() => {
-                sanitize::lines(styled, &STYLE_CODES).into_owned()
-            }
-            safe => safe,
-        }
-    });
+    let render = |(plain, styled)| match sanitize::message(&mask_passwords(plain)) {
+        safe if safe == plain && messages_have_color() => sanitize::lines(styled, &STYLE_CODES),
+        safe => safe.into(),
+    };
+    let lines = plain.lines().zip(styled.lines()).map(render);
     let text = Vec::from_iter(lines).join("\n");
     print_error(text.strip_prefix("error: ").unwrap_or(&text).trim_end());
 }

@@ -73,13 +73,10 @@ fn read_pipes(
 }
 
 /// Returns a pipe that has data or has ended, with its index.
-fn find_readable(
-    pipes: &[Option<OwnedFd>],
-    may_wait: bool,
-) -> io::Result<Option<(usize, &OwnedFd)>> {
+fn find_readable(pipes: &[Option<OwnedFd>], waits: bool) -> io::Result<Option<(usize, &OwnedFd)>> {
     let open = (0..pipes.len()).filter_map(|index| Some((index, pipes[index].as_ref()?)));
     let mut polled = Vec::from_iter(open.clone().map(|(_, fd)| PollFd::new(fd, PollFlags::IN)));
-    let tv_nsec = if may_wait { 50_000_000 } else { 0 };
+    let tv_nsec = if waits { 50_000_000 } else { 0 };
     retry_on_intr(|| poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec })))?;
     let ready = open.zip(polled).find(|(_, it)| !it.revents().is_empty());
     Ok(ready.map(|(pipe, _)| pipe))

@@ -1,5 +1,6 @@
 //! Runs the user's `valkey-cli`, without a shell and with a timeout.
 
+use std::env::split_paths;
 use std::process::Command;
 use std::time::Duration;
 
@@ -40,9 +41,9 @@ impl CliCommand {
             .filter(|words| words.first().is_some_and(|program| !program.contains('=')))
             .ok_or(CollectError::Malformed)?;
         // A shell has yet to complete a URL with a variable.
-        for word in flatten(&words).iter().filter(|word| is_url(word)) {
-            if !word.contains('$') || word.matches('@').count() > 1 {
-                url::parse(word)?;
+        for word in flatten(&words) {
+            if is_url(&word) && (!word.contains('$') || word.matches('@').count() > 1) {
+                url::parse(&word)?;
             }
         }
         // A shell would take the first appended word for its own name, and leave it out of "$@".
@@ -59,10 +60,9 @@ impl CliCommand {
     fn for_url(text: &str) -> Result<CliCommand, CollectError> {
         let (urls, service) = url::parse(text)?;
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let program = ["valkey-cli", "redis-cli"]
-            .into_iter()
-            .find(|name| std::env::split_paths(&path).any(|folder| folder.join(name).is_file()))
-            .ok_or(CollectError::NoCli)?;
+        let is_installed = |name: &&str| split_paths(&path).any(|it| it.join(name).is_file());
+        let program = ["valkey-cli", "redis-cli"].into_iter().find(is_installed);
+        let program = program.ok_or(CollectError::NoCli)?;
         let words = |url: &String| vec![program.to_owned(), "-u".to_owned(), url.clone()];
         Ok(CliCommand {
             words: words(&urls[0]),
@@ -87,18 +87,15 @@ impl CliCommand {
         if end == OutputEnd::TooLong {
             Err(CollectError::TooLong)
         } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
-            Err(CollectError::Refused(self.summarize(
-                error.trim_start_matches("(error) ").trim_end_matches('.'),
-            )))
+            let error = error.trim_start_matches("(error) ").trim_end_matches('.');
+            Err(CollectError::Refused(self.summarize(error)))
         } else if end == OutputEnd::TimedOut && request[0] != "SUBSCRIBE" {
             Err(CollectError::Timeout(timeout.as_secs()))
         } else if reply.trim().is_empty() {
-            let complaint = complaints
-                .lines()
-                .find(|line| !is_notice(line) && !line.trim().is_empty());
-            Err(complaint.map_or(CollectError::NoOutput, |line| {
-                CollectError::Refused(self.summarize(line))
-            }))
+            let is_complaint = |line: &&str| !is_notice(line) && !line.trim().is_empty();
+            let complaint = complaints.lines().find(is_complaint);
+            let summary = complaint.map(|line| self.summarize(line));
+            Err(summary.map_or(CollectError::NoOutput, CollectError::Refused))
         } else if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
             Err(CollectError::ExpandedPattern)
         } else {

@@ -7,6 +7,7 @@ use regex_lite::Regex;
 
 use super::CollectError;
 
+/// The scheme, the parts after it, and one address.
 static PATTERNS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     [
         r"(?i)^\s*(?:(?:redis|valkey)(s)?(?:[+-]sentinel)?|sentinel)://",
@@ -18,8 +19,7 @@ static PATTERNS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
 
 /// Returns whether an input of `init` is the URL of a server or of Sentinels.
 pub fn is_url(text: &str) -> bool {
-    let [scheme, ..] = &*PATTERNS;
-    scheme.is_match(text)
+    PATTERNS[0].is_match(text)
 }
 
 /// Returns a URL for `valkey-cli` for each host of `text`, and the primary that it names to Sentinels.

@@ -57,8 +57,7 @@ pub fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
     let mut notes = ImportNotes::default();
     let mut lines = InputPlace::default().with_lines(output);
     // A terminal merges standard error, with any banner or warning, into a numbered reply.
-    let is_item =
-        |line: &InputLine| strip_index(&line.text).is_some() || line.text.starts_with("(empty ");
+    let is_item = |it: &InputLine| strip_index(&it.text).is_some() || it.text.starts_with("(empty");
     if lines.iter().any(is_item) {
         lines.retain(is_item);
     }
