@@ -1,5 +1,6 @@
 //! Runs the user's `valkey-cli`, without a shell and with a timeout.
 
+use std::env::split_paths;
 use std::process::Command;
 use std::time::Duration;
 
@@ -31,11 +32,8 @@ impl CliCommand {
 
     /// Parses the value of `--cli`, or a URL.
     pub fn parse(text: &str) -> Result<CliCommand, CollectError> {
-        if text
-            .split_whitespace()
-            .next()
-            .is_some_and(|first| first.contains("://"))
-        {
+        let first = text.split_whitespace().next().unwrap_or_default();
+        if first.contains("://") {
             return CliCommand::for_url(text);
         }
         let mut words = shell_words::split(text)
@@ -43,9 +41,9 @@ impl CliCommand {
             .filter(|words| words.first().is_some_and(|program| !program.contains('=')))
             .ok_or(CollectError::Malformed)?;
         // A shell has yet to complete a URL with a variable.
-        for word in flatten(&words).iter().filter(|word| is_url(word)) {
-            if !word.contains('$') || word.matches('@').count() > 1 {
-                url::parse(word)?;
+        for word in flatten(&words) {
+            if is_url(&word) && (!word.contains('$') || word.matches('@').count() > 1) {
+                url::parse(&word)?;
             }
         }
         // A shell would take the first appended word for its own name, and leave it out of "$@".
@@ -62,10 +60,9 @@ impl CliCommand {
     fn for_url(text: &str) -> Result<CliCommand, CollectError> {
         let (urls, service) = url::parse(text)?;
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let program = ["valkey-cli", "redis-cli"]
-            .into_iter()
-            .find(|name| std::env::split_paths(&path).any(|folder| folder.join(name).is_file()))
-            .ok_or(CollectError::NoCli)?;
+        let is_installed = |name: &&str| split_paths(&path).any(|it| it.join(name).is_file());
+        let program = ["valkey-cli", "redis-cli"].into_iter().find(is_installed);
+        let program = program.ok_or(CollectError::NoCli)?;
         let words = |url: &String| vec![program.to_owned(), "-u".to_owned(), url.clone()];
         Ok(CliCommand {
             words: words(&urls[0]),
@@ -90,18 +87,15 @@ impl CliCommand {
         if end == OutputEnd::TooLong {
             Err(CollectError::TooLong)
         } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
-            Err(CollectError::Refused(self.summarize(
-                error.trim_start_matches("(error) ").trim_end_matches('.'),
-            )))
+            let error = error.trim_start_matches("(error) ").trim_end_matches('.');
+            Err(CollectError::Refused(self.summarize(error)))
         } else if end == OutputEnd::TimedOut && request[0] != "SUBSCRIBE" {
             Err(CollectError::Timeout(timeout.as_secs()))
         } else if reply.trim().is_empty() {
-            let complaint = complaints
-                .lines()
-                .find(|line| !is_notice(line) && !line.trim().is_empty());
-            Err(complaint.map_or(CollectError::NoOutput, |line| {
-                CollectError::Refused(self.summarize(line))
-            }))
+            let is_complaint = |line: &&str| !is_notice(line) && !line.trim().is_empty();
+            let complaint = complaints.lines().find(is_complaint);
+            let summary = complaint.map(|line| self.summarize(line));
+            Err(summary.map_or(CollectError::NoOutput, CollectError::Refused))
         } else if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
             Err(CollectError::ExpandedPattern)
         } else {
@@ -118,22 +112,16 @@ impl CliCommand {
         {
             words.drain(socket..socket + 2);
         }
+        let target = address.map(|address| ["-h", &address.host, "-p", &address.port]);
+        let added = target.iter().flatten().chain(&["--no-raw"]).chain(request);
+        let mut added = Vec::from_iter(added.map(ToString::to_string));
         // Each `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
-        let shells = flatten(&words)
-            .iter()
-            .filter(|word| is_listed(word, "ssh */ssh"))
-            .count();
-        let quote = |word: &str| {
-            (0..shells).fold(word.to_owned(), |word, _| {
-                shell_words::quote(&word).into_owned()
-            })
-        };
-        let target = address
-            .into_iter()
-            .flat_map(|address| ["-h", &address.host, "-p", &address.port]);
-        let added = target.chain(["--no-raw"]).chain(request.iter().copied());
+        let is_ssh = |word: &String| is_listed(word, "ssh */ssh");
+        for _ in flatten(&words).into_iter().filter(is_ssh) {
+            added = Vec::from_iter(added.iter().map(|word| shell_words::quote(word).into()));
+        }
         let mut command = Command::new(&words[0]);
-        command.args(&words[1..]).args(added.map(quote));
+        command.args(&words[1..]).args(added);
         command
     }
 
@@ -146,17 +134,12 @@ impl CliCommand {
             mask.add(value);
         }
         // After a typing error, any argument of `valkey-cli` without a known meaning may be a password.
-        for (option, word) in words
-            .iter()
-            .skip_while(|word| !is_cli(word))
-            .tuple_windows()
-        {
+        let own = words.iter().skip_while(|word| !is_cli(word));
+        for (option, word) in own.tuple_windows() {
             let is_port = option == "-p" && word.parse::<u16>().is_ok();
-            match word.strip_prefix('-') {
-                Some(name) if name.starts_with('-') => {}
-                Some(letters) if letters.len() == 1 => {}
-                None if is_port || is_listed(option, HARMLESS_OPTIONS) => {}
-                Some(_) | None => mask.add(word),
+            let is_option = word.starts_with("--") || (word.starts_with('-') && word.len() == 2);
+            if !is_port && !is_option && !is_listed(option, HARMLESS_OPTIONS) {
+                mask.add(word);
             }
         }
         truncate(&escape(mask.apply(&truncate(line, 2_000)).trim()), 200)

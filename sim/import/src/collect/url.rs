@@ -7,6 +7,7 @@ use regex_lite::Regex;
 
 use super::CollectError;
 
+/// The scheme, the parts after it, and one address.
 static PATTERNS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     [
         r"(?i)^\s*(?:(?:redis|valkey)(s)?(?:[+-]sentinel)?|sentinel)://",
@@ -18,8 +19,7 @@ static PATTERNS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
 
 /// Returns whether an input of `init` is the URL of a server or of Sentinels.
 pub fn is_url(text: &str) -> bool {
-    let [scheme, ..] = &*PATTERNS;
-    scheme.is_match(text)
+    PATTERNS[0].is_match(text)
 }
 
 /// Returns a URL for `valkey-cli` for each host of `text`, and the primary that it names to Sentinels.
@@ -51,14 +51,12 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
         Some(format!("redis{tls}://{login}{host}{default_port}"))
     };
     let urls: Option<_> = hosts.split(',').map(for_host).collect();
+    let urls = urls.ok_or(CollectError::MalformedUrl)?;
     let service = query
         .split('&')
         .filter_map(|pair| pair.strip_prefix("sentinelMasterId="))
         .chain([fragment])
         .chain(path.split('/').filter(|part| part.parse::<u32>().is_err()))
         .find(|name| is_sentinel && !name.is_empty());
-    Ok((
-        urls.ok_or(CollectError::MalformedUrl)?,
-        service.map(str::to_owned),
-    ))
+    Ok((urls, service.map(str::to_owned)))
 }
