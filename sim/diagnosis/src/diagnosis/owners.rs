@@ -55,6 +55,7 @@ pub fn owner_of_cause(cause: Cause) -> Owner {
     use Cause::*;
     let check = cause.check();
     if matches!(cause, EffectAgain | LostPop | NeverExecuted | ByClient) {
+        // Only a client resends a command, drops a reply or opens connections.
         Owner::Client
     } else if matches!(
         cause,
@@ -67,16 +68,20 @@ pub fn owner_of_cause(cause: Cause) -> Owner {
             | BothTaken
             | WonAndTaken
     ) {
+        // Correct servers and clients do this too: Valkey promises nothing better.
         Owner::Scenario
     } else if check.is_inconclusive() || matches!(cause, Unseen | FromNode | NoOrder) {
+        // The finding shows a symptom, but not who caused it.
         Owner::Unknown
     } else if check.description().class != CheckClass::Clients
         || matches!(cause, ByServer | ToNobody | NoPrimaryYet)
         // The world names the owner of a client program's failure, so this is a server's script.
         || check == CheckId::ProgramFailed
     {
+        // No client can make a server break its own rules.
         Owner::Servers
     } else {
+        // It depends on the circumstances, which the rules below examine.
         Owner::Unknown
     }
 }
@@ -129,13 +134,16 @@ impl ServiceHistory {
         let noticed = *noticed.insert(earlier.unwrap_or(end));
         let patience = self.state.plan.checks.stuck_client.within;
         match request.kind {
+            // A timeout would have led it to the node that was serving.
             FailureKind::Unanswered if self.could_have_moved(request, patience) => Owner::Client,
+            // Nobody could serve it, or the serving node changed under it.
             _ if self
                 .steady_servers(demand, start..end + Duration(1))
                 .is_none() =>
             {
                 Owner::Scenario
             }
+            // The node may have refused any client, or only this one.
             FailureKind::Unrecognized => Owner::Unknown,
             // Just after a change, a client may have used up its attempts.
             FailureKind::Redirected
@@ -145,9 +153,13 @@ impl ServiceHistory {
             {
                 Owner::Client
             }
+            // There was no change to learn of.
             _ if self.is_calm(request) => Owner::Client,
+            // It did the right thing, and an earlier fault may have broken its connection.
             FailureKind::Unanswered if self.is_at_right_node(request) => Owner::Scenario,
+            // An earlier failure had told it of the change, and it has had time to react.
             _ if start > noticed + REACTION_TIME => Owner::Client,
+            // This failure is how it learns of the change.
             FailureKind::Refused
             | FailureKind::Rejected
             | FailureKind::Redirected
@@ -165,8 +177,10 @@ impl ServiceHistory {
         let is_ignored = request.kind == FailureKind::Unanswered && self.is_at_right_node(request);
         let is_lossy = |node| self.state.is_lossy(plan.client_host(demand.client), node);
         if longest.is_some() && request.kind == FailureKind::Unrecognized {
+            // The node that seemed to serve may have refused any client.
             Owner::Unknown
         } else if is_ignored && request.node.is_some_and(is_lossy) {
+            // It asked the right node, and the network lost packets.
             Owner::Scenario
         } else if is_ignored && spans.len() == 1 {
             // The client asked the right node, and no known fault kept that from answering.
@@ -174,10 +188,13 @@ impl ServiceHistory {
         } else if longest
             .is_some_and(|time| time > REACTION_TIME || (spans.len() == 1 && self.is_calm(request)))
         {
+            // A node served for longer than a client needs to react, or nothing called for that.
             Owner::Client
         } else if servers.is_empty() && !has_ended {
+            // No client could have done better, so it depends on whether the servers were overdue.
             self.owner_of_gap(demand, last.clone())
         } else if has_ended {
+            // It recovered as soon as can be expected.
             Owner::Scenario
         } else {
             // The client ended before it had to have recovered.
@@ -193,6 +210,7 @@ impl ServiceHistory {
             Some(node) if is_silent(node) => self.state.plan.checks.stuck_client.within,
             Some(_) | None => REACTION_TIME,
         };
+        // Pub/Sub keeps no messages, so only a late resubscription is avoidable.
         if self.could_have_moved(request, allowed) {
             Owner::Client
         } else {
@@ -221,10 +239,12 @@ impl ServiceHistory {
         if client.zip(node).is_some_and(ignored_switch) {
             Owner::Client
         } else if cause == Cause::OtherShard {
+            // Two shards accepted writes for one slot.
             self.owner_of_slot_maps(None)
         } else if ASYNCHRONOUS_LOSSES.contains(&cause) {
             Owner::Scenario
         } else {
+            // Asynchronous replication does not explain it, and nothing proves a defect.
             Owner::Unknown
         }
     }
@@ -240,20 +260,27 @@ impl ServiceHistory {
     ) -> Owner {
         use RedirectLoopDiagnosis::*;
         match why {
+            // The node could have known that its redirect leads back to it.
             HandOver(..) | OwnName(_, None) => Owner::Servers,
+            // News of a death or of a new owner takes time to spread.
             DeadTarget(..) | Repeated(_, Some(_)) | LateNews(..) => Owner::Scenario,
+            // The node redirected to itself.
             Repeated([hop, ..], _) if self.state.resolve(hop.to) == Some(hop.from) => {
                 Owner::Servers
             }
+            // Following the redirect properly would have ended the chain.
             _ if is_mishandled && self.steady_servers(demand, period.clone()).is_some() => {
                 Owner::Client
             }
+            // The nodes contradict each other, which is the fault of whoever configured them.
             MutualReplicas(..) => self.owner_of_roles(),
             OwnersDisagree(slot, ..) | SlotMigration(slot, _, Some(_)) => {
                 self.owner_of_slot_maps(Some(*slot))
             }
+            // Each redirect was right when it was sent.
             OwnName(..) | Repeated(..) | RoleChanges(_) | ReplicaChain | SlotMigration(..)
             | SetSlot(_) | SlotMoved(..) => Owner::Scenario,
+            // For a while, no redirect could have led to a serving node.
             Unknown(_)
                 if self
                     .spans(demand, period)
@@ -277,6 +304,7 @@ impl ServiceHistory {
 
     /// Returns the owner of wrong roles that nothing in the deployment is there to correct.
     fn owner_of_roles(&self) -> Owner {
+        // Otherwise `FAILOVER` has left them, although it must either finish or roll back.
         if self.has_node_died || self.has_assigned_roles() {
             Owner::Scenario
         } else {
@@ -326,6 +354,7 @@ impl ServiceHistory {
             .nodes()
             .filter(|(_, node)| shard.is_none_or(|shard| shard == node.shard));
         let is_overdue = period.end > period.start + detection_time + repair_time;
+        // A repair needs both the time and a running node.
         if is_overdue && members.any(|(id, _)| self.state.is_running(id)) {
             Owner::Servers
         } else {
@@ -336,6 +365,7 @@ impl ServiceHistory {
     /// Returns the owner of a period in which no client could have been served.
     fn owner_of_gap(&self, demand: Demand, period: Range<Time>) -> Owner {
         let later = self.spans(demand, period.end..Time::NEVER);
+        // The servers did recover, after the client had stopped.
         if later.iter().any(|(_, servers)| !servers.is_empty()) {
             return Owner::Scenario;
         }
@@ -374,6 +404,7 @@ impl ServiceHistory {
     ) -> Owner {
         let is_cluster = self.state.plan.cluster.is_some();
         match obstacle {
+            // The target of `ASK` must send back a client that omits `ASKING`.
             Obstacle::Loop(_, legs)
                 if legs
                     .iter()
@@ -381,25 +412,32 @@ impl ServiceHistory {
             {
                 Owner::Client
             }
+            // The client followed every redirect, so the slot maps contradict each other.
             Obstacle::Loop(..) if is_cluster => self.owner_of_slot_maps(None),
+            // No fault forces Sentinel to make a primary its own replica.
             Obstacle::Servers(ServerObstacle::ReplicationCycle(nodes))
                 if nodes.len() == 1 && self.are_roles_automatic() =>
             {
                 Owner::Servers
             }
+            // Even a cycle that ends is avoidable, unless the scenario has imposed it.
             Obstacle::Servers(ServerObstacle::ReplicationCycle(_))
                 if of_span == Owner::Scenario =>
             {
                 self.owner_of_roles()
             }
+            // While nobody serves, the conduct of the client makes no difference.
             _ if of_span != Owner::Client => of_span,
+            // Any other node would have served it.
             Obstacle::Servers(_) if is_cluster && demand.route == Route::AnyNode => Owner::Client,
+            // The traffic shows an obstacle that any client would have met.
             Obstacle::Servers(_)
             | Obstacle::Lookup(..)
             | Obstacle::Unreachable(
                 PathProblem::Slow(_) | PathProblem::LossyDial(_) | PathProblem::LossyReply(_),
             ) => Owner::Scenario,
             Obstacle::Unknown(..) => Owner::Unknown,
+            // The error says whether the node would have served another client.
             Obstacle::Rejected(failure, _) => match failure
                 .kind()
                 .filter(|kind| *kind != FailureKind::Unrecognized)
@@ -409,6 +447,7 @@ impl ServiceHistory {
                 Some(FailureKind::Rejected) => Owner::Client,
                 _ => Owner::Unknown,
             },
+            // A node was serving, and the client was elsewhere or idle.
             Obstacle::Loop(..)
             | Obstacle::Stale(_)
             | Obstacle::Unreachable(_)
@@ -416,3 +455,6 @@ impl ServiceHistory {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -27,7 +27,7 @@ struct PrimaryOutage {
     lasts_until_end: bool,
     /// A primary that was up throughout, but considered the cluster down.
     idle_primary: Option<NodeId>,
-    /// `true` if it began when Sentinel made the primary its own replica.
+    /// `true` if it began when the primary became its own replica.
     is_self_inflicted: bool,
 }
 
