@@ -9,6 +9,7 @@ mod conform;
 mod deployments;
 mod diagrams;
 mod drawn;
+mod equivalence;
 mod explanations;
 mod explorations;
 #[cfg(unix)]

@@ -23,6 +23,7 @@ mod library;
 mod logs;
 mod manual;
 mod misbehaving;
+mod owners;
 mod programs;
 mod protocol;
 mod runs;

@@ -1,0 +1,49 @@
+//! The owners of findings on real servers, whoever sends a command.
+
+use serde_json::json;
+
+use super::server;
+use crate::equivalence::{EquivalentRewrite, assert_exit_code, command, stale_client};
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_pause_counts_alike_from_a_step_and_from_a_program() {
+    let server = server("9.1.0");
+    let arguments = ["client", "--server", server.to_str().unwrap()];
+    let pause = "CLIENT PAUSE 60000 WRITE";
+    for (run, code) in [
+        (&[pause][..], 0),
+        (&[pause, "CLIENT UNPAUSE"], 1),
+        (&["MULTI", pause, "EXEC"], 0),
+        (&["MULTI", pause, "DISCARD"], 1),
+    ] {
+        let by_step = stale_client(&[command("3500ms", "b", run)]);
+        assert_exit_code(&by_step, &arguments, code);
+        assert_exit_code(
+            &EquivalentRewrite::RawCommands.apply(by_step),
+            &arguments,
+            code,
+        );
+        let program = format!(
+            r#"operator=bash -c 'sleep 3.5; b=${{REBOUND_NODES#*,}}; exec 3<>/dev/tcp/${{b/://}}
+               for line in "{}"; do echo $line >&3; read <&3; done; sleep 11'"#,
+            run.join("\" \"")
+        );
+        let arguments = [&arguments[..], &["--program", &program]].concat();
+        assert_exit_code(&stale_client(&[]), &arguments, code);
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_refused_pause_does_not_excuse_a_client() {
+    let server = server("9.1.0");
+    // Valkey accepts no leading zero.
+    let run = ["CLIENT PAUSE 060000 WRITE"];
+    let step = json!({"at": "3500ms", "may_fail": true, "do": {"send": {"node": "b", "run": run}}});
+    assert_exit_code(
+        &stale_client(&[step]),
+        &["client", "--server", server.to_str().unwrap()],
+        1,
+    );
+}
