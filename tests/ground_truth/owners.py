@@ -16,7 +16,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cases import SITUATIONS, build_servers, build_timeline, duration
+from cases import SITUATIONS, build_servers, build_timeline, duration, primary_name, step
 from compare import parse_cases, run_rebound
 
 CLIENT = [sys.executable, "-S", "-E", str(Path(__file__).resolve().with_name("correct.py"))]
@@ -39,6 +39,18 @@ BUGS = {
 HOPELESS = [("standalone", "crash"), ("standalone", "host-down")]
 
 
+def build_pauses(rng: random.Random, shard: int, is_lifted: bool) -> list[dict]:
+    """Returns steps that pause the clients of a shard, and are over before its fault."""
+    steps = []
+    for node in (primary_name(shard), f"shard-{shard}-1"):
+        if is_lifted:
+            runs = [(0.05, "CLIENT PAUSE 60000 WRITE"), (rng.choice([0.05, 0.2]), "CLIENT UNPAUSE")]
+        else:
+            runs = [(0.05, f"CLIENT PAUSE 300 {rng.choice(['WRITE', 'ALL'])}")]
+        steps += [step(at, "command", {"node": node, "run": [text]}) for at, text in runs]
+    return steps
+
+
 def generate(number: int) -> tuple[str, dict, list[str]]:
     """Returns the bug or "correct", the scenario, and the client's options."""
     rng, bug = random.Random(number), "correct"
@@ -59,6 +71,9 @@ def generate(number: int) -> tuple[str, dict, list[str]]:
         "phases": {"faults_until": duration(settled), "load_until": duration(settled + 6)},
     }
     reports_calls = bug == "swallows-errors" or rng.random() < 0.5
+    # A pause must neither incriminate a correct client nor excuse a later bug.
+    if number % 5 < 2:
+        timeline += build_pauses(rng, shard, is_lifted=number % 5 == 0)
     return bug, scenario, [bug, "calls"] if reports_calls else [bug]
 
 
