@@ -94,12 +94,6 @@ impl EmulatedKernel {
         matches!(&self.threads[0], Some(thread) if matches!(thread.wait, ThreadWait::Epoll(_)))
     }
 
-    /// Returns whether the server's main thread sleeps, and so serves nobody.
-    #[doc(hidden)]
-    pub fn is_sleeping(&self) -> bool {
-        matches!(&self.threads[0], Some(thread) if matches!(thread.wait, ThreadWait::Sleep))
-    }
-
     /// Makes `epoll_wait` fail with `EINTR`, as Linux does after `SIGSTOP` and `SIGCONT`.
     pub fn interrupt(&mut self) {
         for thread in self.threads.iter_mut().flatten() {

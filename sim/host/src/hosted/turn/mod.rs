@@ -10,10 +10,9 @@ mod delays;
 use rebound_engine::Duration;
 use rebound_kernel::{EmulatedKernel, KernelError, KernelOutput, ProcessExit};
 use rebound_sim::real::{Context, Effect, ServerError};
-use rebound_sim::scenario::intervention::Intervention;
 use rebound_sim::scenario::{Plan, Trigger};
 use rebound_sim::text::mask_secrets;
-use rebound_sim::trace::{Annotation, Event};
+use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ProcessEvent, ServerEvent, WriteDuplicateStatus};
 
 use super::addresses;
@@ -167,11 +166,6 @@ impl Turn<'_> {
         self.exercise
             .end_turn(self.servers, self.observers, index, context);
 
-        // The reply to `DEBUG SLEEP` comes only after the harm.
-        if self.servers.clock().in_scenario() && self.kernel().is_sleeping() {
-            let annotation = Annotation::Intervention(Intervention::Disruption);
-            context.effects.push(Effect::Annotate(annotation));
-        }
         // A loop that reads the clock advances it by an amount that depends on the real processor.
         let computed = if matches!(deferred.exit, Some(ProcessExit::Spun(_))) {
             Duration::ZERO
