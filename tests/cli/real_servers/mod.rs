@@ -24,6 +24,7 @@ mod limits;
 mod logs;
 mod manual;
 mod misbehaving;
+mod owners;
 mod programs;
 mod protocol;
 mod runs;
