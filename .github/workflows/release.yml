@@ -17,7 +17,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - name: Compare the tag with the version
@@ -27,7 +27,7 @@ jobs:
             echo "::error::Cargo.toml has version $version: raise it, or name the tag v$version."
             exit 1
           fi
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: ${{ runner.os == 'Linux' }}
         with:
           init-shell: none
@@ -39,7 +39,7 @@ jobs:
         run: |
           .ci/try-artefacts target/artefacts "$(.ci/servers target/servers --newest)"
           docker run --rm localhost/rebound-valkey rebound run handover-slow --server valkey-server
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}
           path: target/artefacts
@@ -51,7 +51,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           merge-multiple: true
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag ./*

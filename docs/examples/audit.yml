@@ -10,10 +10,10 @@ jobs:
   audit:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # Set this variable to the OWNER/NAME of Rebound's repository.
           repository: ${{ vars.REBOUND_REPOSITORY }}
@@ -29,7 +29,7 @@ jobs:
           git diff "$base" > patch.diff
           make -j4
           make -j4 -C ../baseline
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         with:
           path: corpus
           key: rebound-corpus-${{ github.run_id }}
@@ -47,12 +47,12 @@ jobs:
           --corpus corpus --max-time 60m --summary "$GITHUB_STEP_SUMMARY"
           -- ./runtest --clients 1 --single unit/type/zset
       # A night with a finding also extends the corpus.
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         if: always() && github.event_name == 'schedule'
         with:
           path: corpus
           key: rebound-corpus-${{ github.run_id }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           path: rebound-audit

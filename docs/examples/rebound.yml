@@ -25,7 +25,7 @@ jobs:
       actions: read
       security-events: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
 
@@ -51,7 +51,7 @@ jobs:
 
       - name: Fetch the built program
         id: cache
-        uses: actions/cache@v4
+        uses: actions/cache@v5
         with:
           path: .rebound/target/release/rebound
           key: rebound-${{ runner.os }}-${{ runner.arch }}-${{ vars.REBOUND_COMMIT }}
@@ -92,7 +92,7 @@ jobs:
       # With the pages, to be opened from the download. They matter most when the check failed.
       - name: Keep the reports
         if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: rebound
           path: reports
