@@ -12,6 +12,12 @@ failed_steps=()
 summary=()
 # Steps that run only when they are named.
 optional_steps=()
+# The folder that records passed steps. Without one, every step runs every time.
+records=
+# For each step that has one, the variable that replaces its cases.
+declare -A sample_variables=()
+sampled=()
+reused=()
 
 # Each crate is compiled once, so incremental state would only cost time and disk space.
 if [ -n "${CI:-}" ]; then
@@ -19,20 +25,22 @@ if [ -n "${CI:-}" ]; then
 fi
 
 finish() {
-    local code=$? absent=
+    local code=$? absent="" notes=""
     [ ! -s "$scratch/skipped" ] ||
         absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$scratch/skipped")
     rm -rf "$scratch"
+    [ "${#sampled[@]}" -eq 0 ] || notes+="; SAMPLED: ${sampled[*]}"
+    [ "${#reused[@]}" -eq 0 ] || notes+="; passed earlier on this tree: ${reused[*]}"
     [ "${#summary[@]}" -eq 0 ] || printf '%s\n' "" "${summary[@]}"
     # A killed script can exit with code 0, so success also requires that the last step ended.
     if [ -n "$current_step" ]; then
         echo "ci: FAILED, stopped in step \"$current_step\" after $SECONDS s, with $(free_disk) of disk free"
     elif [ "$code" -ne 0 ]; then
-        echo "ci: FAILED after $SECONDS s in: ${failed_steps[*]}${absent:+; NOT CHECKED: $absent}"
+        echo "ci: FAILED after $SECONDS s in: ${failed_steps[*]}${absent:+; NOT CHECKED: $absent}$notes"
     elif [ -n "$absent" ]; then
-        echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: $absent"
+        echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: $absent$notes"
     else
-        echo "ci: PASSED in $SECONDS s"
+        echo "ci: PASSED in $SECONDS s$notes"
     fi
 }
 trap finish EXIT
@@ -43,10 +51,17 @@ free_disk() {
     df -Ph . | awk 'NR == 2 { print $4 }'
 }
 
-# Runs the named steps, or all of those in the array `steps`. A failure does not stop later steps.
+# Prints the hash of the working tree, with its uncommitted changes and untracked files.
+tree_hash() {
+    local -x GIT_INDEX_FILE=$scratch/index
+    git read-tree HEAD && git add --all && git write-tree
+}
+
+# Runs the named steps, or those in the array `steps` that have no record of a pass on this tree.
+# A failure does not stop later steps.
 # Do not call this in a condition, which would disable `set -e` in every step.
 run_steps() { # [STEP…]
-    local name
+    local name named=$# tree variable
     # shellcheck disable=SC2154 # The calling script defines it.
     local known=("${steps[@]}" "${optional_steps[@]}")
     [ $# -gt 0 ] || set -- "${steps[@]}"
@@ -60,26 +75,50 @@ run_steps() { # [STEP…]
     # Fails if Cargo.lock is out of date.
     cargo fetch --locked
     for name in "$@"; do
-        run_step "$name"
+        current_step=$name variable=${sample_variables[$name]:-} tree=""
+        [ -z "$records" ] || tree=$(tree_hash)
+        if [ -n "$variable" ] && [ -n "${!variable:-}" ]; then
+            sampled+=("$name ($variable)")
+            run_step "$name"
+        elif [ -z "$records" ]; then
+            run_step "$name"
+        elif [ "$named" -eq 0 ] && [ -e "$records/$tree/$name" ]; then
+            reused+=("$name")
+        else
+            run_and_record_step "$name" "$tree"
+        fi
     done
     current_step=
     [ "${#failed_steps[@]}" -eq 0 ] || exit 1
 }
 
+# Records a step only if it passes, skips nothing, and the tree has not changed meanwhile.
+run_and_record_step() { # NAME TREE
+    local failures=${#failed_steps[@]}
+    rm -f "$records/$2/$1"
+    run_step "$1"
+    if [ "${#failed_steps[@]}" -eq "$failures" ] && [ ! -s "$scratch/skipped-by-step" ] &&
+        [ "$(tree_hash)" = "$2" ]; then
+        mkdir -p "$records/$2"
+        touch "$records/$2/$1"
+    fi
+}
+
 # Runs one step in a subshell, which ends at the step's first failing command.
 run_step() { # NAME
     local code result=passed started=$SECONDS
-    current_step=$1
+    : > "$scratch/skipped-by-step"
     printf '\n== %s (%s s so far, %s of disk free)\n' "$1" "$SECONDS" "$(free_disk)"
     # Bash ignores `set -e` on the left of `||`, even in a subshell that sets it again.
     set +e
     (
         set -e
-        trap '[ "${#skipped[@]}" -eq 0 ] || printf "%s\n" "${skipped[@]}" >> "$scratch/skipped"' EXIT
+        trap '[ "${#skipped[@]}" -eq 0 ] || printf "%s\n" "${skipped[@]}" > "$scratch/skipped-by-step"' EXIT
         "step_$1"
     )
     code=$?
     set -e
+    cat "$scratch/skipped-by-step" >> "$scratch/skipped"
     if [ "$code" -ne 0 ]; then
         result="FAILED with exit code $code"
         failed_steps+=("$1")

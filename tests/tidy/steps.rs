@@ -1,8 +1,9 @@
 //! Checks that the step runner of `.ci/run` and `.ci/full` hides no failure.
 
+use std::path::Path;
 use std::process::Command;
 
-use crate::repository::root;
+use crate::repository::{read, root};
 
 const SCRIPT: &str = r#"
     set -euo pipefail
@@ -21,10 +22,17 @@ const SCRIPT: &str = r#"
 
 /// Returns the exit code, and the output with single spaces and without durations.
 fn run(steps: &[&str]) -> (Option<i32>, String) {
+    run_script(root(), SCRIPT, steps)
+}
+
+fn run_script(folder: impl AsRef<Path>, script: &str, steps: &[&str]) -> (Option<i32>, String) {
     let output = Command::new("bash")
-        .args(["-c", SCRIPT, "ci"])
+        .args(["-c", script, "ci"])
         .args(steps)
-        .current_dir(root())
+        .current_dir(folder)
+        // A Git hook sets variables that would point Git at this repository.
+        .env_clear()
+        .env("PATH", std::env::var_os("PATH").unwrap_or_default())
         .output()
         .expect("Bash runs");
     let text = String::from_utf8_lossy(&output.stdout);
@@ -55,4 +63,58 @@ fn a_pass_names_the_checks_that_were_skipped() {
     let end = "extra passed ci: PASSED in BUT NOT CHECKED, because they are absent: browser";
     assert!(text.ends_with(end), "{text}");
     assert_eq!(run(&["unknown"]).0, Some(2));
+}
+
+const RECORDING_SCRIPT: &str = r#"
+    set -euo pipefail
+    . .ci/steps.sh
+    cargo() { :; }
+    rustc() { :; }
+    steps=(breaks skips samples passes)
+    records=$target/passed-steps
+    sample_variables=([samples]=CASES)
+    step_breaks() { false; }
+    step_skips() { skipped+=("a tool"); }
+    step_samples() { :; }
+    step_passes() { ${ACTION:-}; }
+    run_steps "$@"
+"#;
+
+#[test]
+fn only_a_complete_pass_on_the_same_files_is_reused() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let create = r#"set -e; mkdir .ci; echo "$1" > .ci/steps.sh; echo /target > .gitignore
+        touch tracked; git init; git add .; git -c user.name=a -c user.email=a@b commit -m a"#;
+    assert_eq!(
+        run_script(&folder, create, &[&read(".ci/steps.sh")]).0,
+        Some(0)
+    );
+    let all = "breaks skips samples passes";
+    for (before, expected, end) in [
+        ("CASES=1", all, "a tool; SAMPLED: samples (CASES)"),
+        ("", "breaks skips samples", "on this tree: passes"),
+        (
+            "",
+            "breaks skips",
+            "a tool; passed earlier on this tree: samples passes",
+        ),
+        ("CASES=9", "breaks skips samples", "on this tree: passes"),
+        // A named step always runs, and its failure withdraws the record.
+        ("ACTION=false; set passes", "passes", "in: passes"),
+        ("", "breaks skips passes", "on this tree: samples"),
+        ("echo >> tracked", all, "a tool"),
+        ("touch untracked; ACTION='touch meanwhile'", all, "a tool"),
+        (
+            "rm meanwhile",
+            "breaks skips passes",
+            "on this tree: samples",
+        ),
+    ] {
+        let (_, text) = run_script(&folder, &format!("{before}{RECORDING_SCRIPT}"), &[]);
+        let ran = all
+            .split(' ')
+            .filter(|step| text.contains(&format!("== {step} ")));
+        assert_eq!(Vec::from_iter(ran).join(" "), expected, "{before}: {text}");
+        assert!(text.ends_with(end), "{before}: {text}");
+    }
 }
