@@ -13,10 +13,23 @@ permissions:
 
 jobs:
   full:
+    strategy:
+      fail-fast: false
+      matrix:
+        # Steps that need the same build share a job. tests/tidy checks that none is missing.
+        steps: >-
+          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["dist", "largest_exploration"]' || '[
+            "slow_tests histories properties released_programs record_release",
+            "docs packages peers artefacts",
+            "instructions expectations reports profiles browser shards",
+            "servers hosted conformance_report",
+            "server_expectations known_bugs audits findings drills drill_matrix",
+            "clients client_bugs programs ground_truth"
+          ]') }}
     runs-on: ubuntu-latest
     # The scripts install Debian packages only as root, and three of the real servers need Debian's apt.
     container: rust:1-bookworm
-    timeout-minutes: 360
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
         with:
@@ -34,11 +47,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - name: Default steps
-        if: ${{ github.event.schedule != '47 2 * * 0' }}
-        run: .ci/full
-      - name: Optional steps
-        if: ${{ github.event.schedule == '47 2 * * 0' }}
-        run: |
-          rustup component add llvm-tools
-          .ci/full dist largest_exploration
+      - if: ${{ matrix.steps == 'dist' }}
+        run: rustup component add llvm-tools
+      - run: .ci/full ${{ matrix.steps }}

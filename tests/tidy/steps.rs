@@ -118,3 +118,17 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
         assert!(text.ends_with(end), "{before}: {text}");
     }
 }
+
+#[test]
+fn each_step_of_the_full_checks_is_in_one_job_of_the_workflow() {
+    let (script, workflow) = (read(".ci/full"), read(".github/workflows/full.yml"));
+    let functions = script.lines().filter_map(|line| line.strip_suffix("() {"));
+    let mut defined = Vec::from_iter(functions.filter_map(|name| name.strip_prefix("step_")));
+    let workflow: serde_json::Value = serde_saphyr::from_str(&workflow).expect("YAML");
+    let matrix = workflow["jobs"]["full"]["strategy"]["matrix"]["steps"].as_str();
+    let jobs = matrix.expect("an expression").split('"').skip(1).step_by(2);
+    let mut listed = Vec::from_iter(jobs.flat_map(str::split_whitespace));
+    defined.sort_unstable();
+    listed.sort_unstable();
+    assert_eq!(listed, defined);
+}
