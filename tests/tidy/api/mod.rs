@@ -1,6 +1,6 @@
 //! The public Rust API keeps everything that a release had, and grows only by listed entry points.
 //!
-//! `releases/` holds a listing of each release. The current listing comes from rustdoc's JSON,
+//! `releases/union.txt` lists what any release had. The current listing comes from rustdoc's JSON,
 //! which is unstable, so these tests run through `.ci/api` and not with `cargo test` alone.
 //! `.ci/record-release` adds the listing of a release.
 //!
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
-use crate::repository::{read, root};
+use crate::repository::read;
 use rustdoc::Crates;
 
 #[test]
@@ -119,15 +119,8 @@ fn subjects_with<'a>(lines: &'a BTreeSet<String>, wanted: &str) -> BTreeSet<&'a 
 
 /// The lines of all releases.
 pub fn released() -> BTreeSet<String> {
-    let files = fs::read_dir(root().join("tests/tidy/api/releases")).expect("the listings");
-    let mut lines = BTreeSet::new();
-    for file in files {
-        let path = file.expect("a directory entry").path();
-        if path.extension().is_some_and(|it| it == "txt") {
-            let text = fs::read_to_string(path).expect("a listing");
-            lines.extend(text.lines().map(str::to_owned));
-        }
-    }
+    let union = read("tests/tidy/api/releases/union.txt");
+    let lines: BTreeSet<String> = union.lines().map(str::to_owned).collect();
     assert!(!lines.is_empty(), "no release is listed");
     lines
 }
