@@ -53,6 +53,9 @@ inputs:
   diff:
     description: "audit: the patch as a unified diff, to report which of its lines were reached"
     default: ""
+  suite:
+    description: "audit: a test suite to run on both builds first, such as ./runtest --single unit/expire"
+    default: ""
   max-time:
     description: "test, sweep, audit: stop after so much time, such as 10m; empty for no limit, or 1m in a test and 10m in an audit without seeds"
     default: ""
@@ -105,6 +108,7 @@ runs:
         PROGRAMS: ${{ inputs.programs }}
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
+        SUITE: ${{ inputs.suite }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -145,8 +149,8 @@ runs:
         if [ "$COMMAND" != test ] && [ -n "$MODE" ]; then
             refuse "The input mode is for a test: expected command: test."
         fi
-        if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF" ]; then
-            refuse "The inputs baseline and diff are for an audit: expected command: audit."
+        if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF$SUITE" ]; then
+            refuse "The inputs baseline, diff and suite are for an audit: expected command: audit."
         fi
         case $COMMAND in
         check)
@@ -171,6 +175,9 @@ runs:
             fi
             if [ -n "$BEHAVIOUR" ]; then
                 refuse "The input behaviour is for a sweep: an audit runs the build in server."
+            fi
+            if ! xargs true <<< "$SUITE" 2> /dev/null; then
+                refuse "The input suite has an open quote: close it on the same line."
             fi
             ;;
         test)
@@ -246,6 +253,7 @@ runs:
         PROGRAMS: ${{ inputs.programs }}
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
+        SUITE: ${{ inputs.suite }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -327,7 +335,16 @@ runs:
             option --diff "$DIFF"
             option --seeds "$SEEDS"
             option --max-time "$MAX_TIME"
-            if [ -n "$SCENARIO" ]; then arguments+=(-- "$SCENARIO"); fi
+            if [ -n "$SUITE" ]; then
+                if [[ $SCENARIO == -* ]]; then SCENARIO=./$SCENARIO; fi
+                arguments+=(${SCENARIO:+"$SCENARIO"} --)
+                # Unlike the shell, xargs follows quotes and expands nothing.
+                while IFS= read -r -d '' word; do
+                    arguments+=("$word")
+                done < <(xargs printf '%s\0' <<< "$SUITE")
+            elif [ -n "$SCENARIO" ]; then
+                arguments+=(-- "$SCENARIO")
+            fi
             ;;
         esac
         code=0

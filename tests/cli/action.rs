@@ -142,7 +142,7 @@ fn the_example_workflow_passes_only_declared_inputs() {
 
 /// Runs the action's scripts as GitHub's runner would, with a prebuilt binary. Returns the exit
 /// code and output of the last one.
-fn act(lab: &Lab, inputs: &[(&str, &str)]) -> (i32, String) {
+pub fn act(lab: &Lab, inputs: &[(&str, &str)]) -> (i32, String) {
     let action = yaml("action.yml");
     match script(lab, step(&action, "inputs"), &action, inputs) {
         (0, _) => script(lab, step(&action, "run"), &action, inputs),
@@ -292,6 +292,11 @@ fn the_action_names_what_is_missing() {
         (&[("command", "run")], "not test, check, sweep or audit"),
         (&[("command", "audit")], "The input server is missing"),
         (&[("baseline", "old")], "are for an audit"),
+        (&[("suite", "./runtest")], "are for an audit"),
+        (
+            &[("command", "audit"), ("server", "s"), ("suite", "a 'b")],
+            "has an open quote",
+        ),
         (
             &[("annotations", "yes")],
             "The input annotations is neither",
@@ -425,22 +430,44 @@ fn the_action_fails_only_for_the_given_owners() {
 
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn the_action_tests_a_program() {
-    let lab = Lab::empty();
+fn the_action_tests_a_program_with_and_without_a_scenario() {
     let program =
         "bash -c 'exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo GET k >&3; read <&3'";
-    let (code, printed) = act(
-        &lab,
-        &[
-            ("command", "test"),
-            ("mode", "standalone"),
-            ("program", program),
-            ("options", "--failover=lost-reply"),
-        ],
-    );
-    assert_eq!(code, 1, "{printed}");
-    assert!(
-        lab.read("step.md")
-            .contains("FAILED: program-failed, GET k")
-    );
+    for deployment in [("mode", "standalone"), ("scenario", CLEAN)] {
+        let lab = Lab::new();
+        let (code, printed) = act(
+            &lab,
+            &[
+                ("command", "test"),
+                deployment,
+                ("program", program),
+                ("options", "--failover=lost-reply"),
+            ],
+        );
+        assert_eq!(code, 1, "{printed}");
+        assert!(
+            lab.read("step.md")
+                .contains("FAILED: program-failed, GET k")
+        );
+    }
+}
+
+/// `real_servers::action` runs the audits.
+#[test]
+fn the_action_splits_a_suite_into_words_and_expands_nothing() {
+    let lab = Lab::empty();
+    lab.write("print", "#!/bin/sh\nprintf '<%s>' \"$@\"\n");
+    lab.shell("chmod +x print");
+    for (scenario, expected) in [("", ""), ("a b", "<a b>"), ("-a", "<./-a>")] {
+        let inputs = [
+            ("binary", "./print"),
+            ("command", "audit"),
+            ("server", "s"),
+            ("scenario", scenario),
+            ("suite", "./runtest --only 'a b' ''\n  * $(id)\n"),
+        ];
+        let (_, printed) = act(&lab, &inputs);
+        let end = format!("<--server=s>{expected}<--><./runtest><--only><a b><><*><$(id)>");
+        assert!(printed.ends_with(&end), "{printed}");
+    }
 }

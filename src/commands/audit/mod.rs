@@ -14,8 +14,8 @@ use rebound_batch::{Seeds, Shard, files};
 
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    JobsArgument, OverrideArguments, SeedRange, check_runnable, load_plan, parse_seed_range,
-    parse_shard, parse_wall_time,
+    JobsArgument, OverrideArguments, ProgramArguments, SeedRange, check_runnable, load_plan,
+    parse_seed_range, parse_shard, parse_wall_time,
 };
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
@@ -38,7 +38,7 @@ pub struct Arguments {
     scenarios: Vec<PathBuf>,
     /// Run this test suite on both builds first, such as ./runtest --single unit/expire, and
     /// replay its commands in the search
-    #[arg(last = true, value_name = "SUITE")]
+    #[arg(id = ProgramArguments::TRAILING, last = true, value_name = "SUITE")]
     suite: Vec<String>,
     #[command(flatten)]
     builds: BuildArguments,

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::exercise::server_without;
 use super::{Workspace, server};
 
-const PAIR: &str = r#"{"name": "pair", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+pub const PAIR: &str = r#"{"name": "pair", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
     "config": {"repl-diskless-sync-delay": "0s"}, "phases": {"faults_until": "1s", "load_until": "2s"}}"#;
 
 /// Returns a workspace whose scenario sends each list of commands on a connection, 10 ms after the last.

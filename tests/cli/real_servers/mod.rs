@@ -5,6 +5,7 @@
 //! `.ci/servers` provides. `.ci/run` runs each of them unless its reason begins with `slow:`.
 
 mod access;
+mod action;
 mod altered;
 mod audit;
 mod audit_inputs;
