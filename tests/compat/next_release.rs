@@ -1,7 +1,11 @@
 //! Writes the fixtures of the next release with the current binary, for `.ci/record-release`.
 
 use std::fs;
+use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use serde_json::json;
 
@@ -9,10 +13,17 @@ use crate::interface::Offered;
 use crate::release::{Release, copy_tree, fixtures};
 
 /// The release whose inputs every later release uses too.
-const TEMPLATE: &str = "69a27bf";
+const TEMPLATE: &str = "4180439";
 
 /// The files that people or real servers wrote. The commands below write all others.
-const INPUTS: [&str; 4] = ["scenarios", "failing", "typed.yaml", "recording.jsonl"];
+const INPUTS: [&str; 6] = [
+    "scenarios",
+    "failing",
+    "pinned",
+    "pinned.py",
+    "typed.yaml",
+    "recording.jsonl",
+];
 
 /// The commands that write stored files. `> FILE` keeps the standard output.
 const STORED: &str = "\
@@ -41,13 +52,18 @@ sweep scenarios/small.json --seeds 0..2 -j 1 --format json -- /usr/bin/env pytho
 sweep scenarios/small.json --seeds 0..2 -j 1 --shard 1/2 --resume shard-program-1.json -- /usr/bin/env python3 client.py
 sweep scenarios/small.json --seeds 0..2 -j 1 --shard 2/2 --resume shard-program-2.json -- /usr/bin/env python3 client.py
 check --scenarios scenarios -j 1 --bless --seed 1 --seeds-per-scenario 1 --server SERVER
+audit --seeds 0..2 -j 1 --server SERVER --corpus corpus
+test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --max-time 0 --format json -- /usr/bin/env python3 pinned.py > test.json
+test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --shard 1/2 --resume shard-test-1.json -- /usr/bin/env python3 pinned.py
+test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --shard 2/2 --resume shard-test-2.json -- /usr/bin/env python3 pinned.py
 shrink scenarios/small.json -j 1 --out shrunk.json
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
 init --clients 2 --drill primary-crash --out drill.json
 report sweep.json --out pages/sweep.html";
 
 /// The commands whose outputs are pinned in addition to those that the template pins.
-const MORE_OUTPUTS: [&str; 3] = [
+const MORE_OUTPUTS: [&str; 4] = [
+    "merge shard-test-1.json shard-test-2.json --format json",
     "merge shard-1.json shard-2.json --format json",
     "merge audit-hazard-state.json --format json",
     "merge shard-program-1.json shard-program-2.json --format json",
@@ -93,7 +109,7 @@ fn the_current_binary_writes_all_fixtures() {
 /// Replaces all files but the inputs with those that the current binary writes.
 fn write_stored_files(release: &Release) {
     let servers = std::env::var("REBOUND_SERVERS").expect("REBOUND_SERVERS lists real servers");
-    let server = fs::canonicalize(servers.split(':').next().unwrap_or_default());
+    let server = fs::canonicalize(servers.split(':').next().unwrap_or_default()).expect("a server");
     // A relative link keeps the paths of this machine out of the results.
     let link = release.path("valkey-server");
     for name in names(&release.path("")) {
@@ -101,7 +117,7 @@ fn write_stored_files(release: &Release) {
             remove(&release.path(&name));
         }
     }
-    std::os::unix::fs::symlink(server.expect("a server"), &link).expect("a link");
+    std::os::unix::fs::symlink(&server, &link).expect("a link");
     let write = |file, text: &str| fs::write(release.path(file), text).expect("a writable copy");
     write("action.yml", include_str!("../../action.yml"));
     write("client.py", include_str!("client.py"));
@@ -114,6 +130,7 @@ fn write_stored_files(release: &Release) {
             write(file, &outcome.stdout);
         }
     }
+    save_deployment(release, &server);
     let mut kept = release.path("finds");
     while kept.is_dir() {
         kept = kept.join(&names(&kept)[0]);
@@ -122,6 +139,39 @@ fn write_stored_files(release: &Release) {
     for temporary in [release.path("finds"), release.path("client.py"), link] {
         remove(&temporary);
     }
+}
+
+/// Starts `server`, and has `init --save` ask it through the `valkey-cli` beside it.
+fn save_deployment(release: &Release, server: &Path) {
+    let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
+    let address = free.expect("a free port");
+    let (cli, port) = (server.with_file_name("valkey-cli"), address.port());
+    let script = release.path("valkey-cli");
+    let text = format!("#!/bin/sh\nexec '{}' -p {port} \"$@\"\n", cli.display());
+    fs::write(&script, text).expect("a writable copy");
+    fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).expect("a script");
+    let mut node = Command::new(server)
+        .args([
+            "--bind",
+            "127.0.0.1",
+            "--dir",
+            "/",
+            "--save",
+            "",
+            "--port",
+            &port.to_string(),
+        ])
+        .stdout(Stdio::null())
+        .spawn()
+        .expect("a server");
+    for _ in (0..600).take_while(|_| TcpStream::connect(address).is_err()) {
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    let saved = release.run("init --drill quick-restart --save deployment.txt --cli ./valkey-cli");
+    node.kill().expect("a running server");
+    node.wait().expect("an exit status");
+    remove(&script);
+    assert_eq!(saved.code, 0, "{}", saved.stderr);
 }
 
 /// Returns the sorted names in a directory.

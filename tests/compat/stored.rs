@@ -230,3 +230,41 @@ fn the_programs_of_a_stored_run_are_in_their_released_field_and_are_written_once
         assert_eq!(text.matches(r#""programs":[{"#).count(), 1);
     }
 }
+
+#[test]
+fn a_saved_deployment_gives_a_drill_with_its_version_and_settings() {
+    for release in Release::with("deployment.txt") {
+        release.expect(
+            "init deployment.txt --drill quick-restart --out saved.json",
+            &[0],
+        );
+        let drill = release.json("saved.json");
+        assert_eq!(drill["nodes"].as_array().map(Vec::len), Some(1), "{drill}");
+        // The server has no save points, so its restart loses the data.
+        let run = release.report("run saved.json", 1);
+        assert_eq!(run["behaviour"], "9.1");
+        assert!(run["writes"]["lost"].as_u64() > Some(0), "{run}");
+    }
+}
+
+#[test]
+fn results_shards_and_scenarios_of_tests_open() {
+    for release in Release::with("test.json") {
+        release.expect("report test.json --out page.html", &[0]);
+        assert!(release.read("page.html").contains("python3 pinned.py"));
+        let merged = release.report("merge shard-test-1.json shard-test-2.json", 1);
+        let stored = release.json("test.json");
+        for field in ["0/failover", "0/verdict", "0/placements", "1/placements"] {
+            let path = format!("/programs/0/failovers/{field}");
+            assert_eq!(
+                merged.pointer(&path).expect(field),
+                stored.pointer(&path).expect(field)
+            );
+        }
+        for kept in release.path("tested").read_dir().expect("a directory") {
+            let name = kept.expect("an entry").file_name();
+            // Without the program, no request triggers the failover.
+            release.expect(&format!("run tested/{}", name.display()), &[3]);
+        }
+    }
+}

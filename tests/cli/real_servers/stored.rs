@@ -24,3 +24,22 @@ fn a_released_folder_of_scripts_runs() {
     let report = Workspace::new().json(&arguments, &server("9.1.0"));
     assert!(findings(&report).contains(&"two-primaries"), "{report}");
 }
+
+#[test]
+#[ignore = "slow: audits a run of the corpus"]
+fn a_released_corpus_opens_without_a_warning() {
+    let workspace = Workspace::new();
+    let copy = std::process::Command::new("cp")
+        .args(["-r", &format!("{RELEASE}/../4180439/corpus")])
+        .arg(workspace.path())
+        .status();
+    assert!(copy.unwrap().success());
+    workspace.write("corpus/damaged.json", "{");
+    let output = workspace.run("audit --seeds 1 --corpus corpus", &server("9.1.0"));
+    let warnings = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{output:?}");
+    assert!(
+        warnings.contains("damaged.json") && !warnings.contains("corpus/run-"),
+        "{warnings}"
+    );
+}
