@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use assert_cmd::Command;
@@ -15,6 +16,15 @@ pub const SLOW: &str = "scenarios/handover-slow.json";
 
 /// A scenario in which clients bounce under every server that redirects.
 pub const CANARY: &str = "scenarios/canary.json";
+
+/// The `PATH` of commands, with Python's interpreter first. A version manager's wrapper would run
+/// in every simulation too, and costs more than most programs of these tests.
+pub static PATH: LazyLock<String> = LazyLock::new(|| {
+    let script = "import os, sys; print(os.path.dirname(sys.executable), end=':')";
+    let python = Command::new("python3").args(["-c", script]).output();
+    let first = python.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&first).into_owned() + &std::env::var("PATH").unwrap_or_default()
+});
 
 /// Returns the text of a short recording that agrees with the model.
 pub fn recording() -> String {
@@ -112,11 +122,10 @@ impl Lab {
     pub fn shell(&self, line: &str) -> Ended {
         let program = Path::new(env!("CARGO_BIN_EXE_rebound"));
         let folder = program.parent().expect("a folder").display();
-        let path = std::env::var("PATH").unwrap_or_default();
         let mut command = Command::new("bash");
         command
             .current_dir(self.folder.path())
-            .env("PATH", format!("{folder}:{path}"))
+            .env("PATH", format!("{folder}:{}", *PATH))
             .args(["-c", line]);
         Ended::new(command.output().expect("bash"))
     }

@@ -39,6 +39,8 @@ use std::process::{Command, Output};
 use rebound_sim::trace::{Record, ServerCoverage, Sink};
 use serde_json::Value;
 
+use crate::program::PATH;
+
 /// A sink that keeps the coverage of a run.
 #[derive(Default)]
 struct CoverageRecorder(ServerCoverage);
@@ -109,6 +111,7 @@ impl Workspace {
         let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
         command.current_dir(self.path()).env("TMPDIR", self.path());
         command
+            .env("PATH", &*PATH)
             .args(arguments.split(' '))
             .arg("--server")
             .arg(server);
