@@ -7,6 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::cases::one_in;
 use crate::program::{CANARY, CLEAN, Lab};
 
 /// The `uses` value by which the example workflow calls the action.
@@ -339,13 +340,16 @@ fn the_action_warns_of_inputs_without_effect() {
 #[test]
 fn the_action_passes_values_literally() {
     let lab = Lab::new();
-    for value in [
-        "$(touch pwned)",
-        "`touch pwned`",
-        "\"; touch pwned; \"",
-        "--bless",
-        "a b",
-    ] {
+    for value in one_in(
+        3,
+        [
+            "$(touch pwned)",
+            "`touch pwned`",
+            "\"; touch pwned; \"",
+            "--bless",
+            "a b",
+        ],
+    ) {
         for inputs in [
             &[("scenarios", value)][..],
             &[("command", value)],

@@ -45,6 +45,7 @@ fn every_command_takes_a_shrunk_run() {
 }
 
 #[test]
+#[ignore = "slow: searches for the cause of a rare run four times"]
 fn a_cause_is_reported_and_marked() {
     let lab = Lab::new();
     let (code, cause) = lab.json(&[&["cause", CLEAN][..], &RARE].concat());

@@ -59,6 +59,7 @@ fn a_search_that_reaches_its_limit_is_inconclusive() {
 }
 
 #[test]
+#[ignore = "slow: explores up to the memory limit"]
 fn a_state_explosion_stops_at_the_memory_limit_with_an_estimate() {
     let bounds = ["explore", CLEAN, "--clients", "8", "--commands", "2"];
     let limits = ["--states", "3000000", "--memory", "80"];

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use crate::cases::one_in;
 use crate::commands::assert_valid;
 use crate::program::{CANARY, Lab};
 
@@ -224,7 +225,7 @@ fn the_history_of_a_run_gets_the_verdict_of_the_run() {
     for name in ["two-histories", "one-history"] {
         let own = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("scenarios/{name}.json"));
         let scenario = own.to_string_lossy().into_owned();
-        for seed in ["1", "2"] {
+        for seed in one_in(2, ["1", "2"]) {
             let run = ["run", &scenario, "--seed", seed];
             let (_, report) = lab.json(&[&run[..], &["--history", "run.edn"]].concat());
             let (_, plain) = lab.json(&run);

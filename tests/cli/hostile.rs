@@ -4,6 +4,7 @@
 use rebound_fuzz::{Inputs, Target};
 use serde_json::{Value, json};
 
+use crate::cases::{few_or_all, one_in};
 use crate::program::{CANARY, Ended, Lab};
 
 /// A string that ends an attribute, an element and a line, moves the cursor and reverses the text
@@ -116,7 +117,7 @@ fn no_string_of_a_report_becomes_markup() {
         let (_, report) = lab.json(arguments);
         // Without the scenario beside the report, the run is not repeated.
         let (mut taken, mut refused) = (0, 0);
-        for changed in each_with(&report, EVIL) {
+        for changed in one_in(5, each_with(&report, EVIL)) {
             lab.write("report.json", &changed.to_string());
             let ended = lab.run(&["report", "report.json", "--out", "page.html"]);
             assert_harmless(&ended, &changed.to_string());
@@ -136,7 +137,7 @@ fn no_string_of_a_report_becomes_markup() {
             assert!(!html.contains("<b>"), "{changed}");
         }
         assert!(
-            taken > 5 && refused > 5,
+            taken.min(refused) > few_or_all(0, 5),
             "{arguments:?}: {taken}, {refused}"
         );
     }
@@ -147,7 +148,7 @@ fn no_string_of_a_report_becomes_markup() {
 fn no_changed_report_breaks_its_page() {
     let lab = Lab::new();
     let inputs = Inputs::of(Target::named("report"));
-    let (mut taken, cases) = (0, 100);
+    let (mut taken, cases) = (0, few_or_all(20, 100));
     for case in 0..cases {
         let report = inputs.case(case);
         lab.write("report.json", &report);
@@ -155,7 +156,10 @@ fn no_changed_report_breaks_its_page() {
         assert_harmless(&ended, &format!("case {case}: {report}"));
         taken += u64::from(ended.code == 0);
     }
-    assert!((10..cases - 10).contains(&taken), "{taken} pages");
+    assert!(
+        (cases / 10..cases * 9 / 10).contains(&taken),
+        "{taken} pages"
+    );
 }
 
 #[test]
@@ -203,7 +207,7 @@ fn no_string_of_a_file_reaches_the_terminal_unescaped() {
         ("own/regressions.json", regressions, &check),
     ] {
         for other in [EVIL, &long()] {
-            for changed in each_with(&original, other) {
+            for changed in one_in(7, each_with(&original, other)) {
                 lab.write(file, &changed.to_string());
                 let ended = lab.run(arguments);
                 assert_harmless(&ended, &format!("{arguments:?}: {changed}"));
@@ -233,7 +237,7 @@ fn no_string_of_a_recording_reaches_the_terminal_unescaped() {
         }
         kinds.push(kind);
         for other in [EVIL, &long()] {
-            for changed in each_with(line, other) {
+            for changed in one_in(7, each_with(line, other)) {
                 let mut lines: Vec<String> = lines.iter().map(Value::to_string).collect();
                 lines[place] = changed.to_string();
                 lab.write("x.jsonl", &lines.join("\n"));

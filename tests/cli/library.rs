@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
+use crate::cases::one_in;
 use crate::program::Lab;
 
 /// The smallest valid scenario, under a name that no built-in scenario has.
@@ -113,16 +114,19 @@ fn a_typo_or_a_missing_file_gets_the_nearest_built_in_name() {
 #[test]
 fn commands_that_take_a_scenario_accept_a_built_in_name() {
     let lab = Lab::empty();
-    for line in [
-        "sweep clean-failover --seeds 0..1 --sarif out.sarif --html out.html",
-        "compare clean-failover --seeds 0..1 --behaviours 8.0.1,merged",
-        "replay clean-failover --state",
-        "report clean-failover --out run.html",
-        "bisect clean-failover --seeds 0..1",
-        "mutate clean-failover --seeds 0..1 --broken pause-lifted-early",
-        "conform --list clean-failover",
-        "conform --list",
-    ] {
+    for line in one_in(
+        3,
+        [
+            "sweep clean-failover --seeds 0..1 --sarif out.sarif --html out.html",
+            "compare clean-failover --seeds 0..1 --behaviours 8.0.1,merged",
+            "replay clean-failover --state",
+            "report clean-failover --out run.html",
+            "bisect clean-failover --seeds 0..1",
+            "mutate clean-failover --seeds 0..1 --broken pause-lifted-early",
+            "conform --list clean-failover",
+            "conform --list",
+        ],
+    ) {
         let ended = lab.shell(&format!("rebound {line}"));
         assert_ne!(ended.code, 2, "{line}: {}", ended.stderr);
         assert!(ended.code <= 4, "{line}: {}", ended.stderr);
@@ -135,10 +139,13 @@ fn commands_that_take_a_scenario_accept_a_built_in_name() {
 fn printed_commands_work_for_paths_that_begin_with_a_dash() {
     let lab = Lab::empty();
     lab.write("-a b.json", &lab.run(&["scenarios", "canary"]).stdout);
-    for line in [
-        "rebound run --record=-schedule.json -- '-a b.json'",
-        "rebound run --schedule=-schedule.json -- '-a b.json'",
-    ] {
+    for line in one_in(
+        2,
+        [
+            "rebound run --record=-schedule.json -- '-a b.json'",
+            "rebound run --schedule=-schedule.json -- '-a b.json'",
+        ],
+    ) {
         let ended = lab.shell(line);
         let pasted = lab.shell(printed_command(&ended.stdout));
         assert_eq!((pasted.code, &*pasted.stderr), (1, ""), "{line}");

@@ -1,6 +1,8 @@
 //! End-to-end tests of the `rebound` binary.
 
 mod action;
+#[path = "../cases/mod.rs"]
+mod cases;
 mod causes;
 mod charts;
 mod commands;

@@ -1,5 +1,6 @@
 //! Unwritable outputs give one clear line and exit code 2. A closed pipe is not an error.
 
+use crate::cases::one_in;
 use crate::program::{CANARY, CLEAN, Lab};
 
 /// Returns every command that prints, in every format, with its exit code.
@@ -63,7 +64,7 @@ fn lab() -> Lab {
 #[test]
 fn a_full_standard_output_is_one_line_and_code_2() {
     let lab = lab();
-    for (line, _) in printing() {
+    for (line, _) in one_in(4, printing()) {
         let ended = lab.shell(&format!("rebound {line} > /dev/full"));
         assert_eq!(ended.code, 2, "{line}: {}", ended.stderr);
         let said = "rebound: cannot write standard output: No space left on device";
@@ -76,7 +77,7 @@ fn a_full_standard_output_is_one_line_and_code_2() {
 #[test]
 fn a_closed_pipe_is_not_an_error() {
     let lab = lab();
-    for (line, code) in printing() {
+    for (line, code) in one_in(4, printing()) {
         // Standard output is closed from the start, or the reader exits before the first write.
         for (before, after) in [("", ">&-"), ("sleep 0.05;", "| true")] {
             let status = "status=${PIPESTATUS[0]}; exit $status";
@@ -111,7 +112,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
     // Three cases: files can be created but not grow, the device is full, the path is not writable.
     let full = "trap '' XFSZ; ulimit -f 0;";
     for (prefix, file) in [(full, "out.txt"), ("", "/dev/full"), ("", "/proc/out.txt")] {
-        for line in &written {
+        for line in one_in(5, &written) {
             let line = line.replace("FILE", file);
             let ended = lab.shell(&format!(
                 "{prefix} rebound {line} | cat; exit ${{PIPESTATUS[0]}}"

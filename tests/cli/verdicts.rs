@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use crate::cases::one_in;
 use crate::program::{Ended, Lab, SLOW};
 
 const FILE: &str = "case.json";
@@ -460,12 +461,15 @@ fn the_answer_comes_first_and_fits_a_screen() {
     assert!(!text.contains(" 0 lost") && !text.contains("p99"), "{text}");
     let verbose = lab.run(&["run", SLOW, "--verbose"]).stdout;
     assert_says(&verbose, usize::MAX, &[answer, "0 lost", "p99", "BOUNCE"]);
-    for scenario in [
-        SLOW,
-        &fixture("upgrade-20-clients.json"),
-        "sentinel-libraries",
-        "anything",
-    ] {
+    for scenario in one_in(
+        2,
+        [
+            SLOW,
+            &fixture("upgrade-20-clients.json"),
+            "sentinel-libraries",
+            "anything",
+        ],
+    ) {
         let text = lab.run(&["run", scenario]).stdout;
         assert!(height(&text) <= 50, "{text}");
     }

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
+use crate::cases::one_in;
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 
 /// Returns the output of a command on a terminal with `columns` columns.
@@ -52,7 +53,7 @@ fn no_line_is_longer_than_the_terminal() {
         "policies",
         "scenarios",
     ] {
-        for columns in COLUMNS {
+        for columns in one_in(2, COLUMNS) {
             let text = printed(&lab, columns, line);
             // Commands are not wrapped, so that they can be copied.
             let own = text

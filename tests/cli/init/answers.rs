@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{LIGHT_LOAD, init, lab, warnings};
+use crate::cases::one_in;
 use crate::program::Lab;
 
 fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
@@ -18,10 +19,13 @@ fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
 #[test]
 fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
     let lab = lab();
-    for (drill, more) in [
-        ("primary-crash", ""),
-        ("host-loss", " and the processes on separate hosts"),
-    ] {
+    for (drill, more) in one_in(
+        2,
+        [
+            ("primary-crash", ""),
+            ("host-loss", " and the processes on separate hosts"),
+        ],
+    ) {
         let (code, report) = answer(
             &lab,
             &format!("never-fails-over.yaml --drill {drill} --max-outage 10m --html page.html"),

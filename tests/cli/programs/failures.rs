@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::{assert_in_order, lab_with, output, report};
+use crate::cases::one_in;
 
 #[test]
 fn a_run_shows_failed_children_and_the_end_of_the_output() {
@@ -36,14 +37,17 @@ fn a_run_shows_failed_children_and_the_end_of_the_output() {
 #[test]
 fn a_program_that_hits_a_limit_keeps_the_end_of_its_output() {
     let lab = lab_with(json!([]));
-    for (program, error, end) in [
-        (
-            "echo one; printf two; while :; do sleep 9 & done",
-            "200 processes",
-            "one | two",
-        ),
-        ("yes again", "100000 lines", "again | again"),
-    ] {
+    for (program, error, end) in one_in(
+        2,
+        [
+            (
+                "echo one; printf two; while :; do sleep 9 & done",
+                "200 processes",
+                "one | two",
+            ),
+            ("yes again", "100000 lines", "again | again"),
+        ],
+    ) {
         let text = output(
             &lab,
             &format!("replay s.json --keep-files out -- sh -c '{program}'"),
@@ -65,7 +69,7 @@ fn shrinking_does_not_slip_to_another_failure_of_the_program() {
          sleep 0.6; connect || { echo no server at the start; exit 1; }
          sleep 0.6; connect || { echo the server went away; exit 1; }",
     );
-    for check in ["", "--check program-failed"] {
+    for check in one_in(2, ["", "--check program-failed"]) {
         output(
             &lab,
             &format!("shrink s.json {check} --jobs 1 -o small.json -- bash twice.sh"),

@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
+use crate::cases::one_in;
 use crate::program::Lab;
 
 /// Sends a command to `HOST/PORT`, and prints the reply on one line.
@@ -42,7 +43,7 @@ pub fn assert_tcp_rules(faults: &[&str], options: &str) {
         "pause": {"pause": {"node": "a", "lasts": "10s"}},
         "crash": {"crash": {"node": "a", "restart_after": "3s"}},
     });
-    for fault in faults {
+    for fault in one_in(2, faults) {
         let step = actions
             .get(fault)
             .map(|action| json!({"at": "2s", "do": action}));

@@ -6,6 +6,7 @@ use std::process::Command;
 use serde_json::json;
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
+use crate::cases::few_or_all;
 
 /// A Bash function that sends a request on a new connection, and waits for the reply's first line.
 const SAY: &str = r#"say() ( exec 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT" && echo "$1" >&3 && read -r -t 0.2 <&3 )"#;
@@ -25,10 +26,14 @@ pub fn ground_truth(script: &str, cases: &str, server: Option<&Path>) -> String 
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Runs the cases that together have every kind of finding.
+/// Runs the cases that together have every kind of finding, or a sample of them.
 pub fn assert_reports_match_logs(server: Option<&Path>) {
-    let text = ground_truth("compare.py", "0,2,6,9,10,11,14,15,18,71,221", server);
-    assert_in_order(&text, &["11 of 11"]);
+    let (cases, total) = few_or_all(
+        ("0,9,71", "3 of 3"),
+        ("0,2,6,9,10,11,14,15,18,71,221", "11 of 11"),
+    );
+    let text = ground_truth("compare.py", cases, server);
+    assert_in_order(&text, &[total]);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use flate2::read::ZlibDecoder;
 use serde_json::json;
 
 use super::{assert_in_order, lab_with, lossy_failover, output, report};
+use crate::cases::one_in;
 
 /// Returns `text` with the diagrams and the timelines that pages embed.
 fn with_embedded_data(text: &str) -> String {
@@ -31,16 +32,19 @@ fn with_embedded_data(text: &str) -> String {
 
 /// Runs a program that leaks a secret through each kind of output. `options` select the servers.
 pub fn assert_every_output_is_masked(options: &str) {
-    for command in [
-        "run s.json -v --keep-files out --history out/history",
-        "run s.json --format json",
-        "replay s.json --all",
-        "replay s.json --all --format json",
-        "replay s.json --all --format svg",
-        "replay s.json --all --format mermaid",
-        "report s.json --seed 1 --out out/page.html",
-        "sweep s.json --seeds 1 --annotations --junit out/j --sarif out/s --summary out/m --html out/h --resume out/r",
-    ] {
+    for command in one_in(
+        3,
+        [
+            "run s.json -v --keep-files out --history out/history",
+            "run s.json --format json",
+            "replay s.json --all",
+            "replay s.json --all --format json",
+            "replay s.json --all --format svg",
+            "replay s.json --all --format mermaid",
+            "report s.json --seed 1 --out out/page.html",
+            "sweep s.json --seeds 1 --annotations --junit out/j --sarif out/s --summary out/m --html out/h --resume out/r",
+        ],
+    ) {
         let lab = lossy_failover();
         lab.write("leaky.py", include_str!("leaky.py"));
         let ended = lab.shell(&format!(

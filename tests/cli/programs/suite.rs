@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
+use crate::cases::one_in;
 use crate::program::Lab;
 
 const TEST: &str = "test --behaviour 9.1 --duration 5s";
@@ -17,12 +18,15 @@ fn lab() -> Lab {
 
 #[test]
 fn a_correct_client_survives_every_failover_in_every_mode() {
-    for (mode, failovers) in [
-        ("standalone", 8),
-        ("dns", 8),
-        ("sentinel", 8),
-        ("cluster", 9),
-    ] {
+    for (mode, failovers) in one_in(
+        4,
+        [
+            ("standalone", 8),
+            ("dns", 8),
+            ("sentinel", 8),
+            ("cluster", 9),
+        ],
+    ) {
         let result = report(
             &lab(),
             &format!("{TEST} --mode {mode} --max-time 0 -- {CLIENT}"),

@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use super::{Workspace, findings, server, servers};
+use super::{Workspace, findings, sampled_servers, server};
+use crate::cases::one_in;
 use crate::deployments::{no_primary, primary_crash, settings};
 
 #[test]
@@ -38,8 +39,8 @@ fn access_settings_decide_whether_sentinel_fails_over() {
         ),
         (acl, as_user, true),
     ];
-    for server in servers() {
-        for (nodes, sentinels, fails_over) in &cases {
+    for server in sampled_servers() {
+        for (nodes, sentinels, fails_over) in one_in(4, &cases) {
             workspace.write("s.json", &primary_crash(&settings(nodes, sentinels)));
             let report = workspace.json("run s.json", &server);
             assert_eq!(
@@ -78,7 +79,7 @@ fn only_the_observer_can_use_disabled_commands() {
         "clients": [{"name": "app", "workload": {"commands": 5}}],
         "timeline": [send(&["EVAL", unreplicated, "0"]), send(&["KEYS", "*"])],
     })));
-    for server in servers() {
+    for server in sampled_servers() {
         let report = workspace.json("run s.json", &server);
         assert_eq!(report["commands"]["served"], 5);
         assert_eq!(

@@ -126,7 +126,7 @@ fn the_reverse_is_an_improvement_and_expected_findings_are_only_counted() {
 }
 
 #[test]
-#[ignore = "needs real servers"]
+#[ignore = "slow: confirms and shrinks a regression four times"]
 fn shards_a_resumed_audit_and_more_threads_give_the_same_report() {
     let (workspace, patched, sound) = patched();
     let audit = |options: &str| {
@@ -236,7 +236,7 @@ fn a_library_scenario_is_skipped_only_if_the_baseline_cannot_run_it() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: audits three scenarios"]
 fn a_hazard_is_known_by_what_happened_and_not_by_a_setting() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let report = workspace.json(

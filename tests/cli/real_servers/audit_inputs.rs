@@ -14,6 +14,7 @@ use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::json;
 
 use super::{Workspace, server};
+use crate::cases::{few_or_all, one_in};
 
 fn probe(version: &str) -> (&'static Behaviour, BuildCatalog) {
     let build = ServerBinarySelection::new(server(version))
@@ -83,7 +84,7 @@ impl Sink for ReplyLines {
 fn a_server_starts_with_the_drawn_settings_and_parses_the_drawn_commands() {
     let (build, catalog) = probe("9.1.0");
     let (inputs, mut replies) = (BuildInputs::new(&catalog, &catalog), ReplyLines::default());
-    for number in 0..18 {
+    for number in one_in(4, 0..18) {
         let mut document = setup::generate(number, (9, 1), &inputs).scenario;
         document["clients"] = json!([]);
         let steps = document["timeline"].as_array_mut().unwrap();
@@ -103,7 +104,11 @@ fn a_server_starts_with_the_drawn_settings_and_parses_the_drawn_commands() {
         reply.contains("ERR") && complaints.iter().any(|text| reply.contains(text))
     };
     let malformed = Vec::from_iter(replies.0.iter().filter(is_malformed));
-    assert!(replies.0.len() > 600, "{}", replies.0.len());
+    assert!(
+        replies.0.len() > few_or_all(100, 600),
+        "{}",
+        replies.0.len()
+    );
     // The documentation does not say which options exclude each other.
     assert!(malformed.len() * 50 < replies.0.len(), "{malformed:#?}");
 }

@@ -54,7 +54,7 @@ fn a_fixed_server_agrees_with_its_model_and_not_with_the_buggy_one() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: compares the server with every defect of the model"]
 fn only_the_defects_that_a_scenario_reaches_are_detected() {
     let report = held_hand_over().json("conform s.json --defects", &server("9.1.0"));
     let scenario = |defect| &find(&report["defects"], "defect", defect)["scenario"];
@@ -63,7 +63,7 @@ fn only_the_defects_that_a_scenario_reaches_are_detected() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: minimises a random scenario"]
 fn a_random_difference_is_grouped_minimised_and_saved() {
     let workspace = Workspace::new();
     let line = "conform --random 6..7 --behaviour 6.2 --tries 3 --out kept";

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::{Workspace, assert_has, scripts, server, servers};
+use crate::cases::one_in;
 
 /// Returns the output of a command, which must be the same with and without the filter.
 fn output_in_both(workspace: &Workspace, arguments: &str, server: &Path) -> String {
@@ -31,7 +32,7 @@ fn servers_and_scripts_have_the_same_trace_in_a_container() {
     ];
     let scripted = "restart.json --start-script ./start.sh --pre-stop-script ./pre-stop.sh";
     let cases = scenarios.into_iter().zip(servers().into_iter().cycle());
-    for (scenario, server) in cases.chain([(scripted, server("9.1.0"))]) {
+    for (scenario, server) in one_in(3, cases.chain([(scripted, server("9.1.0"))])) {
         let run = format!("run {scenario} --server \"$0\" --format json");
         assert_has(
             &output_in_both(&workspace, &run, &server),

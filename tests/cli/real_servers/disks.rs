@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use super::{Workspace, findings, servers};
+use super::{Workspace, findings, sampled_servers};
+use crate::cases::one_in;
 
 /// Writes `s.json`: one node with these settings, and a client that sets a new key every 20 ms.
 fn single_node(workspace: &Workspace, settings: &Value, timeline: &Value) {
@@ -30,7 +31,7 @@ fn power_loss(at: &str) -> Value {
 fn a_power_loss_takes_only_the_writes_that_were_not_promised() {
     let workspace = Workspace::new();
     let crash = json!({"at": "1700ms", "do": {"crash": {"node": "a", "restart_after": "100ms"}}});
-    for server in servers() {
+    for server in sampled_servers() {
         for (policy, step, loses) in [
             ("always", power_loss("1700ms"), false),
             ("everysec", crash.clone(), false),
@@ -56,7 +57,7 @@ fn a_server_that_exits_on_a_full_disk_restarts_with_its_writes() {
         {"at": "1s", "do": {"fill_disk": {"node": "a", "lasts": "500ms"}}},
     ]);
     single_node(&workspace, &json!({}), &timeline);
-    for server in servers() {
+    for server in sampled_servers() {
         let report = workspace.json("run s.json --logs logs", &server);
         let log = std::fs::read_to_string(workspace.path().join("logs/s-seed-1/a.log")).unwrap();
         let (_, after_exit) = log
@@ -91,17 +92,20 @@ fn a_server_that_syncs_less_than_it_promises_is_flagged() {
     let (workspace, server) = (Workspace::new(), super::server("9.1.0"));
     let waits =
         json!({"at": "1s", "do": {"send": {"node": "a", "run": ["SET k v", "WAITAOF 1 0 0"]}}});
-    for (promised, actual, timeline, cause) in [
-        ("always", "no", json!([]), "reply-before-sync"),
-        ("everysec", "no", json!([]), "late-sync"),
-        (
-            "always",
-            "no",
-            json!([power_loss("2s")]),
-            "missing-after-restart",
-        ),
-        ("always", "everysec", json!([waits]), "overstated-waitaof"),
-    ] {
+    for (promised, actual, timeline, cause) in one_in(
+        2,
+        [
+            ("always", "no", json!([]), "reply-before-sync"),
+            ("everysec", "no", json!([]), "late-sync"),
+            (
+                "always",
+                "no",
+                json!([power_loss("2s")]),
+                "missing-after-restart",
+            ),
+            ("always", "everysec", json!([waits]), "overstated-waitaof"),
+        ],
+    ) {
         single_node(&workspace, &json!({"appendfsync": promised}), &timeline);
         let wrapper = with_hidden_options(&workspace, &server, &format!("--appendfsync {actual}"));
         let report = workspace.json("sweep s.json --seeds 0..2 --jobs 1", &wrapper);
@@ -138,7 +142,7 @@ fn every_server_restarts_from_its_aof() {
     let workspace = Workspace::new();
     let crash = json!({"at": "1s", "do": {"crash": {"node": "a", "restart_after": "100ms"}}});
     single_node(&workspace, &json!({"appendonly": "yes"}), &json!([crash]));
-    for server in servers() {
+    for server in sampled_servers() {
         let log = workspace.text("replay s.json --kind log --all", &server);
         assert!(log.contains("DB loaded from append only file"), "{log}");
     }

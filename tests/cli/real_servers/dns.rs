@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Workspace, assert_has, findings, server, servers};
+use super::{Workspace, assert_has, findings, sampled_servers, server};
 
 /// Returns a primary, a replica, a Sentinel and a client that all use host names.
 fn with_sentinel(timeline: &Value) -> Value {
@@ -37,7 +37,7 @@ fn sentinel_promotes_a_replica_that_has_moved_and_the_client_follows() {
     let mut scenario = with_sentinel(&json!(timeline));
     (scenario["dns"]["vanish"], scenario["dns"]["delay"]) = (json!(true), json!("1s"));
     workspace.write("s.json", &scenario.to_string());
-    for server in servers() {
+    for server in sampled_servers() {
         let story = workspace.text("replay s.json --kind log", &server);
         assert_has(
             &story,

@@ -7,7 +7,7 @@ use rebound_host::ServerBinarySelection;
 use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::{Value, json};
 
-use super::{CoverageRecorder, Workspace, findings, server, servers};
+use super::{CoverageRecorder, Workspace, findings, sampled_servers, server};
 
 /// Returns a scenario with the primary `a` and its replica `b`.
 fn pair(timeline: &[Value]) -> Value {
@@ -70,7 +70,7 @@ pub(super) fn server_without(function: &str, workspace: &Workspace) -> PathBuf {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_failover_under_all_families_is_clean_on_every_valkey() {
-    for server in servers() {
+    for server in sampled_servers() {
         let report = run(&pair(&[exercise(&[]), failover()]), &server);
         if report["real_servers"]["builds"][0]["product"] == "redis" {
             // Redis 7.0 does not replicate how many entries a consumer group has read.

@@ -8,6 +8,7 @@ use rebound_host::ServerBinarySelection;
 use rebound_sim::scenario::parse;
 
 use super::{Workspace, server};
+use crate::cases::one_in;
 use crate::explanations::{assert_opens_with, input};
 
 #[test]
@@ -16,7 +17,7 @@ fn under_five_percent_of_generated_outages_are_unexplained() {
     let selection = ServerBinarySelection::new(server("9.1.0"));
     let behaviour = selection.behaviour().unwrap();
     let (mut total, mut unexplained) = (0, 0);
-    for number in 0..40 {
+    for number in one_in(8, 0..40) {
         let scenario = rebound_generate::hosted(number).to_string();
         let case = RunSpec::new(parse(&scenario, "s.json").unwrap().into(), behaviour, 0);
         for outage in run_with_phases(&case).unwrap().1 {
@@ -35,10 +36,13 @@ fn under_five_percent_of_generated_outages_are_unexplained() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_lost_write_claims_only_what_was_seen() {
-    for (name, claim) in [
-        ("deleted-with-slot", "had deleted it by"),
-        ("source-dies-in-migration", "No primary returns it"),
-    ] {
+    for (name, claim) in one_in(
+        2,
+        [
+            ("deleted-with-slot", "had deleted it by"),
+            ("source-dies-in-migration", "No primary returns it"),
+        ],
+    ) {
         let arguments = format!("run {}", input(name));
         let report = Workspace::new().json(&arguments, &server("7.0.15"));
         let findings = report["findings"].to_string();
@@ -107,25 +111,28 @@ fn a_lasting_state_names_the_sentinel_behind_it() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_stalled_failover_has_its_reason() {
-    for (name, reason) in [
-        (
-            "renamed-config",
-            "had answered Sentinel with \"ERR unknown command 'CONFIG'",
-        ),
-        (
-            "replaced-sentinels",
-            "Sentinel IDs, of which it could reach only 2",
-        ),
-        (
-            "tilt-without-dns",
-            "TILT mode, after a DNS lookup without an answer",
-        ),
-        ("monitored-again", "too few Sentinels had marked it down"),
-        (
-            "one-voting-primary",
-            "0 of 1 primaries with slots could vote",
-        ),
-    ] {
+    for (name, reason) in one_in(
+        5,
+        [
+            (
+                "renamed-config",
+                "had answered Sentinel with \"ERR unknown command 'CONFIG'",
+            ),
+            (
+                "replaced-sentinels",
+                "Sentinel IDs, of which it could reach only 2",
+            ),
+            (
+                "tilt-without-dns",
+                "TILT mode, after a DNS lookup without an answer",
+            ),
+            ("monitored-again", "too few Sentinels had marked it down"),
+            (
+                "one-voting-primary",
+                "0 of 1 primaries with slots could vote",
+            ),
+        ],
+    ) {
         let text = Workspace::new().text(&format!("run {}", input(name)), &server("9.1.0"));
         assert_opens_with(&text, &[reason]);
         assert!(!text.contains("CLIENT PAUSE"), "{text}");

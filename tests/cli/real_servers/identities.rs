@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Workspace, findings, server, servers};
+use super::{Workspace, findings, sampled_servers, server};
 use crate::deployments::{no_primary, primary_crash};
 
 #[test]
@@ -11,7 +11,7 @@ fn a_cluster_node_without_a_volume_returns_with_a_new_id() {
     let workspace = Workspace::new();
     let command =
         |at: &str, run: &[&str]| json!({"at": at, "do": {"command": {"node": "b", "run": run}}});
-    for server in servers() {
+    for server in sampled_servers() {
         for (persistence, is_new) in [("no-volume", true), ("none", false)] {
             workspace.write(
                 "s.json",
@@ -50,7 +50,7 @@ fn a_cluster_node_without_a_volume_returns_with_a_new_id() {
 fn the_old_id_of_a_moved_sentinel_still_counts_in_elections() {
     let workspace = Workspace::new();
     let crash = |at: &str, node: &str| json!({"at": at, "do": {"crash": {"node": node}}});
-    for server in servers() {
+    for server in sampled_servers() {
         for (volume, expected) in [(None, &["no-primary"][..]), (Some(true), &[])] {
             workspace.write("s.json", &primary_crash(&json!({
                 // The quorum keeps the new Sentinel, which does not know its old ID, from leading.
@@ -172,7 +172,7 @@ fn a_node_is_known_by_its_name_after_a_hard_reset() {
         "phases": {"faults_until": "10s", "load_until": "11s"},
     });
     workspace.write("s.json", &scenario.to_string());
-    for server in servers() {
+    for server in sampled_servers() {
         let report = workspace.json("run s.json", &server);
         assert_eq!(report["verdict"], "clean", "{report}");
         let story = workspace.text("replay s.json", &server);

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::{Workspace, server};
+use crate::cases::one_in;
 
 const LOAD: &str = "--no-variations --clients 1 --set pace.closed.think=200ms";
 
@@ -11,16 +12,19 @@ const LOAD: &str = "--no-variations --clients 1 --set pace.closed.think=200ms";
 fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     // Without a failover, the outage lasts until the primary returns after 22 s.
-    for (files, seconds) in [
-        ("password-both.conf sentinel-fast.conf", 21..100),
-        ("rename-config.conf sentinel-fast.conf", 21..100),
-        (
-            "sentinel-slow.conf sentinel-slow.conf sentinel-fast.conf",
-            29..36,
-        ),
-        ("acl.conf sentinel-fast.conf", 1..8),
-        ("cluster-replica.txt", 4..15),
-    ] {
+    for (files, seconds) in one_in(
+        3,
+        [
+            ("password-both.conf sentinel-fast.conf", 21..100),
+            ("rename-config.conf sentinel-fast.conf", 21..100),
+            (
+                "sentinel-slow.conf sentinel-slow.conf sentinel-fast.conf",
+                29..36,
+            ),
+            ("acl.conf sentinel-fast.conf", 1..8),
+            ("cluster-replica.txt", 4..15),
+        ],
+    ) {
         let written = Command::new(env!("CARGO_BIN_EXE_rebound"))
             .current_dir(concat!(
                 env!("CARGO_MANIFEST_DIR"),
@@ -44,7 +48,7 @@ fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: runs every drill"]
 fn pods_without_volumes_lose_their_data_when_all_restart() {
     let workspace = Workspace::new();
     let chart = include_str!("../init/inputs/chart.yaml");

@@ -39,6 +39,7 @@ use std::process::{Command, Output};
 use rebound_sim::trace::{Record, ServerCoverage, Sink};
 use serde_json::Value;
 
+use crate::cases::one_in;
 use crate::program::PATH;
 
 /// A sink that keeps the coverage of a run.
@@ -161,6 +162,15 @@ impl Workspace {
 fn servers() -> Vec<PathBuf> {
     let listed = std::env::var_os("REBOUND_SERVERS").expect("REBOUND_SERVERS lists real servers");
     std::env::split_paths(&listed).collect()
+}
+
+/// Returns one of the servers, or all if all cases are wanted. The name of the test selects it, so
+/// that different tests cover different releases.
+fn sampled_servers() -> impl Iterator<Item = PathBuf> {
+    let mut servers = servers();
+    let first = std::thread::current().name().map_or(0, str::len) % servers.len();
+    servers.rotate_left(first);
+    one_in(servers.len(), servers)
 }
 
 /// Returns the server of this version. It may also be in `REBOUND_OLD_SERVERS`, which lists releases

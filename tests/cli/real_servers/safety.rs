@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Workspace, findings, server, servers};
+use super::{Workspace, findings, sampled_servers, server};
 
 fn write_scenario(workspace: &Workspace, until: &str, mut scenario: Value) {
     scenario["name"] = json!("s");
@@ -39,7 +39,7 @@ fn the_elections_of_released_servers_are_safe() {
         (sentinels, "+switch-master"),
     ] {
         write_scenario(&workspace, "9s", scenario);
-        for server in servers() {
+        for server in sampled_servers() {
             let output = workspace.run("run s.json --seed 0 --format json --logs logs", &server);
             let report: Value = serde_json::from_slice(&output.stdout).unwrap();
             let found = findings(&report);

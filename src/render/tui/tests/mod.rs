@@ -445,6 +445,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
 }
 
 #[test]
+#[ignore = "slow: draws 2,688 screens"]
 fn every_size_and_position_can_be_drawn() {
     for scenario in [
         "handover-slow.json",

@@ -78,6 +78,7 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
 }
 
 #[test]
+#[ignore = "slow: records a whole run of the library"]
 fn findings_are_visited_in_order() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
