@@ -3,6 +3,8 @@
 //! Each directory in `releases/` holds files that one release wrote, and `offered.json`, which
 //! lists that release's commands, flags and names, and the shapes of its outputs.
 
+#[path = "../cases/mod.rs"]
+mod cases;
 mod checkpoints;
 mod interface;
 mod model_version;

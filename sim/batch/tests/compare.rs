@@ -12,6 +12,8 @@ use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
+use crate::cases::one_in;
+
 const BEHAVIOURS: [&str; 12] = [
     "8.0.0-rc1",
     "state-check",
@@ -88,7 +90,7 @@ fn every_behaviour_gets_the_same_random_choices() {
             choices.into_iter().collect()
         };
         let first = record(BEHAVIOURS[0]);
-        for other in &BEHAVIOURS[1..] {
+        for other in one_in(5, &BEHAVIOURS[1..]) {
             let mut compared = 0;
             // The order in which connections send is not a random choice, so a path's draws may go
             // to other connections.

@@ -4,10 +4,12 @@ use rebound_batch::explain::{OutagePhaseCause, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::parse;
 
+use crate::cases::one_in;
+
 #[test]
 fn phases_cover_each_outage_and_under_five_percent_are_unexplained() {
     let (mut total, mut unexplained, mut idle) = (0, 0, 0);
-    for number in 0..150 {
+    for number in one_in(5, 0..150) {
         let plan = parse(&rebound_generate::scenario(number).to_string(), "s.json").unwrap();
         let behaviour = plan.behaviour;
         let case = RunSpec::new(plan.into(), behaviour, number);

@@ -1,5 +1,7 @@
 //! Integration tests of sweeps, comparisons, searches and shrinking.
 
+#[path = "../../../tests/cases/mod.rs"]
+mod cases;
 mod compare;
 mod explain;
 mod mutate;

@@ -1,5 +1,7 @@
 //! Integration tests of the model against observations and recordings of real servers.
 
+#[path = "../../../tests/cases/mod.rs"]
+mod cases;
 mod conformance;
 mod false_rejections;
 mod folder;

@@ -11,6 +11,8 @@ use rebound_sim::valkey::BEHAVIOURS;
 use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::{Value, json};
 
+use crate::cases::one_in;
+
 #[derive(Copy, Clone, Debug, PartialEq)]
 enum Topology {
     Standalone,
@@ -134,7 +136,7 @@ fn healthy_scenario() -> impl Strategy<Value = Value> {
 #[test]
 fn every_preset_is_clean_on_every_matching_topology() {
     for &topology in TOPOLOGIES {
-        for preset in presets(topology) {
+        for preset in one_in(3, presets(topology)) {
             assert_clean(&scenario_of(topology, 2, preset, &settings(topology, 2)), 0);
         }
     }

@@ -1,6 +1,8 @@
 //! Integration tests of the model: whole runs of scenarios.
 
 mod allocations;
+#[path = "../../../tests/cases/mod.rs"]
+mod cases;
 mod causes;
 mod cluster_bus;
 mod defects;

@@ -18,6 +18,8 @@ use rebound_sim::results::{CheckId, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan, load, parse};
 use rebound_sim::trace::{Event, NoTrace, Record};
 
+use crate::cases::one_in;
+
 const SEEDS: std::ops::Range<u64> = 0..2;
 
 fn folder() -> PathBuf {
@@ -52,7 +54,9 @@ fn behaviour(name: &str) -> &'static Behaviour {
 /// The seeds' runs of a scenario under a behaviour.
 fn runs(scenario: &str, behaviour_name: &str) -> Vec<RunReport> {
     let mut runner = ScenarioRunner::new(plan(scenario), behaviour(behaviour_name));
-    SEEDS.map(|seed| runner.run(seed, &mut NoTrace)).collect()
+    one_in(2, SEEDS)
+        .map(|seed| runner.run(seed, &mut NoTrace))
+        .collect()
 }
 
 /// Returns the report and the trace of a run.
@@ -96,7 +100,7 @@ fn the_canary_is_flagged_under_every_behaviour() {
         .filter(|expectation| expectation.verdict == ExpectedVerdict::Flagged)
         .flat_map(|expectation| expectation.behaviours.iter().map(|b| b.name))
         .collect();
-    for behaviour in BEHAVIOURS {
+    for behaviour in one_in(5, BEHAVIOURS) {
         assert!(expected.contains(behaviour.name), "{}", behaviour.name);
         for run in runs("canary", behaviour.name) {
             assert_eq!(run.verdict, Verdict::Flagged, "{}", behaviour.name);
@@ -108,7 +112,7 @@ fn the_canary_is_flagged_under_every_behaviour() {
 /// breaks what is expected of every run.
 #[test]
 fn every_scenario_runs_the_same_twice_under_its_first_behaviour() {
-    for plan in files().iter().map(|path| plan_of(path)) {
+    for plan in one_in(8, files().iter().map(|path| plan_of(path))) {
         let expectation = &plan.expect[0];
         run_twice(&plan, expectation, expectation.behaviours[0]);
     }
@@ -279,7 +283,7 @@ fn state_check_surfaces_readonly() {
 /// the old primary treats the silence as a refusal.
 #[test]
 fn a_lost_reply_makes_two_primaries_under_every_behaviour() {
-    for behaviour in BEHAVIOURS {
+    for behaviour in one_in(5, BEHAVIOURS) {
         for run in runs("psync-reply-lost", behaviour.name) {
             let run_is = format!("{}, seed {}", behaviour.name, run.seed);
             assert!(has(&run, CheckId::TwoPrimaries), "{run_is}");

@@ -9,6 +9,8 @@ mod recordings;
 
 use rebound_sim::valkey::Behaviour;
 
+use crate::cases::few_or_all;
+
 /// The minimum number of facts in a meaningful comparison of a failover.
 const LEAST: u32 = 25;
 
@@ -16,7 +18,11 @@ const LEAST: u32 = 25;
 #[test]
 fn all_agree() {
     let agreements = recordings::agreements();
-    assert!(agreements.len() >= 400, "{} recordings", agreements.len());
+    assert!(
+        agreements.len() >= few_or_all(40, 400),
+        "{} recordings",
+        agreements.len()
+    );
     let differ: Vec<_> = agreements.iter().filter(|a| !a.agrees()).collect();
     for agreement in &differ {
         println!("{}", agreement.table());
@@ -32,11 +38,16 @@ fn all_agree() {
         assert!(compared >= LEAST, "only {compared}: {}", agreement.table());
     }
     let compared: u32 = agreements.iter().map(|a| a.compared()).sum();
-    assert!(compared >= 40_000, "only {compared} facts compared in all");
+    assert!(
+        compared >= few_or_all(3_000, 40_000),
+        "only {compared} facts compared in all"
+    );
 }
 
 #[test]
+#[ignore = "slow: compares every recording, with REBOUND_ALL_CASES=1"]
 fn the_report_on_recordings_is_current() {
+    assert!(few_or_all(false, true), "set REBOUND_ALL_CASES=1");
     fidelity::assert_report_is_current(recordings::agreements());
 }
 

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ModelAgreement, compare_recording};
 use rebound_sim::valkey::Behaviour;
+
+use crate::cases::one_in;
 
 pub struct Recorded {
     /// The short name of the version.
@@ -14,7 +15,6 @@ pub struct Recorded {
     /// Its script, such as `S2-hold`.
     pub script: String,
     path: PathBuf,
-    lines: Vec<RecordingFileLine>,
 }
 
 fn sorted(folder: &Path) -> Vec<PathBuf> {
@@ -46,12 +46,10 @@ pub fn all() -> &'static [Recorded] {
                 if script.starts_with("S7") {
                     continue;
                 }
-                let lines = crate::folder::read(&path);
                 all.push(Recorded {
                     label: label.into_owned(),
                     script,
                     path,
-                    lines,
                 });
             }
         }
@@ -67,15 +65,15 @@ pub fn of(label: &str, script: &str) -> Vec<&'static Recorded> {
 
 /// Compares a recording with the model.
 pub fn compare(recorded: &Recorded, behaviour: &'static Behaviour) -> ModelAgreement {
-    compare_recording(&recorded.lines, behaviour)
+    compare_recording(&crate::folder::read(&recorded.path), behaviour)
         .unwrap_or_else(|e| panic!("{}: {e}", recorded.path.display()))
 }
 
-/// Returns each recording's comparison with the model of its own version, in order.
+/// Returns each sampled recording's comparison with the model of its own version, in order.
 pub fn agreements() -> &'static [ModelAgreement] {
     static AGREEMENTS: OnceLock<Vec<ModelAgreement>> = OnceLock::new();
     AGREEMENTS.get_or_init(|| {
-        let all = all();
+        let all = Vec::from_iter(one_in(10, all()));
         let next = AtomicUsize::new(0);
         let threads = std::thread::available_parallelism().map_or(1, usize::from);
         let mut done: Vec<(usize, ModelAgreement)> = std::thread::scope(|scope| {

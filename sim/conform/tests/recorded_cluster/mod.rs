@@ -15,6 +15,8 @@ use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ComparedAspect, ConformanceOutcome, compare_recording};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
+use crate::cases::one_in;
+
 const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
 
 /// Versions whose clusters were recorded, three times with each bus.
@@ -132,7 +134,7 @@ fn every_plain_recording_agrees() {
 fn nothing_is_missing_where_the_stream_is_slow_as_recorded() {
     let slow_stream = r#"{"from": "b", "to": "a", "latency": "20ms"}"#;
     let recorded = fact_sets(&runs("plain"), facts);
-    for behaviour in BEHAVIOURS {
+    for behaviour in one_in(3, BEHAVIOURS) {
         let model = fact_sets(&model(behaviour, slow_stream), facts);
         assert_eq!(recorded, model, "{behaviour}");
     }
