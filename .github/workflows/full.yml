@@ -13,17 +13,30 @@ permissions:
 
 jobs:
   full:
+    strategy:
+      fail-fast: false
+      matrix:
+        # Steps that need the same build share a job. tests/tidy checks that none is missing.
+        steps: >-
+          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["dist", "largest_exploration"]' || '[
+            "slow_tests histories properties released_programs record_release",
+            "docs packages peers artefacts",
+            "instructions expectations reports profiles browser shards",
+            "servers hosted conformance_report",
+            "server_expectations known_bugs audits findings drills drill_matrix",
+            "clients client_bugs programs ground_truth"
+          ]') }}
     runs-on: ubuntu-latest
     # The scripts install Debian packages only as root, and three of the real servers need Debian's apt.
     container: rust:1-bookworm
-    timeout-minutes: 360
+    timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
           # The programs of earlier releases come from their commits.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v5
         with:
           node-version: 20
       - name: Prepare the container
@@ -31,14 +44,9 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -qq
           apt-get install -qq -y --no-install-recommends python3-venv
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - name: Default steps
-        if: ${{ github.event.schedule != '47 2 * * 0' }}
-        run: .ci/full
-      - name: Optional steps
-        if: ${{ github.event.schedule == '47 2 * * 0' }}
-        run: |
-          rustup component add llvm-tools
-          .ci/full dist largest_exploration
+      - if: ${{ matrix.steps == 'dist' }}
+        run: rustup component add llvm-tools
+      - run: .ci/full ${{ matrix.steps }}
