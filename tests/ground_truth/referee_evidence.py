@@ -1,0 +1,167 @@
+"""The gaps and lost writes of one run, from its events or from the program's own log.
+
+Times are in seconds since the start of the run.
+"""
+
+import ast
+import math
+import re
+from collections import defaultdict
+from dataclasses import dataclass
+
+MAX_SILENCE = 1.0
+UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60}
+STREAM = re.compile(r"receives (?:.*replication stream.*|\S+ bytes) from \S+ sent (\S+) earlier")
+ROLE = re.compile(r"(?:starts as|is|\w+ itself: it is) a (?:primary|replica of ([^ ,]+))")
+
+
+class RunError(Exception):
+    """Rebound or the program did not produce a result."""
+
+
+@dataclass
+class Request:
+    kind: str
+    shard: object
+    start: float
+    end: float | None = None
+    served: bool = False
+
+
+@dataclass
+class Gap:
+    """The time from a request until the client is next served in that kind and shard.
+
+    The outage's length is between `low` and `high`, because a client cannot tell when service was
+    lost between two requests. `end` is infinite if the client was never served again.
+    """
+
+    client: str
+    kind: str
+    start: float
+    end: float
+    low: float
+    high: float
+    is_endless: bool = False
+
+
+@dataclass
+class Evidence:
+    """`lost_writes` is `None` if the program could not read a shard back."""
+
+    gaps: list[Gap]
+    lost_writes: int | None
+    fault_events: list[dict]
+
+
+# The key is the client and the number of its command.
+Requests = dict[tuple[str, int], Request]
+
+
+def parse_seconds(text: str) -> float:
+    return sum(float(count) * UNITS[unit] for count, unit in re.findall(r"([\d.]+)([a-z]+)", text))
+
+
+def find_gaps(requests: Requests, load_ends: float, max_silence: float) -> list[Gap]:
+    streams, gaps = defaultdict(list), []
+    for (client, _), request in requests.items():
+        streams[client, request.kind, request.shard].append(request)
+    for (client, kind, _), stream in streams.items():
+        failed, last_served = [], stream[0].start
+        for request in [*stream, Request(kind, None, load_ends, math.inf, served=True)]:
+            if not request.served:
+                failed.append(request)
+                continue
+            start, is_last = (failed[0] if failed else request).start, request.end == math.inf
+            last_failure = (failed[-1].end or load_ends) if failed else start
+            is_silent = request.start - last_failure > max_silence
+            low = high = (max(load_ends, last_failure) if is_last else request.end) - start
+            if is_silent:
+                low = last_failure - start
+                high -= request.start - last_failure - max_silence
+            elif is_last:
+                low, high = min(load_ends, last_failure) - start, math.inf
+            if failed or low > 0.002:
+                high += min(start - last_served, max_silence)
+            if failed or not is_last:
+                is_endless = is_last and not is_silent
+                gaps.append(Gap(client, kind, start, request.end, low, high, is_endless))
+            failed, last_served = [], request.end
+    return gaps
+
+
+def parse_requests(events: list[dict], scenario: dict) -> Requests:
+    """In a cluster, a request has no shard unless a node executed it."""
+    is_cluster, requests = "cluster" in scenario, {}
+    shards = {node["name"]: node.get("replica_of", node["name"]) for node in scenario["nodes"]}
+    for event in (event for event in events if event["command"] is not None):
+        words, now, name = event["words"], event["at_ns"] / 1e9, (event["who"], event["command"])
+        if words.startswith("issues "):
+            kind = {"SET": "write", "GET": "read"}[words.split()[1]]
+            requests[name] = Request(kind, None if is_cluster else 0, now)
+        elif outcome := re.match(r"\w+ #\d+ (is served|fails)", words):
+            requests[name].end, requests[name].served = now, outcome[1] == "is served"
+        elif is_cluster and "passes all gates" in words:
+            requests[event["other"], event["command"]].shard = shards[event["who"]]
+    return requests
+
+
+def count_lost_writes(events: list[dict], scenario: dict, requests: Requests) -> int:
+    """Follows each acknowledged write through replication, full resyncs and restarts."""
+    writes = {
+        name
+        for name, request in requests.items()
+        if request.kind == "write" and request.served and "-writer/" not in name[0]
+    }
+    # For each node, the time at which each write arrived.
+    memory = {node["name"]: {} for node in scenario["nodes"]}
+    disk, upstream, primaries, resyncing = {}, {}, set(), set()
+    for event in (event for event in events if event["who"] in memory):
+        node, other, words, now = event["who"], event["other"], event["words"], event["at_ns"] / 1e9
+        if (other, event["command"]) in writes and "passes all gates" in words:
+            memory[node].setdefault((other, event["command"]), now)
+        elif other and other == upstream.get(node) and (stream := STREAM.match(words)):
+            # The delay is rounded to four digits or more.
+            sent = now - parse_seconds(stream[1]) * 0.999
+            for write in memory[other].keys() - memory[node].keys():
+                if memory[other][write] <= sent:
+                    memory[node][write] = now
+        elif words.startswith("starts a full resync"):
+            resyncing.add(other)
+        elif role := ROLE.match(words):
+            if words.startswith("starts") and not scenario["config"].get("appendonly"):
+                memory[node] = dict(disk.get(node, {}))
+            primaries = primaries - {node} if role[1] else primaries | {node}
+            upstream[node] = role[1] if "link up" in words else None
+            if upstream[node] and node in resyncing:
+                resyncing.remove(node)
+                memory[node] = dict.fromkeys(memory[upstream[node]], now)
+                disk[node] = dict(memory[node])
+        elif event["kind"] == "fault" and re.search("exits|crashes|goes down", words):
+            primaries.discard(node)
+            if "exits cleanly" in words:
+                disk[node] = dict(memory[node])
+    return len(writes.difference(*(memory[node] for node in primaries or memory)))
+
+
+def parse_program_log(events: list[dict]) -> tuple[Requests, int | None]:
+    """Returns the requests of `referee_client.py`, and the number of its lost writes."""
+    entries, offset = defaultdict(list), None
+    for event in events:
+        if line := re.search(r"TRUTH (\(.*\))", event["words"]):
+            name, *values = ast.literal_eval(line[1])
+            entries[name].append(values)
+            if name == "clock":
+                offset = event["at_ns"] / 1e9 - values[0]
+    if offset is None:
+        raise RunError(f"the program's log is incomplete; the run ends with {events[-3:]}")
+    requests = {
+        ("program", number): Request(kind, shard, start + offset, end and end + offset, served)
+        for number, kind, shard, start, end, served in entries["request"]
+    }
+    if any([request.shard] not in entries["shard"] for request in requests.values()):
+        return requests, None
+    return requests, sum(
+        request.kind == "write" and request.served and [number] not in entries["stored"]
+        for (_, number), request in requests.items()
+    )
