@@ -113,6 +113,9 @@ pub fn run(
         })
     };
     let (threads, resume) = (arguments.jobs.threads(), arguments.resume.as_deref());
+    if drills.is_empty() {
+        return Ok((Vec::new(), Ok(())));
+    }
     let (TrialBatch { mut trials, .. }, ended) = progress::trials("drills", out, |listener| {
         batch.run(threads, resume, |_| true, work, listener)
     })??;

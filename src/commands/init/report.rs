@@ -73,7 +73,7 @@ impl InitReport {
     /// are left out, or the table of drills.
     pub(super) fn text(&self, out: &Output) -> String {
         let warning = |text: &String| labelled("warning:", 9, &escape(text)) + "\n";
-        let mut text = String::from_iter(self.drills.first().map(|_| self.headline() + "\n\n"));
+        let mut text = String::from_iter(self.drills.first().map(|_| self.headline() + "\n"));
         text.extend(self.warnings.iter().map(warning));
         if !out.quiet() {
             text += &(wrap(&self.summary(), "") + "\n");

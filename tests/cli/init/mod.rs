@@ -9,6 +9,7 @@ mod formats;
 mod mistakes;
 mod observed;
 mod platforms;
+mod trials;
 mod unknowns;
 
 use itertools::Itertools;

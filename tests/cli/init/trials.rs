@@ -12,8 +12,12 @@ fn figures(arguments: &str) -> (i32, Value) {
 
 #[test]
 fn a_probe_hides_no_outage() {
-    let (code, found) = figures("observed-pair.txt role-check.cfg --drill planned-failover --max-outage 5s");
-    assert_eq!((code, found["write_outage"].as_str()), (1, Some("never-ends")));
+    let (code, found) =
+        figures("observed-pair.txt role-check.cfg --drill planned-failover --max-outage 5s");
+    assert_eq!(
+        (code, found["write_outage"].as_str()),
+        (1, Some("never-ends"))
+    );
 }
 
 #[test]
@@ -24,24 +28,39 @@ fn a_probe_adds_to_no_loss() {
 
 #[test]
 fn think_time_is_no_outage() {
-    let (code, found) = figures("--mode cluster --clients 20 --set pace.closed.think=3s --drill planned-failover --max-outage 2s");
+    let (code, found) = figures(
+        "--mode cluster --clients 20 --set pace.closed.think=3s --drill planned-failover --max-outage 2s",
+    );
     assert_eq!(code, 0, "{found}");
 }
 
 #[test]
 fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
     let lab = lab();
-    let init = |more| lab.shell(&format!("rebound init --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --resume state.json {more}"));
+    let init = |more| {
+        lab.shell(&format!("rebound init --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --resume state.json {more}"))
+    };
     let first = init("--max-outage 30s -j 2 --junit j.xml --summary s.md");
     assert_eq!(first.code, 1, "{}", first.stderr);
-    assert!(first.stdout.starts_with("Failover drills: FAILED in 2"), "{}", first.stdout);
+    assert!(
+        first.stdout.starts_with("Failover drills: FAILED in 2"),
+        "{}",
+        first.stdout
+    );
     let cases = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
     assert_eq!((cases.tests, cases.failures), (9, 2));
     assert!(lab.read("s.md").contains("until the fault ends"));
     assert_eq!(init("--max-outage 30s -j 1").stdout, first.stdout);
-    for (other, input) in [("--max-outage 1s", "limits"), ("--max-outage 30s --set hz=20", "deployment")] {
+    for (other, input) in [
+        ("--max-outage 1s", "limits"),
+        ("--max-outage 30s --set hz=20", "deployment"),
+    ] {
         let refused = init(other);
-        assert!(refused.code == 2 && refused.stderr.contains(input), "{}", refused.stderr);
+        assert!(
+            refused.code == 2 && refused.stderr.contains(input),
+            "{}",
+            refused.stderr
+        );
     }
 }
 

@@ -11,6 +11,7 @@ mod owners;
 pub mod secrets;
 mod suite;
 mod test_suites;
+mod trials;
 
 use serde_json::{Value, json};
 

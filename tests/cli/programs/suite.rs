@@ -21,10 +21,10 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
     for (mode, failovers) in one_in(
         4,
         [
+            ("dns", 9),
             ("standalone", 8),
-            ("dns", 8),
-            ("sentinel", 8),
-            ("cluster", 9),
+            ("sentinel", 9),
+            ("cluster", 10),
         ],
     ) {
         let result = report(

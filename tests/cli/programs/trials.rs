@@ -46,25 +46,46 @@ fn sentinel_drill(down_after: &str) -> Value {
 fn row(scenario: &Value, failover: &str) -> Value {
     let lab = lab();
     lab.write("s.json", &scenario.to_string());
-    let mut result = report(&lab, &format!("{TEST} s.json --failover {failover} -- python3 -S app.py"));
+    let mut result = report(
+        &lab,
+        &format!("{TEST} s.json --failover {failover} -- python3 -S app.py"),
+    );
     result["programs"][0]["failovers"][0].take()
 }
 
 #[test]
 fn a_client_that_waits_for_the_end_of_a_freeze_fails() {
-    let command = format!("{TEST} --mode cluster --failover frozen-primary -- python3 -S app.py hangs");
-    assert_in_order(&output(&lab(), &command, 1), &["until the fault ends", "FAILED: stuck-client", "the servers had recovered"]);
+    let command =
+        format!("{TEST} --mode cluster --failover frozen-primary -- python3 -S app.py hangs");
+    assert_in_order(
+        &output(&lab(), &command, 1),
+        &[
+            "until the fault ends",
+            "FAILED: stuck-client",
+            "the servers had recovered",
+        ],
+    );
 }
 
 #[test]
 fn a_loss_excuses_only_a_failure_that_it_can_have_caused() {
     for (limit, style, code, result) in [
         ("", "asserts", 0, "the program fails: the list shrank"),
-        ("--max-lost-writes 0", "asserts", 1, "FAILED: --max-lost-writes"),
+        (
+            "--max-lost-writes 0",
+            "asserts",
+            1,
+            "FAILED: --max-lost-writes",
+        ),
         ("", "fragile", 1, "FAILED: program-failed"),
     ] {
-        let command = format!("{TEST} --mode sentinel --failover lagging-replica {limit} -- python3 -S app.py {style}");
-        assert_in_order(&output(&lab(), &command, code), &["in 1 of 1 failover", result]);
+        let command = format!(
+            "{TEST} --mode sentinel --failover lagging-replica {limit} -- python3 -S app.py {style}"
+        );
+        assert_in_order(
+            &output(&lab(), &command, code),
+            &["in 1 of 1 failover", result],
+        );
     }
 }
 
@@ -88,14 +109,30 @@ fn a_failover_that_promotes_nobody_is_not_tested() {
 #[test]
 fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
     let lab = lab();
-    output(&lab, "init --mode sentinel --set down-after-milliseconds=2000 --drill partition --no-variations -o d.json", 0);
-    let command = format!("{TEST} d.json --failover partition,drill --max-lost-writes 0 -- python3 -S app.py");
-    assert_in_order(&output(&lab, &command, 1), &["ok drill", "FAILED", "including its clients", "everything but its clients"]);
+    output(
+        &lab,
+        "init --mode sentinel --set down-after-milliseconds=2000 --drill partition --no-variations -o d.json",
+        0,
+    );
+    let command = format!(
+        "{TEST} d.json --failover partition,drill --max-lost-writes 0 -- python3 -S app.py"
+    );
+    assert_in_order(
+        &output(&lab, &command, 1),
+        &[
+            "ok drill",
+            "FAILED",
+            "including its clients",
+            "everything but its clients",
+        ],
+    );
 }
 
 #[test]
 fn snapshot() {
-    let command = format!("rebound {TEST} --mode sentinel --failover planned,crash,lagging-replica -- python3 -S app.py asserts");
+    let command = format!(
+        "rebound {TEST} --mode sentinel --failover planned,crash,lagging-replica -- python3 -S app.py asserts"
+    );
     // The figures depend slightly on the interpreter, and a file's name on the figures.
     let text = lab().shell(&format!("{command} | sed -E 's/-[0-9a-f]{{8}}[.]json/.json/; s/[0-9]+[.][0-9]+s/N.Ns/g; s/[0-9]{{2,}}/N/g' | sed '/^lagging-replica: /q'"));
     assert_snapshot("test", &text.stdout);
@@ -104,7 +141,9 @@ fn snapshot() {
 #[test]
 fn the_tables_agree_with_the_referee() {
     let (root, rebound) = (env!("CARGO_MANIFEST_DIR"), env!("CARGO_BIN_EXE_rebound"));
-    let ended = Lab::empty().shell(&format!("python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases 0..4"));
+    let ended = Lab::empty().shell(&format!(
+        "python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases 0..4"
+    ));
     assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
 }
 

@@ -362,3 +362,23 @@ fn bad_options_are_refused_before_a_server_starts() {
         assert!(message.contains(expected), "{options}: {message}");
     }
 }
+
+#[test]
+#[ignore = "needs real servers"]
+fn snapshot() {
+    let (workspace, patched, sound) = patched();
+    let command = format!(
+        "audit link.json --baseline {} --seeds 1 -j 1",
+        sound.display()
+    );
+    let text = String::from_utf8(workspace.run(&command, &patched).stdout).unwrap();
+    // Hashes, paths and figures depend on the build of the server, and line breaks on those.
+    let is_stable = |word: &&str| !word.contains(|it: char| it.is_ascii_digit() || it == '/');
+    let paragraphs = text.split("\n\n").map(|paragraph| {
+        let words = paragraph
+            .split_whitespace()
+            .map(|word| Some(word).filter(is_stable).unwrap_or("…"));
+        textwrap::fill(&Vec::from_iter(words).join(" "), 100)
+    });
+    crate::snapshots::assert_snapshot("audit", &Vec::from_iter(paragraphs).join("\n\n"));
+}

@@ -160,13 +160,9 @@ impl MeasuredTrial {
                 remarks.extend(self.unknown_figure(has_passed));
             }
         }
-        let harms = self.figures.harms();
-        if !harms.is_empty() {
-            remarks.push(TrialRemark::new(
-                Harm,
-                "harm",
-                format!("The result is: {}.", harms.join("; ")),
-            ));
+        // Harm needs a run that shows it, even if no check has a finding for it.
+        if !self.figures.harms().is_empty() && remarks.iter().all(|it| it.result != Harm) {
+            remarks.push(TrialRemark::new(Harm, "outage", first.describe_outage()));
         }
         remarks
     }
@@ -184,7 +180,8 @@ impl MeasuredTrial {
         for exit in exits {
             let run = &self.runs[exit.run];
             if run.lost_writes_before_exit() {
-                exit.why += " The servers had lost its writes before that.";
+                exit.why
+                    .insert_str(0, "The servers lost writes of the program first. ");
             } else if criteria.is_at_start {
                 // A supervisor restarts a program that cannot start.
                 untested = Some("the program failed after a fault during its start");
@@ -261,6 +258,18 @@ impl TrialRun {
             .iter()
             .filter(|it| it.check == check)
             .min_by_key(|it| it.at_ns)
+    }
+
+    fn describe_outage(&self) -> String {
+        let longest = self.outages.iter().max_by_key(|it| it.length_ns());
+        String::from_iter(longest.and_then(|outage| {
+            let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
+            let [whole, part] = [outage.length_ns(), nanos].map(short_span);
+            Some(format!(
+                "{} was not served for {whole}. For {part}, {}.",
+                outage.client, phase.why
+            ))
+        }))
     }
 
     fn has_no_primary(&self) -> bool {

@@ -55,8 +55,15 @@ fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
         "connections_opened": 1, "findings": [], "findings_total": {},
     });
     let plan = Arc::new(parse(&scenario.to_string(), "s").unwrap());
-    let intent = FailoverIntent { moves_primary: true, arbitrary_length: Some(Duration::secs(8)) };
-    let trial = Trial { behaviour: plan.behaviour, plan, intent };
+    let intent = FailoverIntent {
+        moves_primary: true,
+        arbitrary_length: Some(Duration::secs(8)),
+    };
+    let trial = Trial {
+        behaviour: plan.behaviour,
+        plan,
+        intent,
+    };
     let measured = trial.measure(|plan| {
         let end = 10 + plan.timeline[0].action.duration().unwrap().0 / SECOND;
         let mut run = TrialRun {
@@ -73,7 +80,10 @@ fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
         Ok::<_, ()>(run)
     });
     let remarks = measured.unwrap().judge(criteria);
-    remarks.iter().map(|it| it.result).fold(TrialResult::Ok, Ord::max)
+    remarks
+        .iter()
+        .map(|it| it.result)
+        .fold(TrialResult::Ok, Ord::max)
 }
 
 #[test]
@@ -108,7 +118,11 @@ fn each_rule_gives_its_result() {
         ("an exhausted budget", |run, _| run.report.stopped = Some(BudgetExhaustion::new(Time(1), Time(2), "", 1)), [NotTested; 2]),
     ];
     let limited = TrialCriteria {
-        limits: HarmLimits { outage: Some(Duration::secs(80)), failed_calls: None, lost_writes: Some(0) },
+        limits: HarmLimits {
+            outage: Some(Duration::secs(80)),
+            failed_calls: None,
+            lost_writes: Some(0),
+        },
         tolerates_clients: true,
         ..TrialCriteria::default()
     };
@@ -120,6 +134,9 @@ fn each_rule_gives_its_result() {
 
 #[test]
 fn a_program_that_cannot_start_is_not_tested() {
-    let criteria = TrialCriteria { is_at_start: true, ..TrialCriteria::default() };
+    let criteria = TrialCriteria {
+        is_at_start: true,
+        ..TrialCriteria::default()
+    };
     assert_eq!(result(|run, _| _ = exit(run, 11), criteria), NotTested);
 }
