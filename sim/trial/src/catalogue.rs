@@ -11,7 +11,7 @@ use rebound_scenario::scenario::steps::{
 };
 use rebound_scenario::scenario::{ActionKind, ActionTarget, NodePlan, Plan, TimelineAction};
 use rebound_server::sentinel::{FailoverMode, InstanceId};
-use rebound_server::valkey::NodeId;
+use rebound_server::valkey::{CommandKind, NodeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
@@ -163,6 +163,8 @@ pub struct FailoverScript {
 pub struct FailoverIntent {
     /// True if a replica should be promoted.
     pub moves_primary: bool,
+    /// True for a user's own steps, which may not disturb anything.
+    pub is_custom: bool,
     /// A fault of at least this length ends only because the trial says so, and may be prolonged.
     pub arbitrary_length: Option<Duration>,
 }
@@ -503,10 +505,16 @@ impl FailoverSite<'_> {
             steps::read(plan),
         );
         let length = failover_time(plan).unwrap_or(OPERATOR_DELAY);
-        script.intent.arbitrary_length = Some(length);
+        (script.intent.arbitrary_length, script.intent.is_custom) = (Some(length), true);
         let is_disabled =
             (plan.timeline.iter()).any(|step| disables_a_primary(plan, &step.action, length));
-        Ok(script.moving_primary(is_disabled && failover_time(plan).is_some()))
+        let is_requested = plan.timeline.iter().any(|step| {
+            let mut commands = step.action.commands().iter().map(|it| it.kind());
+            step.action.kind() == ActionKind::Sentinel
+                || commands
+                    .any(|it| matches!(it, CommandKind::Failover | CommandKind::ClusterFailover))
+        });
+        Ok(script.moving_primary(is_requested || is_disabled && failover_time(plan).is_some()))
     }
 }
 

@@ -170,14 +170,9 @@ impl FailoverFigures {
             .filter(|it| *it > 0)
             .map(|it| format!("repeats {}", count(it, "write")));
         let outage = self.outage();
-        // A program that ends during an outage has not recovered, unless it gave up at once.
-        let harmless = if outage.ends() {
-            LONG_OUTAGE
-        } else {
-            REACTION_TIME
-        };
         let down = match outage.known_ns() {
-            Some(nanos) => (nanos > harmless.0).then(|| format!("down for {outage}")),
+            Some(_) if !self.recovered => Some("ends before it recovers".to_owned()),
+            Some(nanos) => (nanos > LONG_OUTAGE.0).then(|| format!("down for {outage}")),
             None => Some(format!("down {outage}")),
         };
         let delay = self

@@ -23,6 +23,8 @@ pub mod measure;
 pub mod observation;
 mod prolong;
 #[doc(hidden)]
+pub mod rhythm;
+#[doc(hidden)]
 pub mod rollout;
 #[doc(hidden)]
 pub mod site;

@@ -79,6 +79,21 @@ impl HarmLimits {
                 );
             }
         }
+        if let Some(limit) = self
+            .failed_calls
+            .filter(|_| figures.outage().needs_repair())
+            && figures
+                .failed_calls
+                .is_some_and(|count| (1..=limit).contains(&count))
+        {
+            let fact = "Calls fail for as long as the fault lasts";
+            add(
+                "--max-failed-calls",
+                limit.to_string(),
+                false,
+                fact.to_owned(),
+            );
+        }
         // A probe's writes do not count, but they refute the claim that none can be lost.
         if figures.probe_lost_writes && [self.lost_writes, figures.lost_writes] == [Some(0); 2] {
             let fact = "A probe lost writes, and busier clients (--clients) would too";

@@ -13,6 +13,7 @@ use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::observation::TrialRun;
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged};
+use crate::rhythm::RequestSilence;
 
 /// A lost write is old if it preceded the failover by this much. No replication lag or `fsync`
 /// interval explains that.
@@ -32,6 +33,8 @@ pub struct MeasuredTrial {
     /// during the fault.
     pub runs: Vec<TrialRun>,
     pub figures: FailoverFigures,
+    /// The kinds of request that a program neglected. The caller adds them.
+    pub silences: Vec<(String, RequestSilence)>,
     pub intent: FailoverIntent,
 }
 
@@ -113,6 +116,7 @@ impl Trial {
         Ok(MeasuredTrial {
             runs,
             figures,
+            silences: Vec::new(),
             intent: self.intent,
         })
     }
@@ -174,6 +178,8 @@ impl TrialRun {
         } else {
             OutageLength::AtLeastNs(0)
         });
+        let may_repeat = self.count(Cause::IdenticalRequests) > 0
+            || report.writes.duplicated > 0 && report.checks_off.contains(&CheckId::DuplicateWrite);
         let lost = report.writes.lost.saturating_sub(self.lost_by_probes);
         let mut figures = FailoverFigures {
             outage_ns: 0,
@@ -183,7 +189,7 @@ impl TrialRun {
             failed_calls: self.extensions.calls.as_ref().map(|calls| calls.failed),
             lost_writes: JudgedExtent::of_run(CheckId::LostWrite, report).known(lost),
             duplicates: Some(self.count(Cause::EffectAgain))
-                .filter(|certain| *certain > 0 || self.count(Cause::IdenticalRequests) == 0),
+                .filter(|certain| *certain > 0 || !may_repeat),
             bounces: report.bounces.total,
             write_outage: no_outage,
             read_outage: no_outage,

@@ -41,6 +41,7 @@ pub struct TrialRun {
     pub(crate) promoted_at: Option<Time>,
     /// The first restart of a node.
     pub(crate) restarted_at: Option<Time>,
+    pub(crate) has_fault: bool,
     pub(crate) lost_by_probes: u64,
 }
 
@@ -86,6 +87,7 @@ pub struct TrialObserver {
     step_times: BTreeMap<usize, Time>,
     promoted_at: Option<Time>,
     restarted_at: Option<Time>,
+    has_fault: bool,
     lost_by_probes: u64,
 }
 
@@ -97,6 +99,7 @@ impl TrialObserver {
             step_times: BTreeMap::new(),
             promoted_at: None,
             restarted_at: None,
+            has_fault: false,
             lost_by_probes: 0,
         }
     }
@@ -139,6 +142,7 @@ impl TrialObserver {
             step_times: self.step_times,
             promoted_at: self.promoted_at,
             restarted_at: self.restarted_at,
+            has_fault: self.has_fault,
             lost_by_probes: self.lost_by_probes,
         })
     }
@@ -153,15 +157,15 @@ impl Sink for TrialObserver {
                 self.promoted_at =
                     (is_promoted && !self.step_times.is_empty()).then_some(record.at);
             }
-            Event::Fault {
-                kind: FaultKind::Restart | FaultKind::HostUp,
-                ..
-            } => _ = self.restarted_at.get_or_insert(record.at),
-            Event::Node(..)
-            | Event::Fault { .. }
-            | Event::Net(_)
-            | Event::Client(..)
-            | Event::Sentinel { .. } => {}
+            Event::Fault { kind, .. } => {
+                let restarts = matches!(kind, FaultKind::Restart | FaultKind::HostUp);
+                self.restarted_at = self.restarted_at.or(restarts.then_some(record.at));
+                self.has_fault = true;
+            }
+            Event::Sentinel { what, .. } => {
+                self.has_fault |= what.is_process_event() && record.at > Time::ZERO
+            }
+            Event::Node(..) | Event::Net(_) | Event::Client(..) => {}
         }
     }
 

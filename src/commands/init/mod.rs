@@ -32,7 +32,11 @@ pub use report::InitReport;
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let selection = arguments.drill().map_err(Failure::usage)?;
     check_outputs(arguments)?;
-    let input = arguments.paths().next().unwrap_or(".".as_ref());
+    // A mistyped input may hold a password.
+    let input = arguments
+        .paths()
+        .find(|it| it.exists())
+        .unwrap_or(".".as_ref());
     let mut ci_report = CiReport::new("rebound init", input);
     let outcome = build(selection, arguments, out).and_then(|(report, ended)| {
         report.add_cases(&mut ci_report);

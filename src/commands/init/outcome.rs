@@ -267,6 +267,7 @@ mod tests {
             plan: plan.into(),
             intent: FailoverIntent {
                 moves_primary: false,
+                is_custom: false,
                 arbitrary_length: Some(Duration::secs(10)),
             },
         };

@@ -24,6 +24,8 @@ use crate::render::text::table::{AlignedTable, TextAlign};
 use crate::render::text::trial;
 
 const TITLE: &str = "Failover drills";
+const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
+    --max-lost-writes, only a limit that is exceeded gives that code.";
 /// The column at which lists of settings start.
 const COLUMN: usize = 19;
 /// The number of names that are shown of a list that needs no attention, without `--verbose`.
@@ -115,7 +117,14 @@ impl InitReport {
 
     fn headline(&self) -> String {
         let results = self.drills.iter().filter_map(|drill| drill.result);
-        format!("{TITLE}: {}", trial::headline(results, "drill"))
+        let findings = String::from_iter(self.is_only_flagged().then_some(", with findings"));
+        format!("{TITLE}: {}{findings}", trial::headline(results, "drill"))
+    }
+
+    /// Returns whether the exit code is 1 although no drill has failed.
+    fn is_only_flagged(&self) -> bool {
+        exit_code(&self.drills, self.limits) == Exit::Flagged
+            && (self.drills.iter()).all(|it| it.result != Some(TrialResult::Failed))
     }
 
     /// Describes the rows whose names could stand for other faults.
@@ -148,6 +157,13 @@ impl InitReport {
                     ci_report.default_location.clone(),
                     drill.summary.clone(),
                 )
+            });
+        }
+        if self.is_only_flagged() {
+            let (place, why) = (ci_report.default_location.clone(), ONLY_FLAGGED.to_owned());
+            ci_report.cases.push(CiCase {
+                status: CiCaseStatus::Failed,
+                ..CiCase::broken(CiAssertionKind::Verdict, place, why)
             });
         }
         let report = self.clone();
@@ -233,12 +249,7 @@ impl InitReport {
                     .map_or(&[], |figures| &figures.exceeds)
             })
             .map(|(names, limit)| format!("{limit} is exceeded by {names}."));
-        let has_failed = (self.drills.iter()).any(|it| it.result == Some(TrialResult::Failed));
-        let exit = (!has_failed && exit_code(&self.drills, self.limits) == Exit::Flagged)
-            .then_some(
-                "The exit code is 1, because a drill has findings. With --max-outage or \
-             --max-lost-writes, only a limit that is exceeded gives that code.",
-            );
+        let exit = self.is_only_flagged().then_some(ONLY_FLAGGED);
         doubt
             .into_iter()
             .chain(exceeded)

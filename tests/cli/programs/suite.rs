@@ -54,7 +54,7 @@ fn a_failure_names_its_request_and_its_commands_replay_and_keep_it() {
         &text,
         &[
             "the model of 9.1",
-            "failover good <bad> lost-reply ok",
+            "failover good <bad> lost-reply loses",
             "FAILED: duplicate-write",
             "before the reply to EVALSHA {b}list-*",
         ],

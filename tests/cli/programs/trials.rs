@@ -10,11 +10,11 @@ use crate::snapshots::assert_snapshot;
 
 const TEST: &str = "test --behaviour 9.1 --duration 5s --max-time 0";
 
-/// Counts upwards. Its arguments turn its timeout off, and make it exit on an error or a loss.
+/// Counts upwards. Its arguments turn its timeout off, or make it stop after an error or a loss.
 const COUNTER: &str = "\
 import sys, time, wire
 if 'hangs' in sys.argv: wire.TIMEOUT = None
-env, db, last = wire.os.environ, None, 0
+env, db, last, failed = wire.os.environ, None, 0, False
 seed = wire.parse_address((env.get('REBOUND_SENTINELS') or env['REBOUND_NODES']).split(',')[-1])
 end = time.monotonic() + float(env['REBOUND_SECONDS'])
 while time.monotonic() < end:
@@ -24,8 +24,9 @@ while time.monotonic() < end:
         if 'asserts' in sys.argv and last <= before: sys.exit('the list shrank')
     except OSError:
         if 'fragile' in sys.argv: raise
-        db = None
+        db, failed = None, True
     time.sleep(0.4)
+    if failed and db and 'idles' in sys.argv: time.sleep(max(0, end - time.monotonic()))
 ";
 
 fn lab() -> Lab {
@@ -126,6 +127,23 @@ fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
             "everything but its clients",
         ],
     );
+}
+
+#[test]
+fn work_must_resume_and_go_on_until_the_load_ends() {
+    for (style, code, result) in [("", 0, ": ok"), ("idles", 1, "sends no RPUSH {b}n after")] {
+        let command = format!(
+            "test --behaviour 9.1 --duration 30s --max-time 0 --mode sentinel --failover crash -- python3 -S app.py {style}"
+        );
+        assert_in_order(&output(&lab(), &command, code), &[result]);
+    }
+}
+
+#[test]
+fn a_timeline_that_disturbs_nothing_is_not_tested() {
+    let mut drill = sentinel_drill("2s");
+    drill["timeline"][0]["do"] = json!({"command": {"node": "a", "run": ["PING"]}});
+    assert_eq!(row(&drill, "drill")["result"], "not-tested");
 }
 
 #[test]

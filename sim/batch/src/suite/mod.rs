@@ -23,6 +23,7 @@ use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
+use rebound_trial::rhythm::RequestRhythm;
 use serde_json::{Value, json};
 
 use crate::pool::{Pool, ResultOrder};
@@ -106,11 +107,16 @@ impl TestOptions {
         }
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
         let end = last_contact(&case.plan);
-        let (kinds, final_requests) = placement::kinds(
+        let (mut kinds, final_requests) = placement::kinds(
             &clients.program_requests(),
             case.plan.limits.load_until,
             end,
         );
+        let rhythms = RequestRhythm::all(&case.plan, kinds.iter().map(|kind| &kind.pattern));
+        for (kind, rhythm) in kinds.iter_mut().zip(rhythms) {
+            let lasts = |until| rhythm.count > 1 && rhythm.last + rhythm.longest_gap >= until;
+            kind.rhythm = kind.works_until.is_some_and(lasts).then_some(rhythm);
+        }
         let results = self.failovers.iter().map(|&failover| FailoverResult {
             failover,
             verdict: Verdict::Inconclusive,

@@ -6,6 +6,7 @@ use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk, RequestStage};
 use rebound_sim::scenario::steps::{StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::rhythm::RequestRhythm;
 use serde_json::Value;
 
 use super::deployment::{PROGRAM_START, TestDeployment};
@@ -14,7 +15,7 @@ use super::deployment::{PROGRAM_START, TestDeployment};
 const WARM_UP: Duration = Duration::secs(1);
 
 /// A request that first appears this close to the end of the load belongs to the program's shutdown.
-const WIND_DOWN: Duration = Duration::secs(3);
+pub(super) const WIND_DOWN: Duration = Duration::secs(3);
 
 /// The most patterns of keys for one command. More are merged by their prefixes.
 const MAX_PATTERNS: usize = 8;
@@ -29,6 +30,8 @@ pub(super) struct RequestKind {
     is_setup: bool,
     /// A time until which the program worked in the control, unless it is a short job or a test suite.
     pub works_until: Option<Time>,
+    /// Its rhythm in the control, if the program kept sending it.
+    pub rhythm: Option<RequestRhythm>,
 }
 
 /// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
@@ -115,6 +118,7 @@ pub(super) fn kinds(
                 not_before: (example.sent_at >= started)
                     .then_some(Duration::millis(started.nanos() / 1_000_000)),
                 works_until: is_late(end).then_some(Time(load_until.0 - WIND_DOWN.0)),
+                rhythm: None,
                 is_setup: example.sent_at < started && is_late(end),
             }),
         }
@@ -128,6 +132,7 @@ pub(super) struct Placement<'a> {
     pub program: usize,
     pub failover: FailoverKind,
     pub kind: &'a RequestKind,
+    pub all_kinds: &'a [RequestKind],
     pub stage: RequestStage,
     /// Its index among the placements of its program and failover.
     pub round: usize,
@@ -151,6 +156,7 @@ impl<'a> Placement<'a> {
             program,
             failover,
             kind,
+            all_kinds: kinds,
             stage,
             round: 0,
         }));

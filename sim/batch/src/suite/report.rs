@@ -90,7 +90,7 @@ pub struct FailoverResult {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
-    /// The name of the check, `stopped-early`, `no-failover`, `outage`, or the option of a limit.
+    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, or the option of a limit.
     pub check: String,
     /// The affected request, or else the one at which the failover was placed.
     pub request: String,

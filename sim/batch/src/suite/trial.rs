@@ -2,18 +2,20 @@
 
 use std::sync::Arc;
 
+use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{MISSED, TrialCriteria, TrialRemark, TrialResult};
-use rebound_trial::measure::Trial;
+use rebound_trial::measure::{MeasuredTrial, Trial};
+use rebound_trial::rhythm::{RequestRhythm, RequestSilence};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::TestOptions;
-use super::placement::Placement;
+use super::placement::{Placement, WIND_DOWN};
 use super::report::TestFinding;
 use crate::error::RunError;
 use crate::verify::RunSpec;
@@ -80,6 +82,37 @@ impl Placement<'_> {
         })
     }
 
+    /// Finds the regular requests that the program neglected because of the fault.
+    fn silences(
+        &self,
+        options: &TestOptions,
+        measured: &MeasuredTrial,
+    ) -> Result<Vec<(String, RequestSilence)>, Error> {
+        let (plan, outage) = (&measured.runs[0].plan, Duration(measured.figures.outage_ns));
+        let regular = self.all_kinds.iter().flat_map(|kind| &kind.rhythm);
+        let rhythms = |plan| RequestRhythm::all(plan, regular.clone().map(|it| &it.pattern));
+        let own = rhythms(plan);
+        let compare = |usual: Vec<RequestRhythm>| {
+            let pairs = own.iter().zip(usual);
+            Vec::from_iter(
+                pairs
+                    .filter_map(|(own, it)| Some((own.pattern.clone(), own.silence(&it, outage)?))),
+            )
+        };
+        let last = plan.limits.load_until;
+        let expected = (regular.clone().cloned()).map(|it| RequestRhythm { last, ..it });
+        if !measured.figures.recovered || compare(expected.collect()).is_empty() {
+            return Ok(Vec::new());
+        }
+        // The control was shorter, so the program may have done the same without a fault.
+        let mut scenario = plan.runnable_fields();
+        scenario.retain(|field, _| !["timeline", "faults"].contains(&field.as_str()));
+        let control = options
+            .case(self.program, &scenario.into(), "the control")?
+            .recorded()?;
+        Ok(compare(rhythms(&control.plan)))
+    }
+
     /// Runs the placement. A failure is repeated once, to prove that it reproduces.
     pub(super) fn run(&self, options: &TestOptions) -> Result<PlacementResult, Error> {
         let (deployment, failover) = (&options.deployment, self.failover);
@@ -115,7 +148,7 @@ impl Placement<'_> {
             result.doubts.push(doubt(CheckId::NotSimulated, why)?);
             return Ok(result);
         }
-        let measured =
+        let mut measured =
             match trial.measure(|plan| trials::observe(&self.case(options, &plan.written)?)) {
                 Ok(measured) => measured,
                 Err(RunError::Job(error)) => return Err(error),
@@ -126,11 +159,13 @@ impl Placement<'_> {
                     return Ok(result);
                 }
             };
+        measured.silences = self.silences(options, &measured)?;
+        let wind_down = Time(trial.plan.limits.load_until.0 - WIND_DOWN.0);
         let remarks = measured.judge(TrialCriteria {
             limits: options.limits,
             tolerates_clients: false,
             is_at_start: self.is_at_start(),
-            works_until,
+            works_until: works_until.min(Some(wind_down)),
         });
         let failure = remarks.iter().find(|it| it.result == TrialResult::Failed);
         let failed_run = failure.map(|it| &measured.runs[it.run]);

@@ -71,7 +71,12 @@ impl ReplyMode {
 impl<O: RealClientIo> RealClientBridge<'_, O> {
     /// Takes the bytes that a thread of a program has written.
     pub(super) fn write(&mut self, conn: u32, thread: u32, bytes: &[u8]) {
-        if self.observer.connection(conn).closed.is_some() {
+        let observed = self.observer.connection(conn);
+        if observed.closed.is_some() {
+            // No server sees this request, but the caller's outage begins with it.
+            if observed.lost_at().is_some() {
+                self.observer.add_setback(conn, self.observer.now);
+            }
             return;
         }
         let connection = &mut self.connections[conn as usize];

@@ -205,7 +205,7 @@ impl TrafficObserver {
         self.now > since && self.now.since(since) > self.healthy_latency(connection)
     }
 
-    pub(super) fn add_setback(&mut self, connection: u32, since: Time) {
+    pub(crate) fn add_setback(&mut self, connection: u32, since: Time) {
         let until = self.now;
         self.setbacks.push(ConnectionSetback {
             connection,

@@ -11,6 +11,7 @@ use crate::figures::OutageLength;
 use crate::limits::HarmLimits;
 use crate::measure::MeasuredTrial;
 use crate::observation::{TrialRun, last_contact};
+use crate::rhythm::RequestSilence;
 use TrialResult::{Failed, Harm, Inconclusive, NotTested};
 
 /// The name of the remark that no replica took over.
@@ -117,7 +118,13 @@ impl MeasuredTrial {
             let mut own = Vec::from_iter(
                 findings.filter_map(|it| run.judge_finding(it, missed.is_some(), has_passed)),
             );
-            own.extend(run.slow_recovery(self.figures.outage()));
+            // A stuck client has a finding of its own, which says what it was waiting for.
+            if !own
+                .iter()
+                .any(|it| (it.result, it.check) == (Failed, CheckId::StuckClient.name()))
+            {
+                own.splice(..0, run.slow_recovery(self.figures.outage()));
+            }
             remarks.extend(own.into_iter().map(|it| TrialRemark { run: index, ..it }));
         }
         for remark in remarks.iter_mut().filter(|_| criteria.tolerates_clients) {
@@ -138,6 +145,10 @@ impl MeasuredTrial {
                  fail. Without a fault, it goes on working."
             );
             remarks.push(TrialRemark::new(Failed, "stopped-early", why));
+        }
+        if has_succeeded && self.figures.recovered && remarks.iter().all(|it| it.result != Failed) {
+            let silences = self.silences.iter();
+            remarks.extend(silences.map(|(request, it)| judge_silence(request, *it, criteria)));
         }
         remarks.extend(missed.map(|why| TrialRemark::new(NotTested, MISSED, why)));
         let is_tested = remarks.iter().all(|it| it.result != NotTested);
@@ -197,13 +208,19 @@ impl MeasuredTrial {
     fn missing_failover(&self, has_passed: bool) -> Option<TrialRemark> {
         let is_unmoved =
             self.intent.moves_primary && self.runs.iter().all(|run| run.promoted_at.is_none());
-        let why = if is_unmoved && has_passed {
+        let why = if has_passed
+            && (is_unmoved || self.intent.moves_primary && !self.figures.recovered)
+        {
             let why = "the program ended before the failover did: keep it busy for REBOUND_SECONDS";
             return Some(TrialRemark::new(NotTested, MISSED, why));
         } else if is_unmoved {
             "No replica was promoted, so no client was tested through a failover."
         } else if self.runs[0].has_no_primary() {
             "The servers did not recover, so no client could."
+        } else if self.intent.is_custom && self.runs[0].is_undisturbed() {
+            let why =
+                "the timeline disturbed nothing: add a fault, or select others with --failover";
+            return Some(TrialRemark::new(NotTested, MISSED, why));
         } else {
             return None;
         };
@@ -233,15 +250,12 @@ impl MeasuredTrial {
             doubt(
                 "Two primaries have accepted writes and are left at the end, so those of one will be lost. Raise phases.load_until, or demote one.",
             )
-        } else if run.report.checks_off.contains(&CheckId::LostWrite) {
-            // The user has accepted any loss, which is not the same as having none.
+        } else if let off @ [first, ..] = &run.report.checks_off[..] {
+            let names = Vec::from_iter(off.iter().map(|it| it.name())).join(", ");
+            // The user has accepted their findings, which is not the same as having none.
             Some(TrialRemark {
-                summary: Some("may lose writes".to_owned()),
-                ..TrialRemark::new(
-                    Harm,
-                    CheckId::LostWrite.name(),
-                    "The scenario turns this check off.",
-                )
+                summary: Some(format!("not checked for {names}")),
+                ..TrialRemark::new(Harm, first.name(), "The scenario turns this check off.")
             })
         } else if self.figures.lost_writes.is_none() {
             doubt("Lost writes were not judged. `rebound run` on the scenario says why.")
@@ -251,7 +265,39 @@ impl MeasuredTrial {
     }
 }
 
+/// Work that never resumes is a fault. A long pause may be a back-off, in which nobody was waiting.
+fn judge_silence(request: &str, silence: RequestSilence, criteria: TrialCriteria) -> TrialRemark {
+    let (result, check, harm) = match silence {
+        // A supervisor restarts a program that cannot start.
+        RequestSilence::Stopped(at) => (
+            if criteria.is_at_start { Harm } else { Failed },
+            "stopped-early",
+            format!("sends no {request} after {}", short_span(at.0)),
+        ),
+        RequestSilence::Paused(time) => {
+            let may_exceed = criteria.limits.outage.is_some_and(|limit| time > limit);
+            (
+                if may_exceed { Inconclusive } else { Harm },
+                "paused",
+                format!("sends no {request} for {}", short_span(time.0)),
+            )
+        }
+    };
+    let why = format!(
+        "The program {harm}, although it could be served. Without the fault, it keeps sending that request."
+    );
+    TrialRemark {
+        summary: Some(harm),
+        request: Some(request.to_owned()),
+        ..TrialRemark::new(result, check, why)
+    }
+}
+
 impl TrialRun {
+    fn is_undisturbed(&self) -> bool {
+        !self.has_fault && self.promoted_at.is_none() && self.outages.is_empty()
+    }
+
     fn finding(&self, check: CheckId) -> Option<&Finding> {
         self.report
             .findings

@@ -57,6 +57,7 @@ fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
     let plan = Arc::new(parse(&scenario.to_string(), "s").unwrap());
     let intent = FailoverIntent {
         moves_primary: true,
+        is_custom: false,
         arbitrary_length: Some(Duration::secs(8)),
     };
     let trial = Trial {
@@ -74,6 +75,7 @@ fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
             step_times: [(0, Time(10 * SECOND))].into(),
             promoted_at: Some(Time(12 * SECOND)),
             restarted_at: None,
+            has_fault: true,
             lost_by_probes: 0,
         };
         edit(&mut run, end);
