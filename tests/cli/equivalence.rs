@@ -244,6 +244,23 @@ fn a_lifted_pause_does_not_excuse_a_client() {
 }
 
 #[test]
+fn only_a_severe_delay_excuses_a_client() {
+    let spike =
+        |extra| json!({"spike": {"from": "app", "to": "nodes", "extra": extra, "lasts": "14s"}});
+    let slow = |factor| json!({"slow": {"node": "b", "factor": factor, "lasts": "14s"}});
+    for (fault, code) in [
+        (spike("1us"), 1),
+        (spike("300ms"), 0),
+        (slow(2), 1),
+        (slow(1000), 0),
+    ] {
+        let mut scenario = stale_client(&[json!({"at": "1s", "do": fault})]);
+        scenario["phases"]["faults_until"] = json!("15s");
+        assert_exit_code(&scenario, &["client"], code);
+    }
+}
+
+#[test]
 fn sentinels_get_the_time_that_their_quorum_needs() {
     let slow = json!({"down_after": "30s"});
     for (instances, code) in [(json!([{}, slow, slow]), 0), (json!([{}, {}, slow]), 1)] {

@@ -63,7 +63,7 @@ def parse_seconds(text: str) -> float:
 
 
 def find_gaps(requests: Requests, load_ends: float, max_silence: float) -> list[Gap]:
-    streams, gaps = defaultdict(list), []
+    streams, gaps, served_between = defaultdict(list), [], []
     for (client, _), request in requests.items():
         streams[client, request.kind, request.shard].append(request)
     for (client, kind, _), stream in streams.items():
@@ -86,7 +86,17 @@ def find_gaps(requests: Requests, load_ends: float, max_silence: float) -> list[
             if failed or not is_last:
                 is_endless = is_last and not is_silent
                 gaps.append(Gap(client, kind, start, request.end, low, high, is_endless))
+                served_between.append((last_served, request.end))
             failed, last_served = [], request.end
+    # A client is not silent while other requests of its own wait or fail.
+    long_gaps = [gap for gap in gaps if gap.low > 0.002]
+    for gap, (earliest, latest) in zip(gaps, served_between, strict=True):
+        since, until = gap.start, gap.start + gap.low
+        for other in long_gaps if gap.low > 0 and gap.high > 0.002 else []:
+            is_near = other.start <= until + max_silence and since <= other.start + other.low + max_silence
+            if other.client == gap.client and is_near:
+                since, until = min(since, other.start), max(until, other.start + other.low)
+                gap.high = max(gap.high, min(until, latest) - max(since - max_silence, earliest))
     return gaps
 
 

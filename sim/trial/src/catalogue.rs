@@ -496,7 +496,7 @@ impl FailoverSite<'_> {
     /// Returns the scenario's own timeline. A fault that outlasts a failover is meant to cause one.
     fn own_timeline(&self) -> ScriptOrMisfit {
         let plan = self.plan;
-        if plan.actions().next().is_none() {
+        if plan.timeline.is_empty() {
             return Err("needs a scenario with a timeline");
         }
         let description = plan.written["description"].as_str();

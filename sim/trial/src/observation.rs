@@ -13,6 +13,8 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, Finding, RunExtensions, RunReport, StepReport};
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 
+const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
+
 /// The think time of a probe, and so the resolution of its outages.
 pub const PROBE_THINK: Duration = Duration::millis(50);
 
@@ -33,7 +35,7 @@ pub struct TrialRun {
     pub plan: Arc<Plan>,
     pub report: RunReport,
     pub extensions: RunExtensions,
-    /// The worst outages of each kind: of each real client, and of each group of modelled ones.
+    /// The notable outages of each real client, and the worst of each group of modelled ones.
     pub outages: Vec<ExplainedOutage>,
     /// The time at which each step was due, by its index.
     pub(crate) step_times: BTreeMap<usize, Time>,
@@ -83,7 +85,10 @@ pub fn last_contact(plan: &Plan) -> Time {
 /// The sink that collects a [`TrialRun`].
 pub struct TrialObserver {
     state: DeploymentState,
-    outages: Vec<ClientOutage>,
+    /// The worst outages, each with the time since which its client has been busy with failures.
+    outages: Vec<(ClientOutage, Time)>,
+    /// The end of each outage including think time, by its client, kind and start.
+    served_again: BTreeMap<(u32, usize, Time), Time>,
     step_times: BTreeMap<usize, Time>,
     promoted_at: Option<Time>,
     restarted_at: Option<Time>,
@@ -96,6 +101,7 @@ impl TrialObserver {
         TrialObserver {
             state: DeploymentState::new(plan, plan.behaviour),
             outages: Vec::new(),
+            served_again: BTreeMap::new(),
             step_times: BTreeMap::new(),
             promoted_at: None,
             restarted_at: None,
@@ -111,25 +117,20 @@ impl TrialObserver {
         repeat: impl FnOnce(&RunReport, &mut dyn Sink) -> Result<(), E>,
     ) -> Result<TrialRun, E> {
         let plan = self.state.plan;
-        let mut recorder = OutageRecorder::new(&plan, self.outages.iter());
+        let mut recorder = OutageRecorder::new(&plan, self.outages.iter().map(|it| &it.0));
         if !self.outages.is_empty() {
             repeat(&report, &mut recorder)?;
         }
-        let outages = Vec::from_iter(self.outages.iter().map(|outage| {
+        let outages = Vec::from_iter(self.outages.iter().map(|(outage, busy_since)| {
             let mut explained = DiagnosedOutage::new(&recorder, outage).explain(Wording(&plan));
             // An outage is dated from the loss of service, but not across a long think time.
-            if !plan.is_external(outage.client)
-                && Time(explained.since_ns) + ClientOutage::LONGEST_SILENCE < outage.since
+            if !plan.is_external(outage.client) && Time(explained.since_ns) + SILENCE < *busy_since
             {
-                explained.since_ns = outage.since.0;
+                explained.since_ns = busy_since.0;
                 for phase in &mut explained.phases {
-                    let early = outage
-                        .since
-                        .0
-                        .saturating_sub(phase.since_ns)
-                        .min(phase.length_ns);
-                    (phase.since_ns, phase.length_ns) =
-                        (phase.since_ns + early, phase.length_ns - early);
+                    let early = (busy_since.0.saturating_sub(phase.since_ns)).min(phase.length_ns);
+                    phase.since_ns += early;
+                    phase.length_ns -= early;
                 }
             }
             explained
@@ -173,15 +174,34 @@ impl Sink for TrialObserver {
         self.step_times.entry(index).or_insert(at);
     }
 
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        let ends = outages.map(|it| ((it.client.0, it.kind as usize, it.since), it.until));
+        self.served_again = ends.collect();
+    }
+
     fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
         let (plan, mut worst) = (&self.state.plan, BTreeMap::new());
-        for outage in outages {
-            let (group, index) = plan.group_of(outage.client.0);
-            let member = plan.is_external(outage.client).then_some(index);
-            let key = (group, member, outage.kind as usize, outage.has_ended);
-            let known = worst.entry(key).or_insert(outage);
-            if outage.until.since(outage.since) > known.until.since(known.since) {
-                *known = outage;
+        let length = |it: &ClientOutage| it.until.since(it.since);
+        for own in Vec::from_iter(outages).chunk_by(|one, next| one.client == next.client) {
+            for mut outage in own.iter().copied() {
+                // A client that hangs in a read sends no write, but it is not thinking either.
+                let (mut since, mut until) = (outage.since, outage.until);
+                for other in own {
+                    if other.since <= until + SILENCE && since <= other.until + SILENCE {
+                        (since, until) = (since.min(other.since), until.max(other.until));
+                    }
+                }
+                let (client, kind) = (outage.client, outage.kind as usize);
+                if let Some(&at) = self.served_again.get(&(client.0, kind, outage.since)) {
+                    outage.until = at.min(until);
+                }
+                let (group, index) = plan.group_of(client.0);
+                let member = plan.is_external(client).then_some((index, outage.since));
+                let known = worst.entry((group, member, kind, outage.has_ended));
+                let known = known.or_insert((outage, since));
+                if length(&outage) > length(&known.0) {
+                    *known = (outage, since);
+                }
             }
         }
         self.outages = worst.into_values().collect();

@@ -1,8 +1,8 @@
 //! The scenario in which a fault ends later.
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::scenario::steps::{self, ActionSpec};
-use rebound_scenario::scenario::{Plan, parse};
+use rebound_scenario::scenario::steps::{self, ActionSpec, StepSpec};
+use rebound_scenario::scenario::{ActionKind, Plan, parse};
 use serde_json::Value;
 
 use crate::observation::TrialRun;
@@ -18,26 +18,31 @@ pub struct FaultEnd {
     pub is_restart: bool,
 }
 
-/// Returns the ends of the run's faults that lasted for `least` or longer, in order.
+/// Returns the ends of the run's faults that lasted for `least` or outlasted a promotion, in order.
 pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
-    let mut steps = steps::read(&run.plan);
-    let mut ends = Vec::from_iter(run.step_times.iter().filter_map(|(&index, &due)| {
-        let step = steps.get_mut(index)?;
-        let action = step.action.as_mut()?;
-        let (length, at) = match action.length_mut().copied() {
-            Some(length) => (length, due + length),
-            // A `restart` at a time of its own ends the fault of an earlier step.
-            None if matches!(action, ActionSpec::Restart { .. }) => (
-                step.after.or(step.at.map(|_| due.since(run.began_at())))?,
-                due,
-            ),
-            None => return None,
+    use ActionKind::{Crash, HostDown, Restart, Terminate};
+    let steps = steps::read(&run.plan);
+    let due = (run.step_times.iter()).filter_map(|(index, at)| Some((steps.get(*index)?, *at)));
+    let is = |step: &StepSpec, kinds: &[ActionKind]| {
+        step.action.iter().any(|it| kinds.contains(&it.kind()))
+    };
+    let deaths = due
+        .clone()
+        .filter(|(step, _)| is(step, &[Crash, HostDown, Terminate]));
+    let mut ends = Vec::from_iter(due.filter_map(|(step, due)| {
+        // A `restart` at a time of its own ends the fault of an earlier step.
+        let fault = if is(step, &[Restart]) && step.at.or(step.after).is_some() {
+            deaths
+                .clone()
+                .map(|(_, at)| at)
+                .filter(|at| *at <= due)
+                .max()?..due
+        } else {
+            due..due + *step.action.clone()?.length_mut()?
         };
-        let is_restart = matches!(
-            action,
-            ActionSpec::Crash { .. } | ActionSpec::HostDown { .. } | ActionSpec::Restart { .. }
-        );
-        (length >= least).then_some(FaultEnd { at, is_restart })
+        let (at, is_restart) = (fault.end, is(step, &[Crash, HostDown, Restart]));
+        let has_promoted = run.promoted_at.is_some_and(|it| fault.contains(&it));
+        (has_promoted || at.since(fault.start) >= least).then_some(FaultEnd { at, is_restart })
     }));
     ends.sort();
     ends.dedup_by_key(|end| end.at);

@@ -119,9 +119,10 @@ pub fn run(
     let (TrialBatch { mut trials, .. }, ended) = progress::trials("drills", out, |listener| {
         batch.run(threads, resume, |_| true, work, listener)
     })??;
+    let is_finished = (trials.len() == drills.len()).then_some(());
     for (drill, _) in &drills[trials.len()..] {
         let why = "Rebound stopped before this drill had finished. --resume keeps finished drills.";
         trials.push(skip(*drill, Some(TrialResult::NotTested), why));
     }
-    Ok((trials, ended))
+    Ok((trials, ended.and(is_finished.ok_or(Error::Stopped))))
 }

@@ -39,6 +39,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .unwrap_or(".".as_ref());
     let mut ci_report = CiReport::new("rebound init", input);
     let outcome = build(selection, arguments, out).and_then(|(report, ended)| {
+        if ended.is_err() && report.drills.is_empty() {
+            ended.clone()?;
+        }
         report.add_cases(&mut ci_report);
         print(&report, arguments, out)?;
         match ended {
@@ -51,7 +54,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 fn print(report: &InitReport, arguments: &Arguments, out: &mut Output) -> Result<(), Failure> {
     let scenario = rebound_batch::shrink::text(&report.scenario);
-    if let Some(path) = &arguments.out {
+    if let (Some(path), Some(_)) = (&arguments.out, &report.file) {
         files::write(path, scenario.as_bytes())?;
     }
     if out.json_wanted() {
@@ -170,7 +173,9 @@ fn build(
             .map(|(folder, files)| scripts::write_folder(folder, &files, arguments))
             .transpose()?,
         schema: InitReport::SCHEMA,
-        file: (arguments.out.as_ref()).map(|path| path.display().to_string()),
+        // An unfinished command must be repeatable without --force.
+        file: (arguments.out.as_ref().filter(|_| advice.is_ok()))
+            .map(|path| path.display().to_string()),
         inputs: notes.inputs,
         warnings: notes
             .unknowns

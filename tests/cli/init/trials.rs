@@ -27,6 +27,15 @@ fn a_probe_adds_to_no_loss() {
 }
 
 #[test]
+fn a_wait_for_a_read_is_no_think_time() {
+    let (_, found) = figures("--clients 1 --drill zone-loss --max-outage 1m");
+    assert_eq!(
+        [&found["write_outage"], &found["read_outage"]],
+        ["until-restarted"; 2]
+    );
+}
+
+#[test]
 fn think_time_is_no_outage() {
     let (code, found) = figures(
         "--mode cluster --clients 20 --set pace.closed.think=3s --drill planned-failover --max-outage 2s",

@@ -140,6 +140,21 @@ fn work_must_resume_and_go_on_until_the_load_ends() {
 }
 
 #[test]
+fn a_longer_outage_does_not_hide_one_that_ends_with_its_fault() {
+    let mut drill = sentinel_drill("1s");
+    drill["nodes"] = json!([{"name": "a"}]);
+    drill["timeline"] = json!([
+        {"at": "3s", "do": {"command": {"node": "a", "run": ["CLIENT PAUSE 9000 WRITE"]}}},
+        {"at": "15s", "do": {"pause": {"node": "a", "lasts": "6s"}}},
+    ]);
+    drill["phases"] = json!({"faults_until": "21s"});
+    assert_eq!(
+        row(&drill, "drill")["worst"]["write_outage"],
+        "until-healed"
+    );
+}
+
+#[test]
 fn a_timeline_that_disturbs_nothing_is_not_tested() {
     let mut drill = sentinel_drill("2s");
     drill["timeline"][0]["do"] = json!({"command": {"node": "a", "run": ["PING"]}});

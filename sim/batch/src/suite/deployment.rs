@@ -115,7 +115,7 @@ impl DiscoveryMode {
 
 /// A deployment with its server version.
 pub struct TestDeployment {
-    /// The scenario whose servers and network are used. Only [`FailoverKind::Drill`] has its faults.
+    /// The scenario whose servers and network are used. Only [`FailoverKind::Drill`] has its timeline.
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     /// The time for which the program runs in the control.
@@ -217,14 +217,11 @@ impl TestDeployment {
         Duration::millis(first.0.saturating_sub(time.0).div_ceil(1_000_000))
     }
 
-    /// Returns the drill with its own timeline, faults and phases.
+    /// Returns the drill with its own timeline and phases. Its random faults cannot be prolonged, so
+    /// they are left out.
     pub(super) fn own_scenario(&self, arrival: Duration) -> Value {
         let (mut scenario, limits) = (self.control(), &self.plan.limits);
-        for field in ["timeline", "faults"] {
-            if let Some(own) = self.plan.written.get(field) {
-                scenario[field] = own.clone();
-            }
-        }
+        scenario["timeline"] = self.plan.written["timeline"].clone();
         scenario["clients"][0]["arrive"] = json!(arrival);
         scenario["phases"]["faults_until"] = json!(Duration(limits.heal_at.0));
         // The scenario may end before its servers and a program can have recovered.

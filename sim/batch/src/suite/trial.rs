@@ -106,7 +106,7 @@ impl Placement<'_> {
         }
         // The control was shorter, so the program may have done the same without a fault.
         let mut scenario = plan.runnable_fields();
-        scenario.retain(|field, _| !["timeline", "faults"].contains(&field.as_str()));
+        scenario.remove("timeline");
         let control = options
             .case(self.program, &scenario.into(), "the control")?
             .recorded()?;

@@ -1,6 +1,7 @@
 //! The internal kind of trace event. Unlike the released [`Event`](super::Event), it can grow.
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
 use rebound_scenario::scenario::DiskFault;
 use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::SentinelId;
@@ -25,6 +26,9 @@ pub enum Annotation {
     WaitsToShutDown,
     /// An operator, a program or a fault has acted on the process.
     Intervention(Intervention),
+    /// Until this time, a delay or packet loss is severe enough to keep that host from serving this
+    /// one. A node that is itself that slow names its own host.
+    Degraded(HostId, Time),
     /// A process has logged a failure.
     Complaint {
         /// The line, to be quoted.

@@ -166,7 +166,8 @@ pub trait Sink {
     fn lost_writes(&mut self, _: &LostWritesByTime) {}
 
     /// Like [`outages`](Self::outages), but without a long silence of a modelled client, and with
-    /// both the longest outage that ended and the longest that did not.
+    /// both the longest outage that ended and the longest that did not. For a real client, it has
+    /// every outage of a second or more.
     #[doc(hidden)]
     fn active_outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
 

@@ -130,6 +130,8 @@ pub struct ServiceHistory {
     names: BTreeMap<Addr, History<Option<NodeId>>>,
     /// The number of faults on each path from a client.
     path_faults: BTreeMap<(HostId, HostId), History<u32>>,
+    /// By path: the time until which it is [degraded](Annotation::Degraded).
+    degraded_until: BTreeMap<(HostId, HostId), History<Time>>,
     /// The end of each [interruption](Self::interrupt), by its host and its start. None overlap.
     interruptions: BTreeMap<(HostId, Time), Time>,
     pauses: Vec<PauseHistory>,
@@ -154,6 +156,7 @@ impl ServiceHistory {
             sentinels: vec![History::default(); plan.sentinels().count()],
             names: BTreeMap::new(),
             path_faults: BTreeMap::new(),
+            degraded_until: BTreeMap::new(),
             interruptions: BTreeMap::new(),
             changes: BTreeSet::new(),
             pauses: vec![PauseHistory::default(); plan.nodes.len()],
@@ -182,10 +185,10 @@ impl ServiceHistory {
         self.disturb_if(matches!(record.event, Event::Fault { .. }), now);
         match record.event {
             Event::Net(_) | Event::Client(..) | Event::Node(_, ServerEvent::Gate { .. }) => {}
-            Event::Fault { kind, from, to, .. } if from != to => {
+            Event::Fault { kind, of, from, to } if from != to => {
                 if self.state.plan.client_at(from).is_none() {
                     self.last_fault_at = now;
-                } else if kind != FaultKind::Reset {
+                } else if matches!(of, FaultKind::Cut | FaultKind::Clog) {
                     let faults = self.path_faults.entry((from, to)).or_default();
                     let change = if kind == FaultKind::Healed { -1 } else { 1 };
                     faults.set(
@@ -230,6 +233,10 @@ impl ServiceHistory {
         if let Annotation::Intervention(intervention) = *annotation {
             self.state.annotate(now, host, annotation);
             self.on_intervention(now, host, intervention);
+        } else if let Annotation::Degraded(to, until) = *annotation {
+            let history = self.degraded_until.entry((host, to)).or_default();
+            history.set(now, until.max(history.at(now)), &mut self.changes);
+            self.changes.insert(until);
         } else if let Annotation::Lookup(name, answer) = annotation {
             self.disturb_if(answer.iter().any(|it| it.latency > Duration::ZERO), now);
             let is_current = |found: &Addr| self.state.resolve(*found) == self.state.resolve(*name);
@@ -319,8 +326,12 @@ impl ServiceHistory {
 
     fn update_node(&mut self, now: Time, id: NodeId) {
         let node = self.state.node(id);
+        let host = self.state.plan.node_host(id);
+        let is_mild =
+            |it: &FaultKind| *it == FaultKind::Slow && !self.is_degraded((host, host), now);
         let service = NodeService {
-            answers: node.process() == ProcessState::Running && node.faults.is_empty(),
+            answers: node.process() == ProcessState::Running
+                && node.faults.iter().all(|(kind, _)| is_mild(kind)),
             is_cluster_down: node.membership.health != ClusterHealth::Ok,
             pauses_writes: node.failover != FailoverState::NoFailover
                 || node.manual_failover()
@@ -388,11 +399,14 @@ impl ServiceHistory {
         begun.next_back().is_some_and(|(_, until)| time < *until)
     }
 
+    fn is_degraded(&self, path: (HostId, HostId), time: Time) -> bool {
+        (self.degraded_until.get(&path)).is_some_and(|until| time < until.at(time))
+    }
+
     fn reaches(&self, client: ClientId, host: HostId, time: Time) -> bool {
-        let faults = self
-            .path_faults
-            .get(&(self.state.plan.client_host(client), host));
-        faults.is_none_or(|faults| faults.at(time) == 0)
+        let path = (self.state.plan.client_host(client), host);
+        !self.is_degraded(path, time)
+            && (self.path_faults.get(&path)).is_none_or(|it| it.at(time) == 0)
     }
 
     /// Returns whether a node answers a client promptly, with anything.
@@ -402,11 +416,12 @@ impl ServiceHistory {
 
     fn serves_as_primary(&self, demand: Demand, id: NodeId, time: Time) -> bool {
         let node = self.node(id, time);
+        let is_paused = demand.writes && node.pauses_writes
+            || self.pauses[usize::from(id.0)].postpones(demand.writes, time);
         node.primary_since.is_some()
             && self.answers(demand.client, id, time)
             && !node.is_cluster_down
-            && !(demand.writes && node.pauses_writes)
-            && !self.pauses[usize::from(id.0)].postpones(demand.writes, time)
+            && !is_paused
             && !self.is_interrupted(self.state.plan.node_host(id), time)
     }
 

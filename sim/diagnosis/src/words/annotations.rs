@@ -32,6 +32,7 @@ impl Wording<'_> {
             Annotation::Lookup(..)
             | Annotation::Monitors(_)
             | Annotation::Intervention(_)
+            | Annotation::Degraded(..)
             | Annotation::WaitsToShutDown
             | Annotation::Complaint { .. } => return None,
         })

@@ -4,8 +4,8 @@ use super::process_faults::AnyProcessId;
 use super::slowdown::Slowdown;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::real::Input;
-use crate::trace::{Event as TraceEvent, FaultKind};
-use rebound_engine::{Duration, RandomChooser, RandomStreamName, StreamId, Time};
+use crate::trace::{Annotation, Event as TraceEvent, FaultKind};
+use rebound_engine::{Duration, Probability, RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{Direction, HostId};
 use rebound_scenario::scenario::{
     DiskFault, DnsFault, PathFault, Paths, Plan, TimelineAction, fault_names,
@@ -47,6 +47,19 @@ fn kind_of(fault: PathFault) -> FaultKind {
         PathFault::Clog(_) => FaultKind::Clog,
         PathFault::Spike(_) => FaultKind::Spike,
         PathFault::Loss(_) => FaultKind::Loss,
+    }
+}
+
+/// A node that is slower by at most this factor still answers within a millisecond.
+const MILD_SLOWDOWN: u32 = 10;
+
+/// Returns whether a delay or loss can keep a correct client from being served. A milder one stays
+/// far below common timeouts, or hits few requests, and so must not excuse a client.
+fn degrades(fault: PathFault) -> bool {
+    match fault {
+        PathFault::Spike(extra) => extra > Duration::millis(20),
+        PathFault::Loss(odds) => odds.raw() > Probability::per_million(10_000).raw(),
+        PathFault::Cut(_) | PathFault::Clog(_) => false,
     }
 }
 
@@ -201,8 +214,13 @@ impl ActiveRun<'_> {
                     lasts.unwrap_or(own),
                     sched,
                 );
+                let until =
+                    (sched.now() + lasts.unwrap_or(own)).min(self.state.plan.limits.heal_at);
                 for (from, to) in pairs {
                     self.impair_path(from, to, fault, sched);
+                    if degrades(fault) && self.state.plan.client_at(from).is_some() {
+                        self.annotate(sched.now(), from, &Annotation::Degraded(to, until));
+                    }
                 }
             }
             TimelineAction::Reset(ref paths) => {
@@ -223,9 +241,13 @@ impl ActiveRun<'_> {
                 self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), sched);
             }
             TimelineAction::Slow(id, factor, own) => {
-                self.trace_node_fault(FaultKind::Slow, FaultKind::Slow, id, sched);
                 let lasts = lasts.unwrap_or(own);
                 let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
+                if factor > MILD_SLOWDOWN {
+                    let host = self.state.plan.node_host(id);
+                    self.annotate(sched.now(), host, &Annotation::Degraded(host, until));
+                }
+                self.trace_node_fault(FaultKind::Slow, FaultKind::Slow, id, sched);
                 let slowdown = Slowdown { factor, until };
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.slowdowns.push(slowdown);

@@ -45,6 +45,8 @@ pub(super) struct ClientOutageTracker {
     longest: OutagePeriod,
     /// The longest outages without a long silence at their end, indexed by whether they ended.
     longest_active: [OutagePeriod; 2],
+    /// The outages of a real client that are long enough to be judged one by one.
+    notable: Vec<OutagePeriod>,
 }
 
 /// Consecutive failed commands for one target.
@@ -92,7 +94,7 @@ impl OutagePeriod {
 impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
         self.ongoing_outages.clear();
-        (self.longest, self.longest_active) = Default::default();
+        (self.longest, self.longest_active, self.notable) = Default::default();
     }
 
     pub(super) fn longest(&self) -> Duration {
@@ -113,7 +115,8 @@ impl ClientOutageTracker {
         client: ClientId,
         kind: ReadOrWrite,
     ) -> impl Iterator<Item = ClientOutage> {
-        (self.longest_active.iter()).filter_map(move |period| period.of(client, kind))
+        (self.longest_active.iter().chain(&self.notable))
+            .filter_map(move |period| period.of(client, kind))
     }
 
     pub(super) fn is_ongoing(&self) -> bool {
@@ -153,7 +156,16 @@ impl ClientOutageTracker {
     pub(super) fn add_period(&mut self, shard: Option<NodeId>, period: [Time; 2], has_ended: bool) {
         let scope = shard.map_or(OutageScope::Keyless, OutageScope::Shard);
         self.longest.keep_longer(scope, period, has_ended);
-        self.longest_active[usize::from(has_ended)].keep_longer(scope, period, has_ended);
+        let [since, until] = period;
+        match until.since(since) {
+            length if length >= Duration::secs(1) => self.notable.push(OutagePeriod {
+                shard,
+                since,
+                length,
+                has_ended,
+            }),
+            _ => self.longest_active[usize::from(has_ended)].keep_longer(scope, period, has_ended),
+        }
     }
 
     /// Ends the run, and with it every outage that is still going on. `recovery` lasts from the end
