@@ -1,7 +1,7 @@
 //! Lists, branches, loops and redirections, in a logic with the values true, false and unknown.
 
 use std::mem::{replace, take};
-use std::sync::Arc;
+use std::rc::Rc;
 
 use super::syntax::{
     self, ShellCommand, ShellForm, ShellPipeline, ShellRedirection, ShellStatement,
@@ -251,7 +251,7 @@ impl ScriptTracer<'_, '_> {
             ShellForm::Function(name, body) => {
                 self.shell
                     .functions
-                    .insert(name.clone(), (Arc::clone(body), self.may_be_skipped()));
+                    .insert(name.clone(), (Rc::clone(body), self.may_be_skipped()));
                 Some(true)
             }
         }

@@ -23,7 +23,7 @@ mod variables;
 mod words;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use super::file_text::FileText;
 use super::files::ContainerFiles;
@@ -115,7 +115,7 @@ struct ShellStream {
 struct ShellState {
     variables: ShellVariables,
     /// Each body, and whether its definition is a guess.
-    functions: BTreeMap<String, (Arc<ShellCommand>, bool)>,
+    functions: BTreeMap<String, (Rc<ShellCommand>, bool)>,
     /// The variables that `local` has shadowed in the current function.
     shadowed: Vec<(String, Option<ShellVariable>)>,
     /// The letters of `set`.

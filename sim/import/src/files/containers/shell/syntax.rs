@@ -1,7 +1,7 @@
 //! The parser of shell scripts. Words keep their quotes and variables.
 
 use std::cell::OnceCell;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use crate::source::{InputLine, InputPlace, join_lines};
 
@@ -48,7 +48,7 @@ pub enum ShellForm {
         condition: Vec<ShellStatement>,
         body: Vec<ShellStatement>,
     },
-    Function(String, Arc<ShellCommand>),
+    Function(String, Rc<ShellCommand>),
 }
 
 pub struct ShellRedirection {
@@ -56,7 +56,7 @@ pub struct ShellRedirection {
     pub operator: &'static str,
     pub target: String,
     /// The parser reaches these lines only after the command's own line has ended.
-    pub here_document: Arc<OnceCell<Vec<InputLine>>>,
+    pub here_document: Rc<OnceCell<Vec<InputLine>>>,
 }
 
 /// Returns the statements of a script, and the place of each that is outside the subset.
@@ -286,7 +286,7 @@ impl<'t> ShellParser<'t> {
             return None;
         }
         self.skip_lines();
-        Some(ShellForm::Function(name, Arc::new(self.parse_command()?)))
+        Some(ShellForm::Function(name, Rc::new(self.parse_command()?)))
     }
 
     fn parse_test(&mut self) -> Option<ShellForm> {
@@ -352,12 +352,12 @@ impl<'t> ShellParser<'t> {
             return None;
         }
         self.rest = rest;
-        let document = Arc::default();
+        let document = Rc::default();
         let redirection = || ShellRedirection {
             descriptor,
             operator,
             target: target.to_owned(),
-            here_document: Arc::clone(&document),
+            here_document: Rc::clone(&document),
         };
         if matches!(operator, "<<" | "<<-") {
             self.open_documents.push(redirection());
