@@ -341,7 +341,7 @@ runs:
                 # Unlike the shell, xargs follows quotes and expands nothing.
                 while IFS= read -r -d '' word; do
                     arguments+=("$word")
-                done < <(xargs printf '%s\0' <<< "$SUITE")
+                done < <(xargs printf '%s\0' <<< "${SUITE//$'\\\n'/}")
             elif [ -n "$SCENARIO" ]; then
                 arguments+=(-- "$SCENARIO")
             fi

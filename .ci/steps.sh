@@ -51,10 +51,15 @@ free_disk() {
     df -Ph . | awk 'NR == 2 { print $4 }'
 }
 
-# Prints the hash of the working tree, with its uncommitted changes and untracked files.
+# Prints the hash of the working tree, with its uncommitted changes and untracked files. It also
+# covers the compiler, and the variables that change what tests do.
 tree_hash() {
     local -x GIT_INDEX_FILE=$scratch/index
-    git read-tree HEAD && git add --all && git write-tree
+    git read-tree HEAD && git add --all && {
+        git write-tree
+        rustc --version
+        env | sed -nE '/^(REBOUND_|PROPTEST_|RUSTFLAGS=)/p' | sort
+    } | git hash-object --stdin
 }
 
 # Runs the named steps, or those in the array `steps` that have no record of a pass on this tree.
@@ -80,6 +85,7 @@ run_steps() { # [STEP…]
         if [ -n "$variable" ] && [ -n "${!variable:-}" ]; then
             sampled+=("$name ($variable)")
             run_step "$name"
+            [[ " ${failed_steps[*]} " != *" $name "* ]] || rm -f "$records/$tree/$name"
         elif [ -z "$records" ]; then
             run_step "$name"
         elif [ "$named" -eq 0 ] && [ -e "$records/$tree/$name" ]; then

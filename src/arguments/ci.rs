@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, mask_passwords, print_message};
+use crate::output::{Output, print_message};
 use crate::render::ci::{CiReport, annotations, junit, sarif, summary};
 use rebound_batch::files;
 
@@ -140,10 +140,7 @@ impl CiArguments {
         let explained = ci_report.explain_problems();
         let outcome = outcome.and_then(|exit| explained.map(|()| exit));
         if let Err(failure) = &outcome {
-            ci_report.record_failure(&Failure::new(
-                failure.exit,
-                mask_passwords(&failure.message),
-            ));
+            ci_report.record_failure(failure);
         }
         // Flush first, so that annotations follow the results in a terminal or a log.
         let flushed = out.flush();

@@ -62,6 +62,11 @@ fn check_paths(arguments: &Arguments) -> Result<(), Failure> {
             "pass a command in quotes after --cli, as in --cli 'valkey-cli -h HOST'".to_owned()
         } else if text.contains("://") {
             CollectError::UnknownScheme.to_string()
+        } else if text.contains([':', '@']) {
+            format!(
+                "check its path; for a server, {}",
+                CollectError::MalformedUrl
+            )
         } else {
             continue;
         };

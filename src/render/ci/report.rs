@@ -12,6 +12,7 @@ use super::explanation::{FindingExplanation, Reproducer};
 use super::location::SourceLocation;
 use super::rule::CiRule;
 use crate::exit::Failure;
+use crate::output::mask_passwords;
 use crate::render::text::format::count;
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
@@ -211,7 +212,11 @@ impl CiCase {
     }
 
     /// Returns a case that could not run, for the reason `why`.
-    pub fn broken(subject: CiAssertionKind, place: SourceLocation, why: String) -> CiCase {
+    pub fn broken(subject: CiAssertionKind, mut place: SourceLocation, why: String) -> CiCase {
+        // An input that is no file may be a misplaced URL.
+        if !Path::new(&place.file).exists() {
+            place.file = mask_passwords(&place.file);
+        }
         CiCase {
             subject,
             scenario: place.file.clone(),
@@ -220,7 +225,7 @@ impl CiCase {
             seeds: None,
             status: CiCaseStatus::Broken,
             expected: String::new(),
-            found: why,
+            found: mask_passwords(&why),
             course: None,
             details: Vec::new(),
             reproducer: None,

@@ -19,6 +19,8 @@ const LINGER: Duration = Duration::from_secs(1);
 #[derive(PartialEq, Eq)]
 pub(super) enum OutputEnd {
     Complete,
+    /// The command has failed, so its output may be cut short.
+    Failed,
     TimedOut,
     TooLong,
 }
@@ -69,7 +71,12 @@ fn read_pipes(
             return Ok(OutputEnd::TimedOut);
         }
     }
-    Ok(OutputEnd::Complete)
+    // A process closes its pipes shortly before its status is known.
+    while child.try_wait()?.is_none() && Instant::now() < deadline.min(last_read + LINGER) {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    let failure = child.try_wait()?.filter(|status| !status.success());
+    Ok(failure.map_or(OutputEnd::Complete, |_| OutputEnd::Failed))
 }
 
 /// Returns a pipe that has data or has ended, with its index.

@@ -49,6 +49,7 @@ impl CliCommand {
         // A shell would take the first appended word for its own name, and leave it out of "$@".
         if let [.., option, script] = &words[..]
             && is_listed(option, "-*c")
+            && let script = script.replace("${", "$")
             && script.contains("$@")
             && !script.contains("$0")
         {
@@ -84,6 +85,7 @@ impl CliCommand {
             .map_err(|error| CollectError::Start(self.summarize(&self.words[0]), error.kind()))?;
         // `ssh -tt` and `docker exec -t` merge the two streams.
         let reply = output.lines().filter(|line| !is_notice(line)).join("\n");
+        let has_failed = end == OutputEnd::Failed && request[0] != "SUBSCRIBE";
         if end == OutputEnd::TooLong {
             Err(CollectError::TooLong)
         } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
@@ -91,11 +93,17 @@ impl CliCommand {
             Err(CollectError::Refused(self.summarize(error)))
         } else if end == OutputEnd::TimedOut && request[0] != "SUBSCRIBE" {
             Err(CollectError::Timeout(timeout.as_secs()))
-        } else if reply.trim().is_empty() {
+        } else if reply.trim().is_empty() || has_failed {
             let is_complaint = |line: &&str| !is_notice(line) && !line.trim().is_empty();
             let complaint = complaints.lines().find(is_complaint);
+            let complaint = complaint.or(complaints.lines().last().filter(|_| has_failed));
+            let silent = if has_failed {
+                CollectError::Failed
+            } else {
+                CollectError::NoOutput
+            };
             let summary = complaint.map(|line| self.summarize(line));
-            Err(summary.map_or(CollectError::NoOutput, CollectError::Refused))
+            Err(summary.map_or(silent, CollectError::Refused))
         } else if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
             Err(CollectError::ExpandedPattern)
         } else {
@@ -116,8 +124,7 @@ impl CliCommand {
         let added = target.iter().flatten().chain(&["--no-raw"]).chain(request);
         let mut added = Vec::from_iter(added.map(ToString::to_string));
         // Each `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
-        let is_ssh = |word: &String| is_listed(word, "ssh */ssh");
-        for _ in flatten(&words).into_iter().filter(is_ssh) {
+        for _ in 0..count_ssh_hops(&words) {
             added = Vec::from_iter(added.iter().map(|word| shell_words::quote(word).into()));
         }
         let mut command = Command::new(&words[0]);
@@ -130,20 +137,36 @@ impl CliCommand {
         const HARMLESS_OPTIONS: &str = "-h -s -u --user --sni --cacert --cacertdir --cert --key";
         let mut mask = PasswordMask::of_words(&self.words);
         let words = flatten(&self.words);
-        for (_, value) in words.iter().filter_map(|word| word.split_once('=')) {
+        let assigned = words.iter().filter_map(|word| word.split_once('='));
+        let joined = self.words[0].rsplit_once("-cli");
+        for (_, value) in assigned.chain(joined).filter(|(_, value)| value.len() > 3) {
             mask.add(value);
         }
         // After a typing error, any argument of `valkey-cli` without a known meaning may be a password.
         let own = words.iter().skip_while(|word| !is_cli(word));
         for (option, word) in own.tuple_windows() {
-            let is_port = option == "-p" && word.parse::<u16>().is_ok();
-            let is_option = word.starts_with("--") || (word.starts_with('-') && word.len() == 2);
-            if !is_port && !is_option && !is_listed(option, HARMLESS_OPTIONS) {
+            let is_number = is_listed(option, "-p -n -t -r -i") && word.parse::<u16>().is_ok();
+            let is_option = word.starts_with("--")
+                && word.bytes().all(|it| it == b'-' || it.is_ascii_lowercase())
+                || (word.starts_with('-') && word.len() == 2);
+            if !is_number && !is_option && !is_listed(option, HARMLESS_OPTIONS) {
                 mask.add(word);
             }
         }
         truncate(&escape(mask.apply(&truncate(line, 2_000)).trim()), 200)
     }
+}
+
+/// Counts each `ssh` on the way to `valkey-cli`. Another statement of a script may open a tunnel.
+fn count_ssh_hops(words: &[String]) -> usize {
+    let hops = words.iter().map(|word| {
+        let statement = word.split([';', '&', '\n']).rfind(|it| it.contains("-cli"));
+        match statement.and_then(|it| shell_words::split(it).ok()) {
+            Some(inner) if inner.len() > 1 => count_ssh_hops(&inner),
+            Some(_) | None => is_listed(word, "ssh */ssh").into(),
+        }
+    });
+    hops.sum()
 }
 
 fn is_cli(word: &str) -> bool {

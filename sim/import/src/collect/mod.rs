@@ -57,6 +57,8 @@ pub enum CollectError {
     Timeout(u64),
     #[strum(to_string = "the command printed more than 64 MiB or 200,000 lines for one request")]
     TooLong,
+    #[strum(to_string = "the command exited with an error, so its reply may be incomplete")]
+    Failed,
     #[strum(to_string = "{0}")]
     Refused(String),
     #[strum(to_string = "the command's output is not the reply of a server")]

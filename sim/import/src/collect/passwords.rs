@@ -44,7 +44,9 @@ impl PasswordMask {
         let mut mask = PasswordMask::default();
         let [option, embedded @ ..] = &*PATTERNS;
         for pair in words.windows(2).filter(|pair| option.is_match(&pair[0])) {
-            mask.add(&pair[1]);
+            if !is_listed(&pair[0], "--no-* --askpass") {
+                mask.add(&pair[1]);
+            }
         }
         // A command line can have thousands of plain paths.
         let may_embed = |it: &&String| it.starts_with('-') || it.contains([':', '=', '@', ' ']);
@@ -61,8 +63,8 @@ impl PasswordMask {
 
     pub(super) fn add(&mut self, password: &str) {
         for text in [password, &percent_decode_str(password).decode_utf8_lossy()] {
-            // A parser may split a password at any sign, and quote one part.
-            let parts = text.split(|char: char| !char.is_alphanumeric());
+            // A parser may split a password at any sign but a hyphen, and quote one part.
+            let parts = text.split(|char: char| !char.is_alphanumeric() && char != '-');
             let parts = parts.filter(|part| is_distinct(part)).map(str::to_owned);
             let whole = [text.into(), escape(text), text.escape_debug().to_string()];
             self.0.extend(parts.chain(whole));

@@ -41,7 +41,7 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
         None => format!("{login}@"),
     };
     let for_host = |host| {
-        let host = if rest.is_empty() { "127.0.0.1" } else { host };
+        let host = if hosts.is_empty() { "127.0.0.1" } else { host };
         let default_port = match address.captures(host)?.get(1) {
             Some(port) => port.as_str().parse::<u16>().ok().and(Some(""))?,
             None if is_sentinel => ":26379",
