@@ -16,7 +16,14 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cases import SITUATIONS, build_servers, build_timeline, duration, primary_name, step
+from cases import (
+    SITUATIONS,
+    build_servers,
+    build_timeline,
+    duration,
+    primary_name,
+    step,
+)
 from compare import parse_cases, run_rebound
 
 CLIENT = [sys.executable, "-S", "-E", str(Path(__file__).resolve().with_name("correct.py"))]

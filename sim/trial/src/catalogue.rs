@@ -128,7 +128,7 @@ impl FailoverKind {
     pub fn is_ambiguous(self) -> bool {
         matches!(
             self,
-            Planned | PlannedFailover | Partition | SplitBrain | Drill
+            Planned | PlannedFailover | Partition | SplitBrain | SlotMigration | Drill
         )
     }
 
@@ -477,10 +477,8 @@ impl FailoverSite<'_> {
                 once(None, Accepted, set_slot(source, "NODE", target)),
             ]);
         }
-        FailoverScript::new(
-            "The request's slot moves to another shard, key by key.",
-            steps,
-        )
+        let description = self.behaviour.binaries().map_or("The request's slot begins to move. The model redirects only new keys: pass --server to move the others.", |_| "The request's slot moves to another shard, key by key.");
+        FailoverScript::new(description, steps)
     }
 
     fn rolling_restart(&self) -> FailoverScript {

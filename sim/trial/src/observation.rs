@@ -12,6 +12,7 @@ use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, Finding, RunExtensions, RunReport, StepReport};
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
+use rebound_server::valkey::NodeId;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -44,6 +45,8 @@ pub struct TrialRun {
     /// The first restart of a node.
     pub(crate) restarted_at: Option<Time>,
     pub(crate) has_fault: bool,
+    /// The nodes whose hosts are down at the end.
+    pub(crate) dead_hosts: Vec<NodeId>,
     pub(crate) lost_by_probes: u64,
 }
 
@@ -93,6 +96,7 @@ pub struct TrialObserver {
     promoted_at: Option<Time>,
     restarted_at: Option<Time>,
     has_fault: bool,
+    dead_hosts: Vec<NodeId>,
     lost_by_probes: u64,
 }
 
@@ -106,6 +110,7 @@ impl TrialObserver {
             promoted_at: None,
             restarted_at: None,
             has_fault: false,
+            dead_hosts: Vec::new(),
             lost_by_probes: 0,
         }
     }
@@ -124,8 +129,7 @@ impl TrialObserver {
         let outages = Vec::from_iter(self.outages.iter().map(|(outage, busy_since)| {
             let mut explained = DiagnosedOutage::new(&recorder, outage).explain(Wording(&plan));
             // An outage is dated from the loss of service, but not across a long think time.
-            if !plan.is_external(outage.client) && Time(explained.since_ns) + SILENCE < *busy_since
-            {
+            if Time(explained.since_ns) + SILENCE < *busy_since {
                 explained.since_ns = busy_since.0;
                 for phase in &mut explained.phases {
                     let early = (busy_since.0.saturating_sub(phase.since_ns)).min(phase.length_ns);
@@ -144,6 +148,7 @@ impl TrialObserver {
             promoted_at: self.promoted_at,
             restarted_at: self.restarted_at,
             has_fault: self.has_fault,
+            dead_hosts: self.dead_hosts,
             lost_by_probes: self.lost_by_probes,
         })
     }
@@ -158,10 +163,13 @@ impl Sink for TrialObserver {
                 self.promoted_at =
                     (is_promoted && !self.step_times.is_empty()).then_some(record.at);
             }
-            Event::Fault { kind, .. } => {
+            Event::Fault { kind, from, .. } => {
                 let restarts = matches!(kind, FaultKind::Restart | FaultKind::HostUp);
                 self.restarted_at = self.restarted_at.or(restarts.then_some(record.at));
                 self.has_fault = true;
+                let node = self.state.plan.node_at(from);
+                self.dead_hosts.retain(|it| !restarts || Some(*it) != node);
+                (self.dead_hosts).extend(node.filter(|_| kind == FaultKind::HostDown));
             }
             Event::Sentinel { what, .. } => {
                 self.has_fault |= what.is_process_event() && record.at > Time::ZERO

@@ -3,11 +3,18 @@
 //! A thread that has died sends no request, so it has no outage. Only a run without the fault shows
 //! that its requests are missing.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
-use rebound_scenario::scenario::programs::requests::{RequestStage, RequestTrigger};
+use rebound_scenario::scenario::programs::requests::{
+    ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
+};
 use rebound_server::valkey::NodeId;
+
+/// The most keys whose rhythms are followed.
+const MAX_KEYS: usize = 64;
 
 /// The times at which a program sent one kind of request.
 #[derive(Clone, Debug)]
@@ -15,6 +22,7 @@ pub struct RequestRhythm {
     pub pattern: String,
     pub count: usize,
     pub longest_gap: Duration,
+    pub first: Time,
     pub last: Time,
 }
 
@@ -27,28 +35,91 @@ pub enum RequestSilence {
     Paused(Duration),
 }
 
+/// The requests of a recorded run.
+pub struct RequestLog(Vec<ProgramRequest>);
+
+impl RequestLog {
+    pub fn of(plan: &Plan) -> RequestLog {
+        RequestLog(
+            plan.visit
+                .iter()
+                .flat_map(|it| it.program_requests())
+                .collect(),
+        )
+    }
+
+    pub fn rhythm(&self, pattern: &str) -> RequestRhythm {
+        let (pattern, stage, node) = (pattern.to_owned(), RequestStage::BeforeExecution, None);
+        let kind = RequestTrigger {
+            pattern,
+            stage,
+            node,
+        };
+        let own = self.0.iter().filter(|it| kind.matches(it, NodeId(0)));
+        RequestRhythm::new(kind.pattern.clone(), own.map(|it| it.sent_at).collect())
+    }
+
+    /// Returns the rhythm of each command and key that occurs more than once.
+    fn by_key(&self) -> impl Iterator<Item = RequestRhythm> {
+        let mut times = BTreeMap::<_, Vec<_>>::new();
+        for it in &self.0 {
+            times.entry(it.label(&it.key)).or_default().push(it.sent_at);
+        }
+        times.retain(|_, times| times.len() > 1);
+        times
+            .into_iter()
+            .map(|(label, times)| RequestRhythm::new(label, times))
+    }
+
+    /// Returns the work that a program kept doing `until` a time: its kinds of request, and the keys
+    /// that it used at a steady pace. Each such key may belong to one worker of a pool.
+    pub fn regular_work<'a>(
+        &self,
+        kinds: impl Iterator<Item = &'a str>,
+        until: Time,
+    ) -> Vec<RequestRhythm> {
+        let mut all = Vec::from_iter(kinds.map(|it| self.rhythm(it)));
+        let is_steady = |it: &RequestRhythm| {
+            it.count > 4 && it.longest_gap.times(it.count as u64) < it.last.since(it.first).times(2)
+        };
+        all.extend(self.by_key().filter(is_steady).take(MAX_KEYS));
+        all.retain(|it| it.count > 1 && it.last + it.longest_gap >= until);
+        all
+    }
+
+    /// Returns whether the command of `stopped` went on with a key that `control` never repeats, as
+    /// after a change of leader.
+    pub fn has_replaced(&self, stopped: &RequestRhythm, control: &RequestLog) -> bool {
+        let known = BTreeSet::from_iter(control.by_key().map(|it| it.pattern));
+        self.by_key().any(|it| {
+            it.pattern.split(' ').next() == stopped.pattern.split(' ').next()
+                && it.first > stopped.last
+                && it.count > 4
+                && !known.contains(&it.pattern)
+        })
+    }
+
+    /// Returns the node of the last subscription.
+    pub(crate) fn subscribed_at(&self) -> Option<NodeId> {
+        let subscriptions = self
+            .0
+            .iter()
+            .filter(|it| it.risk == RequestRisk::Subscribes);
+        subscriptions.rev().find_map(|it| it.node)
+    }
+}
+
 impl RequestRhythm {
-    /// Returns the rhythm of each pattern in a recorded run.
-    pub fn all<'a>(plan: &Plan, patterns: impl Iterator<Item = &'a String>) -> Vec<RequestRhythm> {
-        let requests = Vec::from_iter(plan.visit.iter().flat_map(|it| it.program_requests()));
-        Vec::from_iter(patterns.cloned().map(|pattern| {
-            let (stage, node) = (RequestStage::BeforeExecution, None);
-            let kind = RequestTrigger {
-                pattern,
-                stage,
-                node,
-            };
-            let own = requests.iter().filter(|it| kind.matches(it, NodeId(0)));
-            let mut times = Vec::from_iter(own.map(|it| it.sent_at));
-            times.sort_unstable();
-            let gaps = times.windows(2).map(|pair| pair[1].since(pair[0]));
-            RequestRhythm {
-                pattern: kind.pattern,
-                count: times.len(),
-                longest_gap: gaps.max().unwrap_or_default(),
-                last: times.last().copied().unwrap_or_default(),
-            }
-        }))
+    fn new(pattern: String, mut times: Vec<Time>) -> RequestRhythm {
+        times.sort_unstable();
+        let gaps = times.windows(2).map(|pair| pair[1].since(pair[0]));
+        RequestRhythm {
+            pattern,
+            count: times.len(),
+            longest_gap: gaps.max().unwrap_or_default(),
+            first: times.first().copied().unwrap_or_default(),
+            last: times.last().copied().unwrap_or_default(),
+        }
     }
 
     /// Returns the silence that is still ordinary. A failover can shift a timer by a whole period.
@@ -76,6 +147,7 @@ mod tests {
         let rhythm = |gap, last| RequestRhythm {
             pattern: String::new(),
             count: 9,
+            first: Time::ZERO,
             longest_gap: secs(gap),
             last: at(last),
         };

@@ -70,7 +70,7 @@ fn check_paths(arguments: &Arguments) -> Result<(), Failure> {
         } else {
             continue;
         };
-        let message = format!("input {number} is not a file: {remedy}");
+        let message = format!("cannot read input {number}, which is not a file: {remedy}");
         return Err(Failure::usage(message));
     }
     Ok(())

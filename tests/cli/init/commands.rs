@@ -46,6 +46,15 @@ fn a_tunnel_may_keep_the_pipes_open() {
 }
 
 #[test]
+fn a_reply_does_not_count_if_its_command_fails() {
+    let lab = lab();
+    let script =
+        r#"./valkey-cli "$@"; echo 'Connection to db closed by remote host.' >&2; exit 255"#;
+    lab.write("dropped", script);
+    assert!(refusal(&lab, "--cli 'sh dropped'").contains("closed by remote host"));
+}
+
+#[test]
 fn an_endless_output_is_refused() {
     let lab = lab();
     for script in ["yes", "yes >&2", "cat /dev/zero"] {
@@ -72,6 +81,9 @@ fn no_mistake_repeats_a_password() {
         ("init reddis://:canary@down", "begins with"),
         ("init redis:/canary@down", "cannot read"),
         ("init app:canary@down", "cannot read"),
+        ("init --cli valkey-cli-acanary", "cannot run"),
+        ("init down:6379:canary", "cannot read"),
+        ("sweep redis://:canary@down --annotations", "::error"),
         ("init down:6379,password=canary", "cannot read"),
         ("init 'valkey-cli -a canary'", "after --cli"),
         ("init -- redis-cli canary", "after --cli"),

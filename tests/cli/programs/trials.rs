@@ -21,6 +21,7 @@ while time.monotonic() < end:
     try:
         db = db or wire.Connection(wire.ask_for_primary(seed, 0))
         last, before = int(db.call('RPUSH', '{b}n', time.monotonic())), last
+        if 'pool' in sys.argv: [db.call('SET', f'part:{n}', last) for n in range(2 - failed)]
         if 'asserts' in sys.argv and last <= before: sys.exit('the list shrank')
     except OSError:
         if 'fragile' in sys.argv: raise
@@ -131,7 +132,11 @@ fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
 
 #[test]
 fn work_must_resume_and_go_on_until_the_load_ends() {
-    for (style, code, result) in [("", 0, ": ok"), ("idles", 1, "sends no RPUSH {b}n after")] {
+    for (style, code, result) in [
+        ("", 0, ": ok"),
+        ("pool", 1, "sends no SET part:1 after"),
+        ("idles", 1, "sends no RPUSH {b}n after"),
+    ] {
         let command = format!(
             "test --behaviour 9.1 --duration 30s --max-time 0 --mode sentinel --failover crash -- python3 -S app.py {style}"
         );
@@ -151,6 +156,17 @@ fn a_longer_outage_does_not_hide_one_that_ends_with_its_fault() {
     assert_eq!(
         row(&drill, "drill")["worst"]["write_outage"],
         "until-healed"
+    );
+}
+
+#[test]
+fn a_subscriber_at_a_dead_host_is_not_ok() {
+    let lab = lab();
+    lab.write("app.sh", "exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo SUBSCRIBE c >&3; read <&3; sleep $REBOUND_SECONDS");
+    let command = format!("{TEST} --failover silent-host -- bash app.sh");
+    assert_in_order(
+        &output(&lab, &command, 3),
+        &["subscribed at a host that is down"],
     );
 }
 

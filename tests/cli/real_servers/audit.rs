@@ -372,13 +372,13 @@ fn snapshot() {
         sound.display()
     );
     let text = String::from_utf8(workspace.run(&command, &patched).stdout).unwrap();
-    // Hashes, paths and figures depend on the build of the server, and line breaks on those.
+    // Hashes, paths and figures depend on the build of the server.
     let is_stable = |word: &&str| !word.contains(|it: char| it.is_ascii_digit() || it == '/');
-    let paragraphs = text.split("\n\n").map(|paragraph| {
-        let words = paragraph
-            .split_whitespace()
-            .map(|word| Some(word).filter(is_stable).unwrap_or("…"));
-        textwrap::fill(&Vec::from_iter(words).join(" "), 100)
+    let lines = text.lines().map(|line| {
+        let words = line
+            .split(' ')
+            .map(|it| Some(it).filter(is_stable).unwrap_or("…"));
+        Vec::from_iter(words).join(" ")
     });
-    crate::snapshots::assert_snapshot("audit", &Vec::from_iter(paragraphs).join("\n\n"));
+    crate::snapshots::assert_snapshot("audit", &Vec::from_iter(lines).join("\n"));
 }

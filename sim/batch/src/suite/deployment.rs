@@ -183,20 +183,24 @@ impl TestDeployment {
         scenario
     }
 
-    /// Returns the scenario of a failover whose `trigger` is expected to fire at `start`.
+    /// Returns the scenario of a failover whose `trigger` is expected to fire at `start`. The load
+    /// continues for `observation` after the faults have healed.
     pub(super) fn scenario(
         &self,
         failover: FailoverKind,
         script: &FailoverScript,
         trigger: &StepSpec,
         start: Time,
+        observation: Duration,
     ) -> Value {
         let faults_until =
             Duration::secs(start.nanos() / 1_000_000_000 + 2) + self.fault_length(failover);
         let observation = match (self.mode(), script.intent.arbitrary_length) {
             // The writes to a returning primary are lost only when Sentinel demotes it.
-            (DiscoveryMode::Sentinel, Some(_)) => DEMOTION_TIME + Duration::secs(4),
-            _ => Duration::secs(8),
+            (DiscoveryMode::Sentinel, Some(_)) => {
+                observation.max(DEMOTION_TIME + Duration::secs(4))
+            }
+            _ => observation,
         };
         let mut scenario = self.control();
         scenario["timeline"] = steps::write(&script.timeline(trigger));
@@ -219,14 +223,14 @@ impl TestDeployment {
 
     /// Returns the drill with its own timeline and phases. Its random faults cannot be prolonged, so
     /// they are left out.
-    pub(super) fn own_scenario(&self, arrival: Duration) -> Value {
+    pub(super) fn own_scenario(&self, arrival: Duration, observation: Duration) -> Value {
         let (mut scenario, limits) = (self.control(), &self.plan.limits);
         scenario["timeline"] = self.plan.written["timeline"].clone();
         scenario["clients"][0]["arrive"] = json!(arrival);
         scenario["phases"]["faults_until"] = json!(Duration(limits.heal_at.0));
         // The scenario may end before its servers and a program can have recovered.
         let recovered =
-            limits.heal_at + failover_time(&self.plan).unwrap_or_default() + Duration::secs(8);
+            limits.heal_at + failover_time(&self.plan).unwrap_or_default() + observation;
         let load_until = Duration(limits.load_until.max(recovered).0).max(arrival + self.duration);
         scenario["phases"]["load_until"] = json!(load_until);
         scenario

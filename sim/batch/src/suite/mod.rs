@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rebound_engine::CompactSort;
+use rebound_engine::{CompactSort, Time};
 use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, Verdict};
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, parse};
@@ -23,7 +23,7 @@ use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
-use rebound_trial::rhythm::RequestRhythm;
+use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
 use crate::pool::{Pool, ResultOrder};
@@ -31,7 +31,7 @@ use crate::trials::TrialProgress;
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use deployment::{DiscoveryMode, TestDeployment};
-use placement::{Placement, RequestKind};
+use placement::{ControlRequests, Placement};
 pub use report::{FailoverResult, TestFinding, TestReport, TestedProgram};
 pub(crate) use state::TestCheckpointState;
 
@@ -82,7 +82,7 @@ impl TestOptions {
     }
 
     /// Runs a program without faults, and returns its empty results and its kinds of request.
-    fn control(&self, index: usize) -> Result<(TestedProgram, Vec<RequestKind>), TestError> {
+    fn control(&self, index: usize) -> Result<(TestedProgram, ControlRequests), TestError> {
         let name = self.programs[index].0.clone();
         let case = self
             .case(index, &self.deployment.control(), "the control")?
@@ -107,16 +107,21 @@ impl TestOptions {
         }
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
         let end = last_contact(&case.plan);
-        let (mut kinds, final_requests) = placement::kinds(
+        let (kinds, final_requests) = placement::kinds(
             &clients.program_requests(),
             case.plan.limits.load_until,
             end,
         );
-        let rhythms = RequestRhythm::all(&case.plan, kinds.iter().map(|kind| &kind.pattern));
-        for (kind, rhythm) in kinds.iter_mut().zip(rhythms) {
-            let lasts = |until| rhythm.count > 1 && rhythm.last + rhythm.longest_gap >= until;
-            kind.rhythm = kind.works_until.is_some_and(lasts).then_some(rhythm);
-        }
+        let requests = Vec::from_iter(kinds.iter().map(|kind| kind.pattern.clone()));
+        let until = kinds.iter().find_map(|kind| kind.works_until);
+        let regular_work = RequestLog::of(&case.plan).regular_work(
+            requests.iter().map(|it| &**it),
+            until.unwrap_or(Time::NEVER),
+        );
+        let kinds = ControlRequests {
+            kinds,
+            regular_work,
+        };
         let results = self.failovers.iter().map(|&failover| FailoverResult {
             failover,
             verdict: Verdict::Inconclusive,
@@ -134,7 +139,6 @@ impl TestOptions {
             not_judged: BTreeMap::new(),
         });
         program.executions.clear();
-        let requests = kinds.iter().map(|kind| kind.pattern.clone()).collect();
         Ok((
             TestedProgram {
                 name,

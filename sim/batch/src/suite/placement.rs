@@ -30,8 +30,13 @@ pub(super) struct RequestKind {
     is_setup: bool,
     /// A time until which the program worked in the control, unless it is a short job or a test suite.
     pub works_until: Option<Time>,
-    /// Its rhythm in the control, if the program kept sending it.
-    pub rhythm: Option<RequestRhythm>,
+}
+
+/// The requests of a program without faults.
+pub(super) struct ControlRequests {
+    pub kinds: Vec<RequestKind>,
+    /// Empty for a short job or a test suite.
+    pub regular_work: Vec<RequestRhythm>,
 }
 
 /// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
@@ -118,7 +123,6 @@ pub(super) fn kinds(
                 not_before: (example.sent_at >= started)
                     .then_some(Duration::millis(started.nanos() / 1_000_000)),
                 works_until: is_late(end).then_some(Time(load_until.0 - WIND_DOWN.0)),
-                rhythm: None,
                 is_setup: example.sent_at < started && is_late(end),
             }),
         }
@@ -132,7 +136,7 @@ pub(super) struct Placement<'a> {
     pub program: usize,
     pub failover: FailoverKind,
     pub kind: &'a RequestKind,
-    pub all_kinds: &'a [RequestKind],
+    pub regular_work: &'a [RequestRhythm],
     pub stage: RequestStage,
     /// Its index among the placements of its program and failover.
     pub round: usize,
@@ -143,12 +147,12 @@ impl<'a> Placement<'a> {
     pub(super) fn all(
         program: usize,
         failover: FailoverKind,
-        kinds: &'a [RequestKind],
+        control: &'a ControlRequests,
     ) -> Vec<Self> {
         let pairs = failover
             .stages()
             .iter()
-            .flat_map(|stage| kinds.iter().map(move |kind| (kind, *stage)));
+            .flat_map(|stage| control.kinds.iter().map(move |kind| (kind, *stage)));
         let possible = pairs.filter(|(kind, stage)| {
             *stage == RequestStage::BeforeExecution || !kind.example.is_fruitless
         });
@@ -156,7 +160,7 @@ impl<'a> Placement<'a> {
             program,
             failover,
             kind,
-            all_kinds: kinds,
+            regular_work: &control.regular_work,
             stage,
             round: 0,
         }));
@@ -189,6 +193,12 @@ impl<'a> Placement<'a> {
         script: &FailoverScript,
     ) -> (Value, Option<Time>) {
         let kind = self.kind;
+        // A slow timer needs one period to fail, and further ones to show whether it goes on.
+        let periods = self.regular_work.iter().map(|it| it.longest_gap.times(3));
+        let observation = periods
+            .fold(Duration::secs(8), Ord::max)
+            .min(Duration::secs(600));
+        let observation = Duration::secs(observation.0 / 1_000_000_000);
         if self.failover == FailoverKind::Drill {
             let arrival = deployment.arrival_for_drill(
                 kind.example.sent_at
@@ -201,7 +211,7 @@ impl<'a> Placement<'a> {
             let until = kind
                 .works_until
                 .map(|it| Time(it.0 - PROGRAM_START.0) + arrival);
-            return (deployment.own_scenario(arrival), until);
+            return (deployment.own_scenario(arrival, observation), until);
         }
         let trigger = StepSpec {
             when: Some(TriggerSpec {
@@ -213,7 +223,13 @@ impl<'a> Placement<'a> {
             after: self.follows_subscription().then_some(WARM_UP),
             ..StepSpec::default()
         };
-        let scenario = deployment.scenario(self.failover, script, &trigger, kind.example.sent_at);
+        let scenario = deployment.scenario(
+            self.failover,
+            script,
+            &trigger,
+            kind.example.sent_at,
+            observation,
+        );
         (scenario, kind.works_until)
     }
 }

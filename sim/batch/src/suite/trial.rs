@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{MISSED, TrialCriteria, TrialRemark, TrialResult};
 use rebound_trial::measure::{MeasuredTrial, Trial};
-use rebound_trial::rhythm::{RequestRhythm, RequestSilence};
+use rebound_trial::observation::{TrialRun, last_contact};
+use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
@@ -89,28 +91,60 @@ impl Placement<'_> {
         measured: &MeasuredTrial,
     ) -> Result<Vec<(String, RequestSilence)>, Error> {
         let (plan, outage) = (&measured.runs[0].plan, Duration(measured.figures.outage_ns));
-        let regular = self.all_kinds.iter().flat_map(|kind| &kind.rhythm);
-        let rhythms = |plan| RequestRhythm::all(plan, regular.clone().map(|it| &it.pattern));
-        let own = rhythms(plan);
-        let compare = |usual: Vec<RequestRhythm>| {
-            let pairs = own.iter().zip(usual);
-            Vec::from_iter(
-                pairs
-                    .filter_map(|(own, it)| Some((own.pattern.clone(), own.silence(&it, outage)?))),
+        let (log, last) = (RequestLog::of(plan), plan.limits.load_until);
+        let suspects = Vec::from_iter(self.regular_work.iter().filter_map(|usual| {
+            let own = log.rhythm(&usual.pattern);
+            own.silence(
+                &RequestRhythm {
+                    last,
+                    ..usual.clone()
+                },
+                outage,
             )
-        };
-        let last = plan.limits.load_until;
-        let expected = (regular.clone().cloned()).map(|it| RequestRhythm { last, ..it });
-        if !measured.figures.recovered || compare(expected.collect()).is_empty() {
+            .and(Some(own))
+        }));
+        if !measured.figures.recovered || suspects.is_empty() {
             return Ok(Vec::new());
         }
-        // The control was shorter, so the program may have done the same without a fault.
+        // The first control was shorter, so the program may have done the same without a fault.
+        let control = RequestLog::of(&self.long_control(options, plan)?.plan);
+        let abandoned = suspects
+            .into_iter()
+            .filter(|own| !log.has_replaced(own, &control));
+        Ok(Vec::from_iter(abandoned.filter_map(|own| {
+            let silence = own.silence(&control.rhythm(&own.pattern), outage)?;
+            Some((own.pattern, silence))
+        })))
+    }
+
+    /// Executes the program for as long as in `plan`, but without faults.
+    fn long_control(&self, options: &TestOptions, plan: &Plan) -> Result<RunSpec, Error> {
         let mut scenario = plan.runnable_fields();
         scenario.remove("timeline");
-        let control = options
+        options
             .case(self.program, &scenario.into(), "the control")?
-            .recorded()?;
-        Ok(compare(rhythms(&control.plan)))
+            .recorded()
+    }
+
+    fn criteria(
+        &self,
+        options: &TestOptions,
+        run: &TrialRun,
+        works_until: Option<Time>,
+    ) -> Result<TrialCriteria, Error> {
+        let wind_down = Time(run.plan.limits.load_until.0 - WIND_DOWN.0);
+        let has_failed = run.finding(CheckId::ProgramFailed).is_some();
+        let periods = self.regular_work.iter().map(|it| it.longest_gap);
+        Ok(TrialCriteria {
+            limits: options.limits,
+            tolerates_clients: false,
+            // A test suite may have filled the first control, but its first test is no start-up.
+            is_at_start: self.is_at_start()
+                && (!has_failed
+                    || last_contact(&self.long_control(options, &run.plan)?.plan) >= wind_down),
+            works_until: works_until.min(Some(wind_down)),
+            think_time: periods.min().unwrap_or_default(),
+        })
     }
 
     /// Runs the placement. A failure is repeated once, to prove that it reproduces.
@@ -125,6 +159,7 @@ impl Placement<'_> {
             "test",
             "a result of rebound test",
         );
+        scenario["description"] = script.description.into();
         let trial = Trial {
             plan: self.case(options, &scenario)?.plan,
             behaviour: deployment.behaviour,
@@ -160,13 +195,7 @@ impl Placement<'_> {
                 }
             };
         measured.silences = self.silences(options, &measured)?;
-        let wind_down = Time(trial.plan.limits.load_until.0 - WIND_DOWN.0);
-        let remarks = measured.judge(TrialCriteria {
-            limits: options.limits,
-            tolerates_clients: false,
-            is_at_start: self.is_at_start(),
-            works_until: works_until.min(Some(wind_down)),
-        });
+        let remarks = measured.judge(self.criteria(options, &measured.runs[0], works_until)?);
         let failure = remarks.iter().find(|it| it.result == TrialResult::Failed);
         let failed_run = failure.map(|it| &measured.runs[it.run]);
         if let Some(run) = failed_run {

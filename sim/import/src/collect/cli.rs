@@ -102,7 +102,7 @@ impl CliCommand {
             } else {
                 CollectError::NoOutput
             };
-            let summary = complaint.map(|line| self.summarize(line));
+            let summary = complaint.map(|line| self.summarize(line.trim_end_matches('.')));
             Err(summary.map_or(silent, CollectError::Refused))
         } else if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
             Err(CollectError::ExpandedPattern)
@@ -140,7 +140,7 @@ impl CliCommand {
         let assigned = words.iter().filter_map(|word| word.split_once('='));
         let joined = self.words[0].rsplit_once("-cli");
         for (_, value) in assigned.chain(joined).filter(|(_, value)| value.len() > 3) {
-            mask.add(value);
+            mask.add(value.trim_start_matches("-a"));
         }
         // After a typing error, any argument of `valkey-cli` without a known meaning may be a password.
         let own = words.iter().skip_while(|word| !is_cli(word));

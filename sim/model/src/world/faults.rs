@@ -186,6 +186,27 @@ impl ActiveRun<'_> {
         }
     }
 
+    fn begin_path_fault(
+        &mut self,
+        paths: &Paths,
+        fault: PathFault,
+        lasts: Duration,
+        sched: &mut Scheduler,
+    ) {
+        let pairs = self.state.plan.pairs(paths);
+        self.trace_path_fault(kind_of(fault), kind_of(fault), &pairs, sched);
+        // This comes first, because `update_loss` derives the loss rate from the list of
+        // faults.
+        self.schedule_undo(FaultUndo::Paths(paths.clone(), fault), lasts, sched);
+        let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
+        for (from, to) in pairs {
+            self.impair_path(from, to, fault, sched);
+            if degrades(fault) && self.state.plan.client_at(from).is_some() {
+                self.annotate(sched.now(), from, &Annotation::Degraded(to, until));
+            }
+        }
+    }
+
     /// Carries out a fault or an operator's action.
     pub(super) fn apply_action(
         &mut self,
@@ -205,23 +226,7 @@ impl ActiveRun<'_> {
                 self.apply_sentinel_action(id, done, lasts, sched)
             }
             TimelineAction::Paths(ref paths, fault, own) => {
-                let pairs = self.state.plan.pairs(paths);
-                self.trace_path_fault(kind_of(fault), kind_of(fault), &pairs, sched);
-                // This comes first, because `update_loss` derives the loss rate from the list of
-                // faults.
-                self.schedule_undo(
-                    FaultUndo::Paths(paths.clone(), fault),
-                    lasts.unwrap_or(own),
-                    sched,
-                );
-                let until =
-                    (sched.now() + lasts.unwrap_or(own)).min(self.state.plan.limits.heal_at);
-                for (from, to) in pairs {
-                    self.impair_path(from, to, fault, sched);
-                    if degrades(fault) && self.state.plan.client_at(from).is_some() {
-                        self.annotate(sched.now(), from, &Annotation::Degraded(to, until));
-                    }
-                }
+                self.begin_path_fault(paths, fault, lasts.unwrap_or(own), sched)
             }
             TimelineAction::Reset(ref paths) => {
                 let paths = self.state.plan.pairs(paths);

@@ -1,16 +1,17 @@
 //! The rules that turn the measurement of a trial into its result.
 
-use rebound_diagnosis::words::{count, short_span};
-use rebound_engine::Time;
-use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome, Verdict};
-use rebound_scenario::scenario::truncate;
+mod evidence;
+
+use rebound_diagnosis::words::short_span;
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{CheckId, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::figures::OutageLength;
 use crate::limits::HarmLimits;
 use crate::measure::MeasuredTrial;
-use crate::observation::{TrialRun, last_contact};
+use crate::observation::last_contact;
 use crate::rhythm::RequestSilence;
 use TrialResult::{Failed, Harm, Inconclusive, NotTested};
 
@@ -97,6 +98,8 @@ pub struct TrialCriteria {
     pub is_at_start: bool,
     /// A time until which the program worked without faults, unless it is a short job or a test suite.
     pub works_until: Option<Time>,
+    /// The time for which it ordinarily sends nothing.
+    pub think_time: Duration,
 }
 
 impl MeasuredTrial {
@@ -123,9 +126,16 @@ impl MeasuredTrial {
                 .iter()
                 .any(|it| (it.result, it.check) == (Failed, CheckId::StuckClient.name()))
             {
-                own.splice(..0, run.slow_recovery(self.figures.outage()));
+                own.splice(
+                    ..0,
+                    run.slow_recovery(self.figures.outage(), criteria.think_time),
+                );
             }
             remarks.extend(own.into_iter().map(|it| TrialRemark { run: index, ..it }));
+        }
+        if self.figures.outage().ends_with_fault() {
+            // The wait explains the errors and losses that follow it.
+            remarks.sort_by_key(|it| it.check != CheckId::StuckClient.name());
         }
         for remark in remarks.iter_mut().filter(|_| criteria.tolerates_clients) {
             if CheckId::named(remark.check)
@@ -246,6 +256,10 @@ impl MeasuredTrial {
             doubt(
                 "No run shows how long the outage lasts. Keep the clients busy until the load ends, in a scenario of well under an hour.",
             )
+        } else if !has_passed && run.is_subscribed_at_dead_host() {
+            doubt(
+                "The program last subscribed at a host that is down, and no missed message shows whether it still waits there. Publish in the test, and give the subscriber a health check.",
+            )
         } else if run.ends_with_two_primaries() {
             doubt(
                 "Two primaries have accepted writes and are left at the end, so those of one will be lost. Raise phases.load_until, or demote one.",
@@ -290,185 +304,6 @@ fn judge_silence(request: &str, silence: RequestSilence, criteria: TrialCriteria
         summary: Some(harm),
         request: Some(request.to_owned()),
         ..TrialRemark::new(result, check, why)
-    }
-}
-
-impl TrialRun {
-    fn is_undisturbed(&self) -> bool {
-        !self.has_fault && self.promoted_at.is_none() && self.outages.is_empty()
-    }
-
-    fn finding(&self, check: CheckId) -> Option<&Finding> {
-        self.report
-            .findings
-            .iter()
-            .filter(|it| it.check == check)
-            .min_by_key(|it| it.at_ns)
-    }
-
-    fn describe_outage(&self) -> String {
-        let longest = self.outages.iter().max_by_key(|it| it.length_ns());
-        String::from_iter(longest.and_then(|outage| {
-            let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
-            let [whole, part] = [outage.length_ns(), nanos].map(short_span);
-            Some(format!(
-                "{} was not served for {whole}. For {part}, {}.",
-                outage.client, phase.why
-            ))
-        }))
-    }
-
-    fn has_no_primary(&self) -> bool {
-        self.outages.iter().any(|it| !it.ended)
-            && (self.report.findings.iter())
-                .any(|it| (it.check, it.owner()) == (CheckId::NoPrimary, Owner::Servers))
-    }
-
-    fn ends_with_two_primaries(&self) -> bool {
-        let mut all = self
-            .report
-            .findings
-            .iter()
-            .filter_map(|it| it.data.as_ref());
-        all.any(|it| {
-            matches!(it.cause, Cause::SeveralWritten | Cause::OneWritten)
-                && it
-                    .period
-                    .is_some_and(|(_, until)| until.0 >= self.report.virtual_ns)
-        })
-    }
-
-    /// A program can notice a loss only if it is served again, by a node that lacks the write.
-    fn lost_writes_before_exit(&self) -> bool {
-        let replaced_at = self.promoted_at.into_iter().chain(self.restarted_at).min();
-        let findings = self
-            .finding(CheckId::LostWrite)
-            .zip(self.finding(CheckId::ProgramFailed));
-        self.outages.iter().all(|it| it.ended)
-            && findings.zip(replaced_at).is_some_and(|((loss, exit), at)| {
-                [Owner::Scenario, Owner::Servers].contains(&loss.owner())
-                    && loss.at_ns.max(at.0) < exit.at_ns
-            })
-    }
-
-    fn judge_finding(
-        &self,
-        finding: &Finding,
-        is_missed: bool,
-        has_passed: bool,
-    ) -> Option<TrialRemark> {
-        use CheckId::{
-            BudgetExceeded, LostMessage, LostWrite, NotSimulated, ProgramFailed, ServerCrash,
-            StuckClient,
-        };
-        let (check, owner) = (finding.check, finding.owner());
-        let result = match owner {
-            Owner::Client => Failed,
-            // The program did not stay, so these say only that the run was short.
-            Owner::Unknown if has_passed && matches!(check, StuckClient | BudgetExceeded) => {
-                return None;
-            }
-            // The reason for the miss explains these, but nothing explains a loss away.
-            Owner::Unknown if is_missed && !matches!(check, NotSimulated | LostWrite) => {
-                return None;
-            }
-            Owner::Unknown => Inconclusive,
-            // The clients met another failover than the one in the table.
-            Owner::Servers if check == ServerCrash => Inconclusive,
-            Owner::Servers => Harm,
-            Owner::Scenario
-                if matches!(
-                    check,
-                    LostWrite | LostMessage | CheckId::StaleRead | CheckId::Linearizability
-                ) =>
-            {
-                Harm
-            }
-            // Errors and waits during the fault are its outage, which the figures measure.
-            Owner::Scenario => return None,
-        };
-        let total = self
-            .report
-            .findings_total
-            .get(check.name())
-            .copied()
-            .unwrap_or(1);
-        let summary = if check == ProgramFailed {
-            let executions = self
-                .extensions
-                .programs
-                .iter()
-                .flat_map(|it| &it.executions);
-            let message = executions.flat_map(|it| &it.output_tail).last();
-            Some(message.map_or("the program fails".to_owned(), |it| {
-                format!("the program fails: {}", truncate(it, 60))
-            }))
-        } else if check == LostMessage {
-            Some(format!("loses {}", count(total, "message")))
-        } else {
-            (owner != Owner::Scenario || check != LostWrite)
-                .then(|| format!("{}: {}", owner.name(), check.name()))
-        };
-        Some(TrialRemark {
-            summary,
-            request: self.request_of(finding),
-            ..TrialRemark::new(result, check.name(), &*finding.why)
-        })
-    }
-
-    /// `stuck-client` counts only from the end of the faults, so it misses a client that hangs while
-    /// another node could serve it. A client that waits for the end of a prolonged fault is one.
-    fn slow_recovery(&self, length: OutageLength) -> Option<TrialRemark> {
-        let outage = self
-            .outages
-            .iter()
-            .max_by_key(|it| it.owned_ns(Owner::Client))?;
-        let (delay, config) = (
-            outage.owned_ns(Owner::Client),
-            &self.plan.checks.stuck_client,
-        );
-        let lasted = if length.ends_with_fault() {
-            length.to_string()
-        } else {
-            format!("for {}", short_span(outage.length_ns()))
-        };
-        let why = format!(
-            "{} was not served {lasted}, although the servers had recovered: a correct client would \
-             have been served for {} of that time.",
-            outage.client,
-            short_span(delay)
-        );
-        (config.enabled && delay > config.within.0).then(|| TrialRemark {
-            summary: Some("client: stuck-client".to_owned()),
-            ..TrialRemark::new(Failed, CheckId::StuckClient.name(), why)
-        })
-    }
-
-    /// Returns the reason why the failover did not meet the clients, with the remedy.
-    fn why_missed(&self) -> Option<String> {
-        let report = &self.report;
-        let step = report.steps.iter().find(|step| step.failed());
-        Some(if let Some(stop) = &report.stopped {
-            format!("the run stopped early: raise {}", stop.setting)
-        } else if self.count(Cause::Untouched) > 0 {
-            "no request met the failover: keep the program busy on that shard for REBOUND_SECONDS"
-                .to_owned()
-        } else if let Some(step) = step {
-            let awaits_request = step.index == 0 && self.plan.request_triggers().next().is_some();
-            if awaits_request && step.outcome == StepOutcome::NeverTriggered {
-                "the request did not occur again: let the program repeat its work".to_owned()
-            } else {
-                let reason = step
-                    .reason
-                    .as_ref()
-                    .map_or(String::new(), |it| format!(" ({it})"));
-                format!("the step \"{}\" did not take effect{reason}", step.action)
-            }
-        } else {
-            self.finding(CheckId::BudgetExceeded)?;
-            "the run ended before the failover did: keep the program busy for REBOUND_SECONDS"
-                .to_owned()
-        })
     }
 }
 

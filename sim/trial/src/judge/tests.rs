@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use rebound_diagnosis::report::ExplainedOutage;
-use rebound_engine::Duration;
-use rebound_scenario::results::{BudgetExhaustion, StepReport};
+use rebound_scenario::results::{BudgetExhaustion, Cause, Owner, StepOutcome, StepReport};
 use rebound_scenario::scenario::parse;
 use serde_json::{from_value, json};
 
 use super::*;
 use crate::catalogue::FailoverIntent;
 use crate::measure::Trial;
+use crate::observation::TrialRun;
 use Owner::{Client, Scenario, Servers, Unknown};
 
 const SECOND: u64 = 1_000_000_000;
@@ -76,6 +76,7 @@ fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
             promoted_at: Some(Time(12 * SECOND)),
             restarted_at: None,
             has_fault: true,
+            dead_hosts: Vec::new(),
             lost_by_probes: 0,
         };
         edit(&mut run, end);
