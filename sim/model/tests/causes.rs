@@ -71,14 +71,18 @@ fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
 /// `b` misses a failover, so a command for slot 1584 is redirected twice.
 #[test]
 fn only_a_setslot_of_the_redirected_slot_is_blamed() {
-    for (slot, cause) in [(0, "late-news"), (1584, "set-slot")] {
+    for (change, cause) in [
+        ("0 IMPORTING a", "late-news"),
+        ("1584 STABLE", "late-news"),
+        ("1584 IMPORTING a", "set-slot"),
+    ] {
         let fields = json!({
             "clients": [{
                 "name": "app", "count": 8, "start": "b", "arrive": "2s",
                 "policy": "valkey-cli-cluster", "workload": {"commands": 1, "keys": 6},
             }],
             "timeline": [
-                command("100ms", "c", &format!("CLUSTER SETSLOT {slot} STABLE")),
+                command("100ms", "c", &format!("CLUSTER SETSLOT {change}")),
                 {"at": "900ms", "do": {"clog": {"from": "bus", "to": "b@bus", "lasts": "2s"}}},
                 command("1s", "a2", "CLUSTER FAILOVER"),
             ],
