@@ -8,7 +8,7 @@ use rebound_import::drill::START;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::OutageLength;
-use rebound_trial::judge::{MISSED, TrialCriteria, TrialResult};
+use rebound_trial::judge::{MISSED, NO_FAILOVER, TrialCriteria, TrialResult};
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use schemars::JsonSchema;
@@ -172,7 +172,12 @@ impl DrillOutcome {
             .iter()
             .map(|it| it.result)
             .fold(TrialResult::Ok, Ord::max);
-        let doubt = (remarks.iter()).find(|it| it.result.verdict() == Verdict::Inconclusive);
+        let mut doubts = (remarks.iter()).filter(|it| it.result.verdict() == Verdict::Inconclusive);
+        // That a deployment stays down for want of a failover is a firm answer.
+        let stays_down = measured.figures.outage().needs_repair();
+        let is_conclusive = doubts
+            .clone()
+            .all(|it| it.check == NO_FAILOVER && stays_down);
         let (harms, others): (Vec<_>, Vec<_>) = remarks
             .iter()
             .partition(|it| it.result == TrialResult::Harm);
@@ -189,8 +194,8 @@ impl DrillOutcome {
             description: trial.plan.written["description"].as_str().map(Into::into),
             verdict: Some(report.verdict),
             summary: result_cell(result, &checks.unique().join(", "), &harm),
-            reason: caveat.or(doubt.map(|it| it.why.clone())),
-            figures: Some(DrillFigures::new(&measured, limits, doubt.is_none())),
+            reason: caveat.or(doubts.next().map(|it| it.why.clone())),
+            figures: Some(DrillFigures::new(&measured, limits, is_conclusive)),
             ..Self::not_run(drill, Some(result), "")
         })
     }
@@ -205,13 +210,7 @@ impl DrillOutcome {
 
     /// Returns whether the drill fits, but has no conclusive answer.
     pub fn is_open(&self) -> bool {
-        self.verdict.is_some()
-            && !self.figures.as_ref().is_some_and(|it| {
-                it.is_conclusive
-                    || it.is_complete
-                        && self.result == Some(TrialResult::NotTested)
-                        && it.harm.outage().needs_repair()
-            })
+        self.verdict.is_some() && !self.figures.as_ref().is_some_and(|it| it.is_conclusive)
     }
 
     /// Returns a cell for each of the [`COLUMNS`].
