@@ -65,7 +65,11 @@ fn stable_lines(released: &BTreeSet<String>, current: &BTreeSet<String>) -> BTre
     let mut internal = subjects_with(current, "hidden");
     internal.retain(|path| !known.contains(*path));
     let is_stable = |line: &&String| {
-        let subject = aliases.canonicalize(parts(line).0);
+        // A conversion into a name belongs to the type that it converts.
+        let converted = line
+            .strip_prefix("&'static str impl ")
+            .and_then(|it| it[it.find("rebound_")?..].split('>').next());
+        let subject = aliases.canonicalize(converted.unwrap_or(parts(line).0));
         let path = subject.split('<').next().unwrap_or_default();
         let parents = path.match_indices("::").map(|(end, _)| &path[..end]);
         !parents.chain([path]).any(|it| internal.contains(it))
