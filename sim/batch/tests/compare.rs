@@ -111,6 +111,7 @@ fn every_behaviour_gets_the_same_random_choices() {
 
 /// The slow hand-over with reads and writes, against the observed effect of each remedy.
 #[test]
+#[ignore = "slow: compares 12 behaviours on 12 seeds"]
 fn each_remedy_costs_what_the_order_of_gates_implies() {
     let of = compared("handover-slow", &BEHAVIOURS);
     // Without a remedy, clients bounce for as long as the window lasts.

@@ -81,6 +81,7 @@ fn the_number_of_threads_decides_nothing() {
 }
 
 #[test]
+#[ignore = "slow: shrinks a run with many faults"]
 fn faults_of_a_seed_become_steps_that_surely_happen() {
     let report = shrunk("swarm", "8.0.0-rc1", 0, 2);
     assert_eq!(report.shrunk.get("faults"), None, "{}", report.text());
@@ -105,6 +106,7 @@ impl ProgressListener<ShrinkProgress> for Impatient {
 }
 
 #[test]
+#[ignore = "slow: shrinks a run with many faults"]
 fn stopping_returns_the_smallest_run_so_far() {
     // At first that is the original run, with all its random choices.
     let options = options(written("swarm"), "8.0.0-rc1", 0, 1);

@@ -10,6 +10,8 @@ use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, parse};
 use rebound_sim::valkey::Behaviour;
 
+use crate::cases::{few_or_all, one_in};
+
 /// Loads a scenario of the library.
 fn shipped(name: &str) -> Arc<Plan> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
@@ -80,7 +82,7 @@ fn try_mutants<T: PartialEq + std::fmt::Debug>(
     let state = std::fs::read(path).expect("a state");
     assert_eq!(&resumed().expect("the state as it was written"), whole);
     let mut refused = 0;
-    for mutant in mutants(&state) {
+    for mutant in one_in(7, mutants(&state)) {
         std::fs::write(path, &mutant).expect("a changed state");
         match resumed() {
             Ok(report) => assert_eq!(&report, whole, "{}", String::from_utf8_lossy(&mutant)),
@@ -88,7 +90,7 @@ fn try_mutants<T: PartialEq + std::fmt::Debug>(
             Err(other) => panic!("{other}: {}", String::from_utf8_lossy(&mutant)),
         }
     }
-    assert!(refused > 150, "{refused}");
+    assert!(refused > few_or_all(20, 150), "{refused}");
 }
 
 #[test]

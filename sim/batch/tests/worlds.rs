@@ -14,6 +14,8 @@ use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{NoTrace, Record};
 use serde_json::Value;
 
+use crate::cases::few_or_all;
+
 /// Seeds of each scenario: the first is run in a fresh world, so a difference shows in the others.
 const SEEDS: u64 = 3;
 
@@ -24,7 +26,7 @@ const SEEDS: u64 = 3;
 )]
 fn scenarios() -> Seeds {
     let wanted = std::env::var("REBOUND_RANDOM_SCENARIOS");
-    let wanted = wanted.as_deref().unwrap_or("0..4");
+    let wanted = wanted.as_deref().unwrap_or(few_or_all("1..3", "0..24"));
     wanted.parse().unwrap_or_else(|error| {
         panic!("REBOUND_RANDOM_SCENARIOS={wanted}: {error}");
     })
