@@ -298,7 +298,10 @@ mod tests {
     #[test]
     fn a_drill_that_stops_early_has_no_zero_and_gets_no_advice() {
         let (outcome, exit) = crash("3000s", json!({"max_events": 2000}));
-        assert_eq!(outcome.cells()[2..4], ["unknown", "unknown"]);
+        assert_eq!(
+            outcome.cells()[2..],
+            ["unknown", "unknown", "not tested; down for at least 12.5s"]
+        );
         assert!(outcome.whole_harm().is_none());
         assert_eq!(exit, Exit::Inconclusive);
     }

@@ -262,8 +262,12 @@ impl MeasuredTrial {
             )
         } else if run.ends_with_two_primaries() {
             doubt(
-                "Two primaries have accepted writes and are left at the end, so those of one will be lost. Raise phases.load_until, or demote one.",
+                "Two primaries are left at the end, so acknowledged writes may still be lost. Raise phases.load_until, or demote one.",
             )
+        } else if self.figures.lost_writes.is_none()
+            && !run.report.checks_off.contains(&CheckId::LostWrite)
+        {
+            doubt("Lost writes were not judged. `rebound run` on the scenario says why.")
         } else if let off @ [first, ..] = &run.report.checks_off[..] {
             let names = Vec::from_iter(off.iter().map(|it| it.name())).join(", ");
             // The user has accepted their findings, which is not the same as having none.
@@ -271,8 +275,6 @@ impl MeasuredTrial {
                 summary: Some(format!("not checked for {names}")),
                 ..TrialRemark::new(Harm, first.name(), "The scenario turns this check off.")
             })
-        } else if self.figures.lost_writes.is_none() {
-            doubt("Lost writes were not judged. `rebound run` on the scenario says why.")
         } else {
             None
         }
@@ -297,9 +299,7 @@ fn judge_silence(request: &str, silence: RequestSilence, criteria: TrialCriteria
             )
         }
     };
-    let why = format!(
-        "The program {harm}, although it could be served. Without the fault, it keeps sending that request."
-    );
+    let why = format!("The program {harm}. Without the fault, it keeps sending that request.");
     TrialRemark {
         summary: Some(harm),
         request: Some(request.to_owned()),

@@ -143,3 +143,13 @@ fn a_program_that_cannot_start_is_not_tested() {
     };
     assert_eq!(result(|run, _| _ = exit(run, 11), criteria), NotTested);
 }
+
+#[test]
+fn turning_off_another_check_does_not_excuse_unjudged_writes() {
+    let edit: Edit = |run, _| {
+        let check = CheckId::NotSimulated.name().to_owned();
+        run.report.causes.insert(check, Default::default());
+        run.report.checks_off.push(CheckId::StuckClient);
+    };
+    assert_eq!(result(edit, TrialCriteria::default()), Inconclusive);
+}
