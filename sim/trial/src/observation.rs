@@ -183,7 +183,8 @@ impl Sink for TrialObserver {
     }
 
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        let ends = outages.map(|it| ((it.client.0, it.kind as usize, it.since), it.until));
+        let modelled = outages.filter(|it| !self.state.plan.is_external(it.client));
+        let ends = modelled.map(|it| ((it.client.0, it.kind as usize, it.since), it.until));
         self.served_again = ends.collect();
     }
 
