@@ -1,10 +1,14 @@
 //! The stored form of diagnosed outages and origins.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use rebound_scenario::results::{Owner, ReadOrWrite, RunReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use crate::diagnosis::OutagePhaseCause;
+pub use crate::diagnosis::remedy::ClientRemedy;
 use crate::diagnosis::{DiagnosedOutage, origins};
 use crate::state::recording::OutageRecorder;
 use crate::words::Wording;
@@ -35,6 +39,14 @@ pub struct ExplainedOutage {
     pub client: String,
     /// True for an outage of writes, and false for one of reads.
     pub of_writes: bool,
+    /// True if it concerns only the blocking pops or the subscriptions of a real client.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub of_consumer: bool,
+    /// The rest of the group, if most of it had a clearly shorter outage.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spread: Option<OutageSpread>,
     /// In a cluster, the first primary of the affected shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<String>,
@@ -54,6 +66,17 @@ pub struct ExplainedOutage {
     pub phases: Vec<OutagePhase>,
 }
 
+/// The longest outages of all clients in a group.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OutageSpread {
+    /// The size of the group.
+    pub clients: usize,
+    /// The median in nanoseconds. A client without an outage counts as zero.
+    pub median_ns: u64,
+}
+
 impl ExplainedOutage {
     /// Returns the length in nanoseconds.
     pub fn length_ns(&self) -> u64 {
@@ -68,6 +91,25 @@ impl ExplainedOutage {
             .iter()
             .filter(|phase| phase.owner == Some(owner));
         own.map(|phase| phase.length_ns).sum()
+    }
+
+    /// Returns the nanoseconds in which the client asked for nothing.
+    #[doc(hidden)]
+    pub fn idle_ns(&self) -> u64 {
+        let idle = (self.phases.iter()).filter(|phase| phase.cause == OutagePhaseCause::Idle);
+        idle.map(|phase| phase.length_ns).sum()
+    }
+
+    /// Returns the remedies that each address a fifth or more of the client's part, the best first.
+    pub fn remedies(&self) -> Vec<ClientRemedy> {
+        let mut saved = BTreeMap::<_, u64>::new();
+        for phase in &self.phases {
+            *saved.entry(phase.remedy).or_default() += phase.length_ns;
+        }
+        let mut remedies = Vec::from_iter(saved.keys().flatten().copied());
+        remedies.retain(|remedy| saved[&Some(*remedy)] >= self.owned_ns(Owner::Client) / 5);
+        remedies.sort_by_key(|remedy| Reverse(saved[&Some(*remedy)]));
+        remedies
     }
 
     /// Returns the first phase of each explanation, with the total length of all phases that have
@@ -106,6 +148,9 @@ pub struct OutagePhase {
     /// The setting of the servers or the parameter of the client that governs its length.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub setting: Option<String>,
+    /// The change to the client that would shorten it, if the client owns it and the run shows one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<ClientRemedy>,
 }
 
 impl DiagnosedOutage {
@@ -124,12 +169,16 @@ impl DiagnosedOutage {
                 owner: Some(*owner),
                 why: clause.text,
                 setting: clause.setting.filter(|_| applies).map(str::to_owned),
+                remedy: (obstacle.remedy(self.outage.has_ended))
+                    .filter(|_| *owner == Owner::Client),
             }
         });
         ExplainedOutage {
             group: group.clone(),
             client: plan.client_name(client),
             of_writes: self.outage.kind == ReadOrWrite::Write,
+            of_consumer: self.outage.of_consumer,
+            spread: self.spread,
             shard: (plan.cluster.as_ref()).map(|_| plan.node_name(self.shard).to_owned()),
             since_ns: self.since.nanos(),
             until_ns: self.outage.until.nanos(),

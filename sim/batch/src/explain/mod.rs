@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_diagnosis::diagnosis::{DiagnosedOutage, origins};
+use rebound_diagnosis::report::OutageSpread;
 use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::CompactSort;
@@ -20,7 +21,7 @@ use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
 
 #[doc(hidden)]
 pub use rebound_diagnosis::report::FindingOrigin;
-pub use rebound_diagnosis::report::{ExplainedOutage, OutagePhase, OutagePhaseCause};
+pub use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};
 
 use crate::error::{Error, RunError};
@@ -30,8 +31,8 @@ use crate::verify::RunSpec;
 pub struct WorstOutages<'a> {
     plan: Arc<Plan>,
     inner: Option<&'a mut dyn Sink>,
-    /// By group, and then by [`ReadOrWrite`].
-    worst: BTreeMap<(usize, usize), ClientOutage>,
+    /// By group, and then by [`ReadOrWrite`], or `None` for consumers. Each has the lengths of all.
+    worst: BTreeMap<(usize, Option<usize>), (ClientOutage, Vec<u64>)>,
 }
 
 impl<'a> WorstOutages<'a> {
@@ -56,7 +57,7 @@ impl<'a> WorstOutages<'a> {
     }
 
     /// Repeats the run that this sink has observed, and splits its outages into phases. Returns one
-    /// outage for each group that had any, the worst first.
+    /// outage for each group that had any, and one for its stalled consumers, the worst first.
     ///
     /// # Errors
     /// If the repeated run differs from `report`.
@@ -79,7 +80,7 @@ impl<'a> WorstOutages<'a> {
         case: &'c RunSpec,
         report: &RunReport,
     ) -> Result<OutageRecorder<'c>, Error> {
-        let mut recorder = OutageRecorder::new(&case.plan, self.worst.values());
+        let mut recorder = OutageRecorder::new(&case.plan, self.worst.values().map(|it| &it.0));
         case.compare(report, &case.run(&mut recorder)?)?;
         Ok(recorder)
     }
@@ -88,9 +89,13 @@ impl<'a> WorstOutages<'a> {
         let mut all = Vec::new();
         for group in 0..case.plan.groups.len() {
             let [reads, writes] = ReadOrWrite::ALL.map(|kind| {
-                let outage = self.worst.get(&(group, kind as usize))?;
-                Some(DiagnosedOutage::new(recorder, outage))
+                let (outage, lengths) = self.worst.get(&(group, Some(kind as usize)))?;
+                let mut diagnosed = DiagnosedOutage::new(recorder, outage);
+                diagnosed.spread = spread(lengths.clone(), case.plan.groups[group].count as usize);
+                Some(diagnosed)
             });
+            let consumer = self.worst.get(&(group, None));
+            all.extend(consumer.map(|(outage, _)| DiagnosedOutage::new(recorder, outage)));
             // An outage of both is reported as one of writes, which may end a little earlier.
             let covers = |writes: &DiagnosedOutage, reads: &DiagnosedOutage| {
                 writes.length_ns() >= reads.length_ns() / 10 * 9
@@ -103,6 +108,14 @@ impl<'a> WorstOutages<'a> {
         all.compact_sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
         all
     }
+}
+
+/// Returns the median of a group's outages, unless the longest is typical enough to stand for all.
+fn spread(mut lengths: Vec<u64>, clients: usize) -> Option<OutageSpread> {
+    lengths.resize(clients, 0);
+    lengths.sort_unstable();
+    let (longest, median_ns) = (*lengths.last()?, lengths[(clients - 1) / 2]);
+    (median_ns < longest / 4 * 3).then_some(OutageSpread { clients, median_ns })
 }
 
 impl Sink for WorstOutages<'_> {
@@ -121,8 +134,10 @@ impl Sink for WorstOutages<'_> {
         self.worst.clear();
         for outage in outages {
             let (group, _) = self.plan.group_of(outage.client.0);
-            let worst = self.worst.entry((group, outage.kind as usize));
-            let worst = worst.or_insert(outage);
+            let role = (!outage.of_consumer).then_some(outage.kind as usize);
+            let entry = self.worst.entry((group, role));
+            let (worst, lengths) = entry.or_insert((outage, Vec::new()));
+            lengths.push(length(&outage).as_nanos());
             if length(&outage) > length(worst) {
                 *worst = outage;
             }

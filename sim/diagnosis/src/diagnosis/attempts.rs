@@ -67,8 +67,8 @@ pub(super) struct ReplyWait {
 pub(super) struct Attempts {
     /// In order of time.
     pub(super) failed: Vec<FailedAttempt>,
-    /// A command that loops counts once.
-    pub(super) counts: BTreeMap<AttemptFailure, FailureCount>,
+    /// The time and the kind of command of each failure. A command that loops counts once.
+    occurrences: BTreeMap<AttemptFailure, Vec<(Time, Option<ReadOrWrite>)>>,
     /// In order of their start.
     pub(super) waits: Vec<ReplyWait>,
     /// The periods between a failed dial of a Sentinel and the next, in which it contacted no other.
@@ -107,6 +107,21 @@ struct AttemptScan<'a> {
 }
 
 impl Attempts {
+    /// Counts a failure in the sorted `periods`. A phase without one is named after the nearest.
+    pub(super) fn count(&self, failure: &AttemptFailure, periods: &[Range<Time>]) -> FailureCount {
+        let mut count = FailureCount::default();
+        for (at, kind) in &self.occurrences[failure] {
+            let period = periods.get(periods.partition_point(|period| period.end < *at));
+            if period.is_some_and(|period| period.start <= *at) {
+                count.all += 1;
+                count.reads += u64::from(*kind == Some(ReadOrWrite::Read));
+                count.writes += u64::from(*kind == Some(ReadOrWrite::Write));
+            }
+        }
+        count.all = count.all.max(1);
+        count
+    }
+
     /// Finds the attempts from `since` to the end of `outage`. `latency` is that of a healthy system.
     pub(super) fn scan(
         plan: &Plan,
@@ -154,14 +169,8 @@ impl Attempts {
 impl<'a> AttemptScan<'a> {
     fn add(&mut self, attempt: FailedAttempt, kind: Option<ReadOrWrite>) {
         if attempt.at >= self.since {
-            let count = self
-                .found
-                .counts
-                .entry(attempt.failure.clone())
-                .or_default();
-            count.all += 1;
-            count.reads += u64::from(kind == Some(ReadOrWrite::Read));
-            count.writes += u64::from(kind == Some(ReadOrWrite::Write));
+            let alike = self.found.occurrences.entry(attempt.failure.clone());
+            alike.or_default().push((attempt.at, kind));
             self.found.failed.push(attempt);
         }
     }

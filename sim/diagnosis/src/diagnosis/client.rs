@@ -89,12 +89,16 @@ impl ClientView<'_> {
         Some(Obstacle::Lookup(name, self.lookup_problem(state, name)?))
     }
 
-    fn knowledge<'s>(&self, state: &'s DeploymentState) -> Option<&'s ClientKnowledge> {
+    pub(super) fn knowledge<'s>(&self, state: &'s DeploymentState) -> Option<&'s ClientKnowledge> {
         state.clients.get(&self.requests.from)
     }
 
     /// Returns what was wrong with the last lookup of `name`.
-    fn lookup_problem(&self, state: &DeploymentState, name: Addr) -> Option<LookupProblem> {
+    pub(super) fn lookup_problem(
+        &self,
+        state: &DeploymentState,
+        name: Addr,
+    ) -> Option<LookupProblem> {
         let Some(answer) = self.knowledge(state)?.lookups.get(&name)? else {
             return Some(LookupProblem::Unanswered);
         };
@@ -328,6 +332,13 @@ impl ClientView<'_> {
         let is_replica =
             old.is_some_and(|node| state.is_running(node) && state.node(node).is.primary.is_some());
         let known = self.knowledge(state);
+        // A lookup matters only to a connection that was opened after the change.
+        let lookup =
+            (self.expired_lookup(state)).filter(|_| self.dialled_at > state.routing_changed_at);
+        let outdated = lookup.or(self.outdated_topology(state, available));
+        if let Some(query) = outdated.filter(|query| self.keeps_relying_on(query)) {
+            return Some(StayReason::NotAskedAgain(query));
+        }
         if let Some(advice) = self.wrong_advice(state, available) {
             return Some(StayReason::Misled(advice));
         }

@@ -22,6 +22,8 @@ pub(crate) enum ClusterStage {
     NotStarted(NodeId),
     Standing(NodeId),
     Lost(NodeId),
+    /// In this epoch, these candidates each got fewer votes than this majority.
+    SplitVote(u64, Vec<(NodeId, usize)>, usize),
     Refused(NodeId, (NodeId, VoteRefusal)),
     Barred(NodeId, CannotFailOver),
     /// Like `Barred`, during a full resync.
@@ -92,9 +94,32 @@ impl DeploymentState {
             (ElectionState::Planned, _) | (ElectionState::Asks { .. }, None) => {
                 ClusterStage::Standing(replica)
             }
-            (_, Some(refusal)) => ClusterStage::Refused(replica, refusal),
-            (ElectionState::Lost, None) => ClusterStage::Lost(replica),
+            (_, Some(refusal)) => {
+                (self.split_vote(replica)).unwrap_or(ClusterStage::Refused(replica, refusal))
+            }
+            (ElectionState::Lost, None) => {
+                (self.split_vote(replica)).unwrap_or(ClusterStage::Lost(replica))
+            }
         }
+    }
+
+    /// Describes the last election of `replica`, if rivals have shared the votes so that none can win.
+    fn split_vote(&self, replica: NodeId) -> Option<ClusterStage> {
+        let tally = |id| &self.node(id).membership.votes_by_epoch;
+        let (epoch, _) = tally(replica).last_key_value()?;
+        let result = |(id, _)| Some((id, *tally(id).get(epoch)?));
+        let results = Vec::from_iter(self.nodes().filter_map(result));
+        let (votes, voters) = (results.iter().map(|it| it.1), self.voting_primaries());
+        let (cast, most, needed) = (
+            votes.clone().sum::<usize>(),
+            votes.max()?,
+            voters.len() / 2 + 1,
+        );
+        let running = voters.iter().filter(|id| self.is_running(**id)).count();
+        let is_over =
+            cast >= running || self.node(replica).membership.election == ElectionState::Lost;
+        (is_over && most < needed.min(cast))
+            .then_some(ClusterStage::SplitVote(*epoch, results, needed))
     }
 
     /// Says why too few primaries can report `primary` as failed and vote, if that is so.

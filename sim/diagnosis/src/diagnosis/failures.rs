@@ -8,7 +8,7 @@ use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ErrorKind, NodeId, Reply};
 
-use super::attempts::{AttemptFailure, FailedAttempt, ReplyWait};
+use super::attempts::{AttemptFailure, FailedAttempt, FailureCount, ReplyWait};
 use super::obstacle::Obstacle::{self, Delay, Stale, Unreachable};
 use super::obstacle::{ClientActivity, PathProblem, StaleTarget, Staleness, StayReason};
 use super::owners::FailureKind;
@@ -26,7 +26,7 @@ pub(crate) fn error_code(error: ErrorKind) -> &'static str {
 
 impl AttemptFailure {
     /// Returns whether it is an error reply with this code.
-    fn is_error(&self, code: &str) -> bool {
+    pub(super) fn is_error(&self, code: &str) -> bool {
         matches!(self, AttemptFailure::Rejected(_, error) if error_code(*error) == code)
     }
 
@@ -102,7 +102,8 @@ impl<'a> ClientView<'a> {
         available: &AvailableServers<'_>,
         failure: &AttemptFailure,
     ) -> Obstacle {
-        let total = self.attempts.counts[failure];
+        // Failures are counted once the phases are known.
+        let total = FailureCount::default();
         if let AttemptFailure::Looped(legs) = failure {
             return Obstacle::Loop(total.all, state.diagnose_loop(legs));
         }
@@ -113,6 +114,16 @@ impl<'a> ClientView<'a> {
                 Delay(ClientActivity::FailingUnsent(total.all)),
             );
         };
+        let (old, evidence) = (StaleTarget::Host(host), Some((failure.clone(), total)));
+        if let Some(lookup) = self.expired_lookup(state).filter(|_| failure.is_dial()) {
+            let reason =
+                (self.keeps_relying_on(&lookup)).then_some(StayReason::NotAskedAgain(lookup));
+            return Stale(Staleness::Stays {
+                old,
+                evidence,
+                reason,
+            });
+        }
         let name = self.last_lookup.filter(|_| failure.is_dial());
         let lookup = name.and_then(|name| self.lookup_obstacle(state, name));
         if let Some(obstacle) =
@@ -127,7 +138,7 @@ impl<'a> ClientView<'a> {
         let has_moved = |id: NodeId| {
             state.node(id).moved_to.is_some() && !state.node(id).has_fault(FaultKind::Refuse)
         };
-        let (old, evidence) = (StaleTarget::Host(host), Some((failure.clone(), total)));
+
         match (failure, able_node) {
             (_, Some(id)) if failure.is_dial() && has_moved(id) => {
                 Stale(Staleness::OldAddress(host))
@@ -176,8 +187,7 @@ impl<'a> ClientView<'a> {
             .primary
             .filter(|_| self.requests.kind == ReadOrWrite::Read)?;
         if failure.is_error("MASTERDOWN") {
-            let times = self.attempts.counts[failure].all;
-            return Some(Stale(Staleness::UnsyncedReplica(id, times)));
+            return Some(Stale(Staleness::UnsyncedReplica(id, failure.clone(), 0)));
         }
         self.policy.filter(|policy| policy.readonly)?;
         let obstacle = state.obstacle_at(id, self.requests)?;
@@ -219,7 +229,7 @@ impl<'a> ClientView<'a> {
     ) -> Option<Obstacle> {
         if let Some(obstacle) = self
             .last_lookup
-            .filter(|_| self.is_lookup_unused)
+            .filter(|_| self.is_lookup_unused && self.expired_lookup(state).is_none())
             .and_then(|name| self.lookup_obstacle(state, name))
         {
             return Some(obstacle);

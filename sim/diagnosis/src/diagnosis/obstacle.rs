@@ -3,12 +3,14 @@
 use rebound_client::CommandOutcome;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
+use rebound_scenario::results::ReadOrWrite;
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{Addr, ErrorKind, NodeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::attempts::{AttemptFailure, FailureCount};
+use super::knowledge::StaleKnowledge;
 use super::redirects::DiagnosedLeg;
 use super::sentinel::SentinelRefusal;
 use super::servers::{NodeCondition, ServerObstacle};
@@ -32,6 +34,9 @@ pub enum OutagePhaseCause {
     /// A node could serve it, but redirects led the client in a circle.
     #[doc(hidden)]
     RedirectLoop,
+    /// The client could have been served, but its workload had no such request.
+    #[doc(hidden)]
+    Idle,
 }
 
 /// The diagnosis of one phase of an outage.
@@ -56,6 +61,30 @@ impl Obstacle {
         matches!(self, Obstacle::Servers(_))
     }
 
+    /// Sets the number of failed attempts that it quotes.
+    pub(super) fn set_count(&mut self, count: impl Fn(&AttemptFailure) -> FailureCount) {
+        use Obstacle::*;
+        match self {
+            Rejected(failure, total)
+            | Unreachable(PathProblem::Failing(failure, total))
+            | Stale(Staleness::Stays {
+                evidence: Some((failure, total)),
+                ..
+            }) => *total = count(failure),
+            Stale(Staleness::UnsyncedReplica(_, failure, total)) => *total = count(failure).all,
+            Delay(ClientActivity::FailingUnsent(total)) => {
+                *total = count(&AttemptFailure::Unsent).all
+            }
+            Loop(total, legs) => {
+                *total = count(&AttemptFailure::Looped(
+                    legs.iter().map(|it| it.leg).collect(),
+                ))
+                .all
+            }
+            Servers(_) | Lookup(..) | Stale(_) | Unreachable(_) | Delay(_) | Unknown(..) => {}
+        }
+    }
+
     pub(crate) fn cause(&self) -> OutagePhaseCause {
         match self {
             Obstacle::Servers(ServerObstacle::Unavailable(_, NodeCondition::CutOff, _))
@@ -64,6 +93,7 @@ impl Obstacle {
             Obstacle::Servers(_) | Obstacle::Rejected(..) => OutagePhaseCause::NoPrimary,
             Obstacle::Loop(..) => OutagePhaseCause::RedirectLoop,
             Obstacle::Lookup(..) | Obstacle::Stale(_) => OutagePhaseCause::StaleClient,
+            Obstacle::Delay(ClientActivity::NoDemand(_)) => OutagePhaseCause::Idle,
             Obstacle::Delay(_) => OutagePhaseCause::ClientDelay,
             Obstacle::Unknown(..) => OutagePhaseCause::Unexplained,
         }
@@ -85,6 +115,10 @@ pub(crate) enum ClientActivity {
     Idle,
     /// It has made no attempt since this failure, whose cause is gone.
     IdleAfter(AttemptFailure),
+    /// The workload of a modelled client has no command of this kind for the shard.
+    NoDemand(ReadOrWrite),
+    /// Nothing fails any more, and its consumer never waits again.
+    ConsumerStopped,
     ConnectingOrSending,
     Connecting(NodeId),
     Sending(NodeId),
@@ -140,7 +174,7 @@ pub(crate) enum Staleness {
     Held(NodeId, Option<HoldReason>),
     OldAddress(HostId),
     /// The replica has answered `MASTERDOWN` this many times.
-    UnsyncedReplica(NodeId, u64),
+    UnsyncedReplica(NodeId, AttemptFailure, u64),
     UnavailableReplica(NodeId, ServerObstacle),
     Stays {
         old: StaleTarget,
@@ -172,6 +206,7 @@ pub(crate) enum WrongAdvice {
 /// The reason why a client stays at a node that cannot serve it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StayReason {
+    NotAskedAgain(StaleKnowledge),
     Misled(WrongAdvice),
     /// It has fetched no slot map since, and its policy fetches none after this outcome.
     OldSlotMap(Option<CommandOutcome>),

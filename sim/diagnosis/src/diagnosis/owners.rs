@@ -14,7 +14,7 @@ use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
 use super::findings::RedirectLoopDiagnosis;
-use super::obstacle::{Obstacle, PathProblem};
+use super::obstacle::{ClientActivity, Obstacle, PathProblem};
 use super::redirects::LegReason;
 use super::servers::ServerObstacle;
 pub use crate::events::FailureKind;
@@ -436,6 +436,8 @@ impl ServiceHistory {
             | Obstacle::Unreachable(
                 PathProblem::Slow(_) | PathProblem::LossyDial(_) | PathProblem::LossyReply(_),
             ) => Owner::Scenario,
+            // The workload is a part of the scenario.
+            Obstacle::Delay(ClientActivity::NoDemand(_)) => Owner::Scenario,
             Obstacle::Unknown(..) => Owner::Unknown,
             // The error says whether the node would have served another client.
             Obstacle::Rejected(failure, _) => match failure

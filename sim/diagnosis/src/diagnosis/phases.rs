@@ -12,6 +12,7 @@ use rebound_server::valkey::NodeId;
 use super::attempts::{AttemptFailure, Attempts, ReplyWait};
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::view::{AvailableServers, ClientView};
+use crate::report::OutageSpread;
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
 use crate::state::traffic::TrafficEvent;
 
@@ -78,6 +79,7 @@ pub struct DiagnosedOutage {
     /// The time at which service was lost. The client may have noticed later.
     pub(crate) since: Time,
     pub(crate) not_retried: bool,
+    pub spread: Option<OutageSpread>,
     pub(crate) phases: Vec<(Range<Time>, Obstacle, Owner)>,
 }
 
@@ -91,14 +93,14 @@ impl DiagnosedOutage {
         let changes = &recorder.clients[&outage.client].changes;
         let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
         let shard = shard.unwrap_or(NodeId(0));
-        let mut segments = obstacle_segments(recorder, outage, shard);
+        let (mut segments, attempts) = obstacle_segments(recorder, outage, shard);
         attribute_idle_time(&mut segments);
         let is_served = |it: &Segment| {
             let cause = it.obstacle.as_ref().map(Obstacle::cause);
             it.is_served
                 || matches!(
                     cause,
-                    None | Some(OutagePhaseCause::RedirectLoop)
+                    None | Some(OutagePhaseCause::RedirectLoop | OutagePhaseCause::Idle)
                         | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
                 )
         };
@@ -117,6 +119,10 @@ impl DiagnosedOutage {
                 Some(_) | None => phases.push((segment.since..until, obstacle.clone())),
             }
         }
+        if !recorder.plan.is_external(outage.client) {
+            mark_think_time(&mut phases, outage.kind);
+        }
+        count_failures(&mut phases, &attempts);
         let unserved =
             (phases.iter()).rfind(|(_, obstacle)| obstacle.cause() == OutagePhaseCause::NoPrimary);
         let able_since = unserved.map_or(outage.since, |(period, _)| period.end.max(outage.since));
@@ -128,8 +134,32 @@ impl DiagnosedOutage {
             shard,
             since: segments.first().map_or(outage.since, |first| first.since),
             not_retried,
+            spread: None,
             phases: assign_owners(recorder, outage, &phases),
         }
+    }
+}
+
+/// Marks the long pauses of a modelled client, which measure its workload and not its recovery.
+fn mark_think_time(phases: &mut [(Range<Time>, Obstacle)], kind: ReadOrWrite) {
+    use ClientActivity::{Idle, IdleAfter, NoDemand};
+    for (period, obstacle) in phases {
+        if matches!(obstacle, Obstacle::Delay(Idle | IdleAfter(_)))
+            && period.end > period.start + ClientOutage::LONGEST_SILENCE
+        {
+            *obstacle = Obstacle::Delay(NoDemand(kind));
+        }
+    }
+}
+
+/// Gives each obstacle the number of failures in its own phases, which reports join into one row.
+fn count_failures(phases: &mut [(Range<Time>, Obstacle)], attempts: &Attempts) {
+    let mut remaining = Vec::from_iter(phases);
+    while let Some(mut obstacle) = remaining.first().map(|phase| phase.1.clone()) {
+        let alike = Vec::from_iter(remaining.extract_if(.., |phase| phase.1 == obstacle));
+        let periods = Vec::from_iter(alike.iter().map(|phase| phase.0.clone()));
+        obstacle.set_count(|failure| attempts.count(failure, &periods));
+        alike.into_iter().for_each(|it| it.1 = obstacle.clone());
     }
 }
 
@@ -203,7 +233,7 @@ fn obstacle_segments(
     recorder: &OutageRecorder<'_>,
     outage: &ClientOutage,
     shard: NodeId,
-) -> Vec<Segment> {
+) -> (Vec<Segment>, Attempts) {
     let plan = recorder.plan;
     let changes = &recorder.clients[&outage.client].changes[..];
     let (group, _) = plan.group_of(outage.client.0);
@@ -226,7 +256,7 @@ fn obstacle_segments(
     let latency = plan.longest_round_trip(group).times(ROUND_TRIPS);
     let attempts = Attempts::scan(plan, changes, outage, shard, first, latency);
     let mut waits = &attempts.waits[..];
-    let mut client = ClientView::new(plan, outage, shard, &attempts, latency);
+    let mut client = ClientView::new(recorder, outage, shard, &attempts, latency);
     let (mut cursor, mut changes) = (recorder.cursor(), changes);
     let (mut servers, mut able_since) = (cursor.state.servers_of(client.requests), Time::ZERO);
     let mut segments: Vec<Segment> = Vec::new();
@@ -266,7 +296,7 @@ fn obstacle_segments(
                         .map(|command| (command, wait_length(changes, command, outage.until)));
                     modelled_obstacle(&client, state, &available, now, wait)
                 } else {
-                    external_obstacle(&client, state, &available, now, waits)
+                    external_obstacle(&client, state, &available, outage, waits)
                 }
             }
         };
@@ -279,7 +309,7 @@ fn obstacle_segments(
             });
         }
     }
-    segments
+    (segments, attempts)
 }
 
 /// Explains a modelled client that a node could serve. `wait` is its open command, with the length
@@ -291,6 +321,10 @@ fn modelled_obstacle(
     now: Time,
     wait: Option<(&OpenCommand, Duration)>,
 ) -> Option<Obstacle> {
+    let kind = client.requests.kind;
+    if wait.is_none_or(|(command, _)| command.kind != kind) && client.has_found(state, available) {
+        return Some(Obstacle::Delay(ClientActivity::NoDemand(kind)));
+    }
     let failure = client.standing_failure(state, available, now);
     let charge = |failure| client.failure_obstacle(state, available, failure);
     let Some((command, length)) = wait else {
@@ -317,13 +351,20 @@ fn external_obstacle(
     client: &ClientView<'_>,
     state: &DeploymentState,
     available: &AvailableServers<'_>,
-    now: Time,
+    outage: &ClientOutage,
     waits: &[ReplyWait],
 ) -> Option<Obstacle> {
+    let (now, [last, next]) = (client.now, client.failures_around(client.now));
+    // Once nothing fails, the traffic of a client with a dead consumer is that of its other roles.
+    let may_be_dialling = last
+        .is_some_and(|it| matches!(it.failure, AttemptFailure::NotAccepted(_)))
+        && !client.has_found(state, available);
+    let has_stopped = outage.of_consumer && !outage.has_ended && next.is_none() && !may_be_dialling;
     let begun = waits.iter().take_while(|wait| wait.since <= now);
     let mut current = begun.filter(|wait| now < wait.until);
     current
         .find_map(|wait| client.reply_obstacle(state, available, wait))
+        .or(has_stopped.then_some(Obstacle::Delay(ClientActivity::ConsumerStopped)))
         .or_else(|| {
             Some(client.failure_obstacle(
                 state,

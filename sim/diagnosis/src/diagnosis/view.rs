@@ -7,13 +7,13 @@ use rebound_client::{CommandOutcome, Policy};
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnectFailure, HostId};
 use rebound_scenario::results::ReadOrWrite;
-use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, NodeId, Reply};
 
 use super::attempts::Attempts;
+use super::knowledge::{KnowledgeSource, queries_of};
 use super::servers::Requests;
 use crate::state::DeploymentState;
-use crate::state::recording::{ClientChange, OpenCommand};
+use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
 use crate::state::traffic::TrafficEvent;
 
 /// The outcome of a step that precedes an attempt: a dial, a request of the library, or a redirect.
@@ -52,6 +52,10 @@ pub(super) struct ClientView<'a> {
     pub(super) last_lookup: Option<Addr>,
     /// It has sent no command for the shard since that lookup.
     pub(super) is_lookup_unused: bool,
+    /// See [`queries_of`].
+    pub(super) queries: Vec<(KnowledgeSource, Time)>,
+    /// The host that has last served it a command of any kind for the shard, and the time.
+    pub(super) last_success: Option<(HostId, Time)>,
 }
 
 /// The nodes that can serve the client.
@@ -64,12 +68,13 @@ pub(super) struct AvailableServers<'a> {
 
 impl<'a> ClientView<'a> {
     pub(super) fn new(
-        plan: &'a Plan,
+        recorder: &OutageRecorder<'a>,
         outage: &ClientOutage,
         shard: NodeId,
         attempts: &'a Attempts,
         latency: Duration,
     ) -> ClientView<'a> {
+        let plan = recorder.plan;
         let group = &plan.groups[plan.group_of(outage.client.0).0];
         ClientView {
             now: Time::ZERO,
@@ -91,6 +96,8 @@ impl<'a> ClientView<'a> {
             is_stalled: false,
             last_lookup: None,
             is_lookup_unused: false,
+            queries: queries_of(recorder, outage),
+            last_success: None,
         }
     }
 
@@ -108,6 +115,18 @@ impl<'a> ClientView<'a> {
                 available.nodes.contains(&node)
                     || (!needs_primary && state.obstacle_at(node, self.requests).is_none())
             })
+    }
+
+    /// Returns whether an available node has served it since the last failure of the outage.
+    pub(super) fn has_found(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> bool {
+        self.last_success.is_some_and(|(host, at)| {
+            at > self.attempts.last_failure_at.max(available.since)
+                && host == state.plan.node_host(available.nodes[0])
+        })
     }
 
     /// Applies a change. Commands for other shards than `shard` are ignored.
@@ -182,6 +201,9 @@ impl<'a> ClientView<'a> {
             TrafficEvent::Ended(command, outcome) if command.shard == shard => {
                 let peer = self.peers.remove(&command.number);
                 (self.last_outcome, self.last_contact) = (Some(outcome), None);
+                if outcome == CommandOutcome::Served {
+                    self.last_success = peer.zip(Some(at));
+                }
                 if outcome == CommandOutcome::Served && command.kind == self.requests.kind {
                     self.last_server = peer;
                 }

@@ -77,6 +77,9 @@ pub struct ClientOutage {
     pub until: Time,
     /// `false` if no command was served again.
     pub has_ended: bool,
+    /// `true` if it concerns only the blocking pops or the subscriptions of a real client.
+    #[doc(hidden)]
+    pub of_consumer: bool,
 }
 
 impl ClientOutage {
@@ -101,6 +104,7 @@ impl ClientOutage {
             since,
             until,
             has_ended,
+            of_consumer: false,
         }
     }
 }
@@ -158,7 +162,7 @@ pub trait Sink {
     }
 
     /// Receives each client's longest outage of each kind, once at the end of a run and at every
-    /// level of detail.
+    /// level of detail. The consumer in a real client can have one more.
     fn outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
 
     /// Receives the number of lost writes by the time of their acknowledgement, once at the end of

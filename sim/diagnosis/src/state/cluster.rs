@@ -1,5 +1,7 @@
 //! A node's cluster state and the failure flags that other nodes hold for it.
 
+use std::collections::BTreeMap;
+
 use rebound_server::valkey::{
     AdvertisedSlotsAndEpoch, CannotFailOver, ClusterEvent, ClusterHealth, ManualFailoverOutcome,
     NodeId, VoteRefusal,
@@ -20,6 +22,8 @@ pub struct TrackedClusterState {
     pub election: ElectionState,
     /// The first voter that has refused it in its latest election.
     pub(crate) refusal: Option<(NodeId, VoteRefusal)>,
+    /// The votes that it got in each epoch in which it stood.
+    pub(crate) votes_by_epoch: BTreeMap<u64, usize>,
     pub(crate) forgotten: Vec<NodeId>,
     /// The nodes that mark it `PFAIL` or `FAIL`, sorted by ID.
     pub flagged_by: Vec<(NodeId, FailureFlag)>,
@@ -91,6 +95,7 @@ impl TrackedClusterState {
                 (self.election, self.refusal) = (ElectionState::Planned, None)
             }
             ClusterEvent::ElectionStarted { epoch } => {
+                self.votes_by_epoch.insert(epoch, 0);
                 (self.election, self.refusal) = (ElectionState::Asks { epoch, votes: 0 }, None)
             }
             ClusterEvent::ElectionWon { .. } => self.election = ElectionState::Idle,
@@ -159,6 +164,7 @@ impl TrackedClusterState {
                 return false;
             }
             PeerFailureOrVoteEvent::Vote(under) => {
+                *self.votes_by_epoch.entry(under).or_default() += 1;
                 if let ElectionState::Asks { epoch, votes } = &mut self.election {
                     *votes += u64::from(*epoch == under);
                 }

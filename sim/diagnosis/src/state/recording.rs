@@ -79,7 +79,11 @@ impl ClientHistory {
         // A busy client's send time lies ahead of the trace.
         let at = self.changes.last().map_or(at, |(last, _)| at.max(*last));
         if at < self.period.0 && self.changes.len() == 2 * LEAD_ENTRIES {
-            self.changes.drain(..LEAD_ENTRIES);
+            // A client may rely on its last lookup for any length of time.
+            let is_lookup = |(_, change): &(Time, _)| matches!(change, ClientChange::Lookup(_));
+            let lookup = self.changes.drain(..LEAD_ENTRIES).rfind(is_lookup);
+            let oldest = self.changes[0].0;
+            self.changes.splice(..0, lookup.map(|(_, it)| (oldest, it)));
         }
         if at <= self.period.1 {
             self.changes.push((at, change));

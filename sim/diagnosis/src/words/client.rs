@@ -2,12 +2,14 @@
 
 use rebound_client::CommandOutcome;
 use rebound_engine::Time;
+use rebound_scenario::results::ReadOrWrite;
 use rebound_server::valkey::Addr;
 
 use super::phrases::{count, short_span, times};
 use super::{PhaseClause, Wording, clause, only_if};
 use crate::diagnosis::attempts::{AttemptFailure, FailureCount};
 use crate::diagnosis::failures::error_code;
+use crate::diagnosis::knowledge::{KnowledgeSource, StaleKnowledge};
 use crate::diagnosis::obstacle::{
     ClientActivity, HoldReason, LookupProblem, Obstacle, PathProblem, StaleTarget, Staleness,
     StayReason, WrongAdvice,
@@ -88,6 +90,9 @@ impl Wording<'_> {
             IdleAfter(ref last) => {
                 clause!("{name} had sent nothing since {}", self.failure(last, 1))
             }
+            NoDemand(ReadOrWrite::Read) => clause!("{name} had nothing to read there"),
+            NoDemand(ReadOrWrite::Write) => clause!("{name} had nothing to write there"),
+            ConsumerStopped => clause!("the consumer of {name} did not pop or subscribe again"),
             ConnectingOrSending => clause!("{name} was connecting or sending"),
             Connecting(id) => clause!("{name} was connecting to {}", self.node(id)),
             Sending(id) => clause!("a command of {name} was on its way to {}", self.node(id)),
@@ -177,7 +182,7 @@ impl Wording<'_> {
                 "{name} could not connect to {}, which had moved to a new address",
                 self.host(host)
             ),
-            UnsyncedReplica(id, errors) => clause!(
+            UnsyncedReplica(id, _, errors) => clause!(
                 "which answered MASTERDOWN {}, because it was not in sync",
                 times(errors)
             )
@@ -222,6 +227,7 @@ impl Wording<'_> {
         let host = |name| self.0.names().host_at(name);
         match *reason {
             Misled(ref advice) => self.advice(advice).after(": "),
+            NotAskedAgain(knowledge) => self.stale_knowledge(knowledge),
             OldSlotMap(ignored) => old_slot_map(ignored).after(", and"),
             UselessSlotMap => {
                 clause!(", although it had fetched another slot map").governed_by("cluster.every")
@@ -254,6 +260,22 @@ impl Wording<'_> {
             .governed_by("dial_backoff"),
             IgnoresDemotion => clause!(": {old} was a replica").governed_by("on_readonly"),
             NoDiscovery => clause!(": nothing told it of the new primary"),
+        }
+    }
+
+    fn stale_knowledge(self, knowledge: StaleKnowledge) -> PhaseClause {
+        let query = match knowledge.source {
+            KnowledgeSource::Sentinel => "asked a Sentinel".to_owned(),
+            KnowledgeSource::SlotMap => "asked for the slot map".to_owned(),
+            KnowledgeSource::Name(name) => format!("looked up {}", self.0.names().host_at(name)),
+        };
+        let at = knowledge.asked_at;
+        match knowledge
+            .asked_again_at
+            .map(|it| short_span(it.since(at).0))
+        {
+            Some(gap) => clause!(": it {query} at {at}, and not again for {gap}"),
+            None => clause!(": it {query} at {at}, and never again"),
         }
     }
 

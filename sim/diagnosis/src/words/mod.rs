@@ -5,6 +5,7 @@ mod client;
 mod findings;
 mod origins;
 mod phrases;
+mod remedies;
 mod servers;
 
 use rebound_net::HostId;

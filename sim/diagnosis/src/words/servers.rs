@@ -2,7 +2,7 @@
 
 use rebound_server::valkey::{CannotFailOver, NodeId};
 
-use super::{PhaseClause, Wording, clause, only_if};
+use super::{PhaseClause, Wording, clause, join_with_and, only_if};
 use crate::diagnosis::cluster::{ClusterDownReason, ClusterStage};
 use crate::diagnosis::sentinel::{
     ElectionHandicap, ReplicaObjection, SentinelRefusal, SentinelStage,
@@ -142,6 +142,17 @@ impl Wording<'_> {
             Standing(id) => clause!("{} was standing for election", self.node(id)),
             Lost(id) => clause!("{} had not won its last election", self.node(id))
                 .governed_by("cluster-node-timeout"),
+            SplitVote(epoch, ref results, needed) => {
+                let (ids, votes): (Vec<_>, Vec<_>) = results
+                    .iter()
+                    .map(|it| (self.node(it.0), it.1.to_string()))
+                    .unzip();
+                let (names, votes) = (join_with_and(&ids), join_with_and(&votes));
+                clause!(
+                    "{names} stood in epoch {epoch}, and got {votes} of the {needed} votes needed"
+                )
+                .governed_by("cluster-node-timeout")
+            }
             Refused(id, (voter, why)) => {
                 let (name, voter, why) = (self.node(id), self.node(voter), why.describe());
                 clause!("{voter} had refused to vote for {name}, because {why}")

@@ -148,6 +148,10 @@ pub trait ExternalClients: ExternalCommandHandler {
     /// Records that a request has changed a real server's data, under this ID.
     fn record_write(&mut self, _call: ExternalRequestId, _write: WriteId) {}
 
+    /// Records the most by which a request can have raised a real server's change count.
+    #[doc(hidden)]
+    fn record_change_count(&mut self, _call: ExternalRequestId, _changes: u64) {}
+
     /// Returns the clients' wall clock at the start of the run, as the time since 1970.
     fn wall_clock(&self) -> Option<Duration> {
         None
@@ -211,9 +215,15 @@ pub trait RecordedClients: Debug + Send + Sync {
         None
     }
 
-    /// Returns the name of a client's command, if its kind stands for many commands.
+    /// Returns the name of a client's command as it was sent, unless it is a transaction.
     fn command_name(&self, _client: ClientId, _command: u32) -> Option<&str> {
         None
+    }
+
+    /// Returns the times at which a client's process asked a Sentinel, or asked for the slot map.
+    #[doc(hidden)]
+    fn topology_queries(&self, _client: ClientId) -> Vec<Time> {
+        Vec::new()
     }
 
     /// Returns the requests in the order in which they were sent.

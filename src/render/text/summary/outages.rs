@@ -103,7 +103,7 @@ impl SharedOutage<'_> {
                     .since_ns
                     .abs_diff(outage.since_ns)
                     .max(first.until_ns.abs_diff(outage.until_ns));
-                first.of_writes == outage.of_writes
+                (first.of_writes, first.of_consumer) == (outage.of_writes, outage.of_consumer)
                     && offset <= percent_of(first, TOLERANCE_PERCENT)
             };
             match sets.iter_mut().find(|set| coincides(set[0])) {
@@ -146,17 +146,47 @@ pub fn headline(outage: &ExplainedOutage) -> String {
 
 /// Describes coinciding outages, of which the first is the longest. `scope` follows their length.
 fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
+    let (outage, mut text) = (outages[0], describe_length(outages, scope));
+    if outage.idle_ns() >= MIN_EXPLAINED_NS && outage.ended {
+        text += &format!(
+            " That leaves out {} without such a request.",
+            short_span(outage.idle_ns())
+        );
+    }
+    if let Some(spread) = outage.spread {
+        let clients = count(spread.clients as u64, "client");
+        let median = match spread.median_ns {
+            0 => "at least half had no outage".to_owned(),
+            nanos => format!("the median is {}", short_span(nanos)),
+        };
+        text += &format!(
+            " {} is the slowest of {clients}, and {median}.",
+            outage.client
+        );
+    }
+    text
+}
+
+fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
     let outage = outages[0];
-    let commands = if outage.of_writes { "Writes" } else { "Reads" };
+    let commands = match (outage.of_consumer, outage.of_writes) {
+        (true, _) => "Consumers",
+        (false, true) => "Writes",
+        (false, false) => "Reads",
+    };
+    let length_of = |outage: &ExplainedOutage| {
+        let idle = Some(outage.idle_ns()).filter(|idle| *idle >= MIN_EXPLAINED_NS && outage.ended);
+        short_span(outage.length_ns().saturating_sub(idle.unwrap_or(0)))
+    };
     let shard = outage.shard.as_ref();
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));
     let groups = join_names(
         &outages
             .iter()
-            .map(|outage| outage.group.clone())
+            .map(|it| it.spread.map_or(&it.group, |_| &it.client).clone())
             .collect_vec(),
     );
-    let (since, length) = (short_time(outage.since_ns), short_span(outage.length_ns()));
+    let (since, length) = (short_time(outage.since_ns), length_of(outage));
     let subject = format!("{commands} of {groups}{shard}");
     if outage.not_retried {
         return format!(
@@ -172,9 +202,7 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
         });
         return format!("{subject} never recovered from an outage that began at {since}.{part}");
     }
-    let is_exact = outages
-        .iter()
-        .all(|other| short_span(other.length_ns()) == length);
+    let is_exact = outages.iter().all(|other| length_of(other) == length);
     let bound = if is_exact { "" } else { "up to " };
     let part = client_part(outage)
         .filter(|_| scope.is_empty())
@@ -190,7 +218,8 @@ pub fn main_cause(outage: &ExplainedOutage) -> Option<String> {
     let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
     let (length, why) = (short_span(outage.length_ns()), &phase.why);
     let is_loop = phase.cause == OutagePhaseCause::RedirectLoop && is_notable(outage);
-    let is_known = phase.cause != OutagePhaseCause::Unexplained && !outage.not_retried;
+    let is_known = ![OutagePhaseCause::Unexplained, OutagePhaseCause::Idle].contains(&phase.cause)
+        && !outage.not_retried;
     (is_known && (nanos >= MIN_NS || is_loop) && nanos > outage.length_ns() / 2)
         .then(|| format!("For most of an outage of {length}, {why}."))
 }

@@ -1,0 +1,93 @@
+//! The outdated answer on which a real client relies. Its settings are unknown, so only the times of
+//! its queries show why it stays at the wrong node.
+
+use rebound_engine::Time;
+use rebound_server::valkey::Addr;
+
+use super::obstacle::LookupProblem;
+use super::view::{AvailableServers, ClientView};
+use crate::events::{Annotation, ClientOutage};
+use crate::state::DeploymentState;
+use crate::state::recording::OutageRecorder;
+
+/// A way to find the primary.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum KnowledgeSource {
+    Sentinel,
+    SlotMap,
+    Name(Addr),
+}
+
+/// Two consecutive queries, between which a client kept failing.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StaleKnowledge {
+    pub(crate) source: KnowledgeSource,
+    pub(crate) asked_at: Time,
+    pub(crate) asked_again_at: Option<Time>,
+}
+
+/// Returns a real client's queries in the whole run, sorted.
+pub(super) fn queries_of(
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+) -> Vec<(KnowledgeSource, Time)> {
+    let (plan, client) = (recorder.plan, outage.client);
+    let Some(recording) = plan.visit.as_ref().filter(|_| plan.is_external(client)) else {
+        return Vec::new();
+    };
+    let source =
+        (plan.cluster.as_ref()).map_or(KnowledgeSource::Sentinel, |_| KnowledgeSource::SlotMap);
+    let times = recording.topology_queries(client).into_iter();
+    let mut queries = Vec::from_iter(times.map(|at| (source, at)));
+    for (at, host, annotation) in &recorder.annotations {
+        if let Annotation::Lookup(name, _) = annotation
+            && *host == plan.client_host(client)
+        {
+            queries.push((KnowledgeSource::Name(*name), *at));
+        }
+    }
+    queries.sort_unstable();
+    queries
+}
+
+impl ClientView<'_> {
+    fn last_query(&self, source: KnowledgeSource) -> Option<StaleKnowledge> {
+        let next = self.queries.partition_point(|it| *it <= (source, self.now));
+        let time = |index: usize| Some(self.queries.get(index).filter(|it| it.0 == source)?.1);
+        Some(StaleKnowledge {
+            source,
+            asked_at: time(next.checked_sub(1)?)?,
+            asked_again_at: time(next),
+        })
+    }
+
+    /// Returns the last lookup, if its answer is wrong and past its TTL. Until then, a correct client
+    /// may use it too.
+    pub(super) fn expired_lookup(&self, state: &DeploymentState) -> Option<StaleKnowledge> {
+        let name = self.last_lookup?;
+        let query = self.last_query(KnowledgeSource::Name(name))?;
+        let answer = self.knowledge(state)?.lookups.get(&name)?.as_ref()?;
+        let is_wrong = self.lookup_problem(state, name) == Some(LookupProblem::OldAddress);
+        (is_wrong && self.now > query.asked_at + answer.latency + answer.ttl).then_some(query)
+    }
+
+    /// Returns the last query for the topology, if that has changed since.
+    pub(super) fn outdated_topology(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> Option<StaleKnowledge> {
+        (self.last_query(KnowledgeSource::Sentinel))
+            .or(self.last_query(KnowledgeSource::SlotMap))
+            .filter(|query| query.asked_at <= available.since.max(state.routing_changed_at))
+    }
+
+    /// Returns whether the client failed again without a new query. One failure is how it learns of a
+    /// change, and the attempts that are under way fail with it.
+    pub(super) fn keeps_relying_on(&self, query: &StaleKnowledge) -> bool {
+        let failed = &self.attempts.failed;
+        let [start, end] = [query.asked_at, query.asked_again_at.unwrap_or(Time::NEVER)]
+            .map(|at| failed.partition_point(|attempt| attempt.at < at));
+        matches!(&failed[start..end], [first, .., last] if last.decided_at > first.at + ClientOutage::LONGEST_SILENCE)
+    }
+}

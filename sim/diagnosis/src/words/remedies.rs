@@ -1,0 +1,25 @@
+//! The sentence for each remedy.
+
+use std::fmt;
+
+use crate::report::ClientRemedy::{self, *};
+
+impl fmt::Display for ClientRemedy {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            SetTimeout => "Set short connect and read timeouts, and reconnect when one expires.",
+            ReconnectOnReadonly => "Close the connection after a READONLY error, and reconnect.",
+            Reconnect => "Open a new connection after an error or a timeout, until one works.",
+            AskSentinelAgain => "Ask a Sentinel for the primary after each connection error, timeout, READONLY and +switch-master.",
+            RefreshSlotMap => "Fetch the slot map again after a connection error or a timeout.",
+            ResolveAgain => "Look up the name for each new connection, or shorten the DNS cache.",
+            RestartConsumer => "Catch the consumer's errors, and pop or subscribe again.",
+            MakeIdempotent => "Make the write idempotent, or do not resend it after a lost reply.",
+            ReliableQueue => "Keep each job on the server until it is done, with LMOVE or a stream's consumer group.",
+            FollowRedirects => "Follow each redirect to its target, with ASKING after an ASK.",
+            RetrySooner => "Shorten the longest delay between retries.",
+            ReloadScripts => "Load the script again after a NOSCRIPT error, or send it with EVAL.",
+            ReuseConnections => "Reuse connections, and back off between connection attempts.",
+        })
+    }
+}
