@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use memchr::memmem;
+use object::{Object, ObjectSection};
 
 /// A group of log messages whose absence has a meaning.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,7 +85,10 @@ const MESSAGES: [(LogTopic, &str, &[&str]); 6] = [
 
 /// Returns the topics of which an executable lacks a message.
 pub(super) fn reworded_topics(executable: &[u8]) -> BTreeSet<LogTopic> {
-    let has = |text: &&str| memmem::find(executable, text.as_bytes()).is_some();
+    // The string literals are a small part of the file, most of which is code and debug information.
+    let file = object::File::parse(executable).ok();
+    let literals = file.and_then(|it| it.section_by_name(".rodata")?.data().ok());
+    let has = |text: &&str| memmem::find(literals.unwrap_or(executable), text.as_bytes()).is_some();
     let reworded = MESSAGES
         .iter()
         .filter(|(_, feature, parts)| has(feature) && !parts.iter().all(has));
