@@ -1,7 +1,7 @@
 //! The command line of a program, with the parts of the caller's environment that it inherits.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -126,6 +126,16 @@ impl ProgramCommand {
     /// Returns the variables whose values are not secrets.
     pub fn plain_variables(&self) -> &BTreeMap<String, String> {
         &self.plain_variables
+    }
+
+    /// Returns the value of a variable that the command line has set.
+    #[doc(hidden)]
+    pub fn variable(&self, name: &str) -> Option<&str> {
+        let secret = self
+            .variables
+            .get(OsStr::new(name))
+            .and_then(|it| it.to_str());
+        secret.or(self.plain_variables.get(name).map(String::as_str))
     }
 
     /// Returns the names of the secret variables, in order.

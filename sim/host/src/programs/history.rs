@@ -9,6 +9,8 @@ use rebound_kernel::traced::ProcessChange;
 use rebound_sim::scenario::programs::{FailedChild, ProgramExecution};
 use rebound_sim::text::{mask_secret_bytes, mask_secrets, shell_word, truncate};
 
+use super::output_lines::{is_quotable, reports_test_failure, states_error};
+
 const TAIL_LINES: usize = 20;
 const MAX_LINE_CHARS: usize = 300;
 const MAX_COMMAND_CHARS: usize = 100;
@@ -18,32 +20,6 @@ const MAX_FAILED_COMMANDS: usize = 20;
 const ORDERLY_SIGNALS: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGPIPE, libc::SIGTERM];
 /// A shell or a JVM that a signal ends exits with this code plus the signal's number.
 const SIGNAL_EXIT_BASE: i32 = 128;
-
-/// Returns false for the lines with which runtimes follow an uncaught error: stack frames, the
-/// error's fields and a closing note. A report quotes the error itself.
-fn is_quotable(line: &str) -> bool {
-    const TRAILERS: [&str; 5] = [" ", "\t", "}", "Node.js v", "note: run with"];
-    !line.is_empty() && !TRAILERS.iter().any(|start| line.starts_with(start))
-}
-
-/// Returns whether a line marks a failed test in one of the common styles. A marker stands at an end
-/// of its line, whereas the name of a test that passes can contain any word.
-fn reports_test_failure(line: &str) -> bool {
-    const MARKERS: [&str; 8] = [
-        "[err]",
-        "[exception]",
-        "[TIMEOUT]",
-        "FAIL",
-        "not ok ",
-        "✖",
-        "✕",
-        "Failure:",
-    ];
-    let line = line.trim_start_matches([' ', '-', '*']);
-    MARKERS.iter().any(|marker| line.starts_with(marker))
-        || line.ends_with("FAILED")
-        || line.contains(": FAILED")
-}
 
 /// The history of one machine. All its text is masked.
 #[derive(Default)]
@@ -171,7 +147,11 @@ impl ProgramHistory {
     }
 
     pub(super) fn summarize(&self) -> ProgramExecution {
+        let last_error = self.output.lines().rfind(|line| states_error(line));
         ProgramExecution {
+            last_error: last_error.map(|line| truncate(line, MAX_LINE_CHARS)),
+            last_message: self.last_message(),
+            dependencies: Default::default(),
             output_lines: self.output.lines().count() as u64,
             output_tail: self.tail(TAIL_LINES, MAX_LINE_CHARS),
             failed_children_total: self.failed_children_total,

@@ -484,7 +484,9 @@ impl ProgramMachine {
     /// Returns the end of its output and its failed children. Call this after its last turn.
     pub fn summarize(&mut self) -> ProgramExecution {
         self.record_remaining_lines();
-        self.history.summarize()
+        let mut execution = self.history.summarize();
+        execution.dependencies.files = self.kernel.opened_files();
+        execution
     }
 
     /// Copies its output and the files that it has written to `directory`, with secrets masked. Returns

@@ -13,6 +13,8 @@ mod history;
     path = "unavailable.rs"
 )]
 mod machine;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod output_lines;
 #[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
 mod tests;
 

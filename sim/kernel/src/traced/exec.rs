@@ -128,6 +128,7 @@ pub(super) fn find_image(
             return Err(Errno::ACCESS.into());
         }
         access(&file.real_path, Access::EXEC_OK)?;
+        filesystem.on_opened(&file);
         let mut head = Vec::new();
         File::open(&file.real_path)?
             .take(256)

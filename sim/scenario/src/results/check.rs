@@ -73,7 +73,8 @@ pub enum CheckOutcome {
     Drifted,
     /// Not as expected.
     Failed,
-    /// Too few seeds were run to judge the expectation, and they do not refute it.
+    /// Too few seeds were run to judge the expectation, and they do not refute it. For a regression
+    /// seed: its run has tested nothing.
     NotJudged,
 }
 
@@ -88,7 +89,7 @@ pub struct ScenarioTestTotals {
     pub drifted: u64,
     /// Not as expected.
     pub failed: u64,
-    /// Neither refuted nor confirmed, for lack of seeds. Missing if there are none.
+    /// Neither refuted nor confirmed, for lack of seeds or of a fault. Missing if there are none.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub not_judged: u64,
 }

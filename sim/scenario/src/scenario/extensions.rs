@@ -27,6 +27,10 @@ pub struct PlanExtensions {
     pub times_lines_until: Option<Time>,
     /// Changes the random bytes, the addresses and the clock of real servers, and no choice of the scheduler.
     pub entropy_salt: u64,
+    /// The index of the first entry of `names` that has `on_localhost`.
+    pub localhost_name: Option<usize>,
+    /// The value of `reproduces.limits`.
+    pub saved_limits: super::format::SavedLimits,
     /// The value of `clock_step`.
     pub clock_step: Duration,
     /// The value of `budget.max_reconnects`.

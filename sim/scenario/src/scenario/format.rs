@@ -33,6 +33,21 @@ pub struct SavedRun {
     pub seed: String,
     /// The symptom, as an audit names it, or `CHECK by CAUSE`.
     pub symptom: String,
+    /// The limits of `rebound test`, which `check` applies too.
+    #[serde(default)]
+    pub limits: SavedLimits,
+}
+
+/// The limits with which a run was judged.
+#[derive(Copy, Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SavedLimits {
+    /// `--max-outage`.
+    pub outage: Option<Duration>,
+    /// `--max-failed-calls`.
+    pub failed_calls: Option<u64>,
+    /// `--max-lost-writes`.
+    pub lost_writes: Option<u64>,
 }
 
 /// A scenario: servers, network, clients, faults and expected results.
@@ -209,6 +224,9 @@ pub struct DnsName {
     pub leads_to: NameList,
     /// Makes it a proxy, such as HAProxy, that uses only the nodes which pass this check.
     pub health_check: Option<ProxyHealthCheck>,
+    /// Makes a program's `localhost:6379` lead to this name, instead of the first node.
+    #[serde(default)]
+    pub on_localhost: bool,
 }
 
 /// The network.

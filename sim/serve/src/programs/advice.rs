@@ -11,7 +11,8 @@ pub(super) const NO_TLS: &str = "it began a TLS handshake, but the simulated ser
     turn TLS off for this test, for example with redis:// in place of rediss://";
 
 pub(super) const WRONG_PASSWORD: &str = "a server rejected its password; Rebound replaces those in \
-    server_config with password-1, password-2 and so on, so log in with REBOUND_PASSWORD";
+    server_config with password-1, password-2 and so on, so log in with REBOUND_PASSWORD, or choose \
+    the password of requirepass=yes with --env REBOUND_PASSWORD=VALUE";
 
 pub(super) const BUFFERED_CALLS: &str = "its calls in REBOUND_CALLS take no time, so they were only \
     counted; write each line at once, without a buffer";

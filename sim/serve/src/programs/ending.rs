@@ -1,22 +1,32 @@
 //! The remains of the programs of one run: the summary of each execution, and the kept files.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rebound_host::programs::ProgramMachine;
 use rebound_sim::scenario::portable_file_name;
 use rebound_sim::scenario::programs::ProgramExecution;
 
+use super::routes::ProgramRoute;
 use super::{ListedProgram, ProgramSet};
+use crate::commands::ServerKind;
+use crate::observer::TrafficObserver;
 
 /// The executions of one program that have ended in a run.
 #[derive(Debug, Default)]
 pub(super) struct EndedExecutions {
     summaries: Mutex<Vec<ProgramExecution>>,
     kept_files: Option<PathBuf>,
+    dials_fixed_port: AtomicBool,
 }
 
 impl EndedExecutions {
+    pub(super) fn on_dial(&self, route: ProgramRoute) {
+        let is_fixed = matches!(route, ProgramRoute::Server { is_direct, .. } if !is_direct);
+        self.dials_fixed_port.fetch_or(is_fixed, Ordering::Relaxed);
+    }
+
     /// Adds the execution on `machine`. Returns a warning for each file that could not be kept.
     pub(super) fn add(&self, name: &str, machine: &mut ProgramMachine) -> Vec<String> {
         let mut summaries = self
@@ -36,13 +46,32 @@ impl EndedExecutions {
 }
 
 /// Returns the ended executions of each program.
-pub(super) fn executions_of(programs: &[ListedProgram]) -> Vec<Vec<ProgramExecution>> {
-    let locked = programs
-        .iter()
-        .map(|program| program.ended.summaries.lock());
-    locked
-        .map(|summaries| summaries.unwrap_or_else(PoisonError::into_inner).clone())
-        .collect()
+pub(super) fn executions_of(
+    programs: &[ListedProgram],
+    traffic: &TrafficObserver,
+) -> Vec<Vec<ProgramExecution>> {
+    let of_program = |(index, ListedProgram { ended, .. }): (usize, &ListedProgram)| {
+        let mut executions = ended
+            .summaries
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        for used in executions.iter_mut().map(|it| &mut it.dependencies) {
+            used.dials_fixed_port = ended.dials_fixed_port.load(Ordering::Relaxed);
+            for connection in traffic
+                .connections
+                .iter()
+                .filter(|it| it.program == Some(index))
+            {
+                used.dials_sentinel |= connection.server_kind == ServerKind::Sentinel;
+                let library = connection.identity.library.iter();
+                used.libraries
+                    .extend(library.map(|it| String::from_utf8_lossy(it).into_owned()));
+            }
+        }
+        executions
+    };
+    programs.iter().enumerate().map(of_program).collect()
 }
 
 impl ProgramSet {
@@ -77,8 +106,8 @@ impl ProgramSet {
             report: Arc::clone(&program.report),
             caller: Mutex::default(),
             ended: EndedExecutions {
-                summaries: Mutex::default(),
                 kept_files: kept_files.clone(),
+                ..EndedExecutions::default()
             },
         };
         self.programs.iter().map(renew).collect()

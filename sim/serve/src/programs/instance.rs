@@ -250,6 +250,7 @@ impl<'a> ProgramInstance<'a> {
         }
         self.machine.limit_send_buffer(socket);
         table.connect((self.index, socket), route, process);
+        self.program.ended.on_dial(route);
     }
 
     pub(super) fn warn_of_unknown_name(&self, name: &str) {

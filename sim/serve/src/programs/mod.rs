@@ -19,7 +19,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rebound_host::programs::ProgramCommand;
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::programs::{ProgramLauncher, ProgramReport, RunChoices};
+use rebound_sim::scenario::programs::{
+    PASSWORD_VARIABLE, ProgramLauncher, ProgramReport, RunChoices,
+};
 use rebound_sim::valkey::Behaviour;
 
 use self::ending::EndedExecutions;
@@ -86,6 +88,14 @@ impl ProgramLauncher for ProgramSet {
         self.programs.iter().map(|it| it.report().clone()).collect()
     }
 
+    fn password(&self) -> Option<String> {
+        self.programs
+            .first()?
+            .command
+            .variable(PASSWORD_VARIABLE)
+            .map(str::to_owned)
+    }
+
     fn record(
         &self,
         plan: &Arc<Plan>,
@@ -139,12 +149,13 @@ impl ProgramSet {
             }
             bridge.observer.callers.push(caller);
         }
+        let executions = ending::executions_of(&programs, &bridge.observer);
         let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
         recording.program_digest = Some(format!("{digest:032x}"));
         recording.cut_short = overdue.or(recording.cut_short);
         let clients = recording.commands.clients.by_program.clone();
         let mut recorded = plan.with_program_recording(clients, Arc::new(recording));
-        recorded.set_program_executions(ending::executions_of(&programs));
+        recorded.set_program_executions(executions);
         Ok(recorded)
     }
 }

@@ -44,6 +44,14 @@ impl ProgramRoutes {
         for (sentinel, port) in plan.sentinels().zip(FIRST_SENTINEL_PORT..) {
             add(HOST, port, plan.sentinel_address(sentinel), true);
         }
+        if let Some(index) = plan.extensions().localhost_name {
+            add(
+                HOST,
+                config.port(Addr(0)),
+                Addr((plan.nodes.len() + index) as u16),
+                true,
+            );
+        }
         // No program asks DNS for a node or name that is called `localhost` or by an IP address, and
         // a host of `--map` hides the scenario's record of that name.
         let ip_of = |host: &str| {

@@ -1,10 +1,12 @@
-//! Lists the files that a program has written.
+//! Lists the files that a program has read or written.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::{
-    HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY, WORKING_DIRECTORY, machine_files,
+    HOME_DIRECTORY, OverlayFileSystem, ResolvedPath, TEMPORARY_DIRECTORY, WORKING_DIRECTORY,
+    machine_files,
 };
 use crate::traced::TracedKernel;
 
@@ -17,6 +19,12 @@ const COPIES: [(&str, &str); 4] = [
 ];
 
 impl OverlayFileSystem {
+    pub(in crate::traced) fn on_opened(&self, file: &ResolvedPath) {
+        if !file.is_private && file.metadata().is_ok_and(fs::Metadata::is_file) {
+            self.opened.borrow_mut().insert(file.host_path.clone());
+        }
+    }
+
     /// Returns the relative path for the copy of a file.
     fn name_of_copy(&self, host_path: &Path) -> PathBuf {
         let name = COPIES.iter().find_map(|(directory, name)| {
@@ -28,6 +36,11 @@ impl OverlayFileSystem {
 }
 
 impl TracedKernel {
+    /// Returns the user's files that the program has opened for reading, or executed.
+    pub fn opened_files(&self) -> BTreeSet<PathBuf> {
+        self.filesystem.opened.borrow().clone()
+    }
+
     /// Returns a relative name and the real path for each new or changed regular file. A directory
     /// that cannot be listed has an error. A link could lead anywhere, so it is left out.
     pub fn written_files(&self) -> Vec<(PathBuf, io::Result<PathBuf>)> {

@@ -122,6 +122,8 @@ pub(super) struct OverlayFileSystem {
     removed: BTreeSet<PathBuf>,
     /// Caches the virtual paths that are directories, so that a lookup inspects only its last name.
     known_directories: RefCell<BTreeSet<OsString>>,
+    /// The host paths of the user's files that the program has opened or executed.
+    opened: RefCell<BTreeSet<PathBuf>>,
     policy: &'static FilePolicy,
     inodes: InodeTable,
     locks: Vec<WholeFileLock>,
@@ -165,6 +167,7 @@ impl OverlayFileSystem {
             visible: None,
             removed: BTreeSet::new(),
             known_directories: Default::default(),
+            opened: Default::default(),
             policy: options.file_policy,
             inodes: InodeTable::default(),
             locks: Vec::new(),

@@ -108,6 +108,9 @@ impl TracedKernel {
             LastSymlink::Follow
         };
         let file = self.resolve(path, last)?;
+        if !has(libc::O_TRUNC) && flags & libc::O_ACCMODE != libc::O_WRONLY {
+            self.filesystem.on_opened(&file);
+        }
         let changes = flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0;
         let real_path = match file
             .metadata()

@@ -1,5 +1,8 @@
 //! The record of one execution of a program: the end of its output, and its failed children.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -11,10 +14,31 @@ pub struct ProgramExecution {
     pub output_lines: u64,
     /// The last 20 of those lines, each cut to 300 characters.
     pub output_tail: Vec<String>,
+    /// The last line that is not part of a stack trace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_message: Option<String>,
+    /// The last line that names an error or an exception.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_error: Option<String>,
     /// The number of its child processes that failed.
     pub failed_children_total: u64,
     /// Up to 20 of their commands. Those that crashed or printed something come first.
     pub failed_children: Vec<FailedChild>,
+    #[serde(skip)]
+    pub dependencies: ProgramDependencies,
+}
+
+/// The files, libraries and addresses that a program has used. Reports do not store them.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ProgramDependencies {
+    /// The user's files that it opened or executed.
+    pub files: BTreeSet<PathBuf>,
+    /// The values of `CLIENT SETINFO LIB-NAME`.
+    pub libraries: BTreeSet<String>,
+    /// True if it dialled a port on `localhost` that always leads to the same server.
+    pub dials_fixed_port: bool,
+    pub dials_sentinel: bool,
 }
 
 /// The child processes with one command that ended with the same failing status.

@@ -15,6 +15,12 @@ pub trait ProgramLauncher: Debug + Send + Sync {
     /// Describes each program, as of the runs so far.
     fn reports(&self) -> Vec<ProgramReport>;
 
+    /// Returns the password that the command line has chosen for nodes with `requirepass`.
+    #[doc(hidden)]
+    fn password(&self) -> Option<String> {
+        None
+    }
+
     /// Executes a run of `plan`, and returns a plan that holds the recording of it.
     ///
     /// # Errors

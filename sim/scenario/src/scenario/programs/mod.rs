@@ -17,7 +17,7 @@ pub mod sockets;
 #[doc(hidden)]
 pub use address_map::AddressMapping;
 #[doc(hidden)]
-pub use execution::{FailedChild, ProgramExecution};
+pub use execution::{FailedChild, ProgramDependencies, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
 pub use report::{ProgramReport, split_program_option};
 
@@ -37,6 +37,10 @@ pub const ALL_CLIENTS: &str = "clients";
 
 /// The target of a program that administers the servers. The scenario need not have such a group.
 pub const OPERATOR: &str = "operator";
+
+/// The variable that holds the servers' password.
+#[doc(hidden)]
+pub const PASSWORD_VARIABLE: &str = "REBOUND_PASSWORD";
 
 /// The name of the scenario that stands in when the command line has only a program. That program
 /// starts its own servers, and its exit code is the verdict.
@@ -87,6 +91,9 @@ impl Plan {
             .collect();
         let first_group = origins.len();
         let mut plan = self.clone();
+        if self.password.is_none() && self.nodes.iter().any(|node| node.config.requirepass) {
+            plan.password = launcher.password();
+        }
         plan.groups = origins
             .iter()
             .flatten()

@@ -216,7 +216,9 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         plan.sentinel_settings =
             resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
     }
+    plan.extensions.localhost_name = scenario.names.iter().position(|it| it.on_localhost);
     if let Some(saved) = &scenario.reproduces {
+        plan.extensions.saved_limits = saved.limits;
         check_one_line("reproduces.symptom".to_owned(), &saved.symptom)?;
         if saved.seed.parse::<u64>().is_err() {
             bail!(
