@@ -44,6 +44,15 @@ inputs:
   fail-on:
     description: "check, sweep: the owners whose findings fail the step, such as client or client,servers; empty for all"
     default: ""
+  accept:
+    description: "test: the failures that do not fail the step, as FAILOVER or FAILOVER:CHECK, one per line"
+    default: ""
+  since:
+    description: "test, sweep: earlier JSON results with which findings are compared, oldest first and one per line"
+    default: ""
+  exit-zero-on-findings:
+    description: "test, sweep: known to fail only on findings that the last result in since lacks, or all to fail on none"
+    default: ""
   options:
     description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
     default: ""
@@ -113,6 +122,9 @@ runs:
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
         FAIL_ON: ${{ inputs.fail-on }}
+        ACCEPT: ${{ inputs.accept }}
+        SINCE: ${{ inputs.since }}
+        EXIT_ZERO_ON_FINDINGS: ${{ inputs.exit-zero-on-findings }}
         SCENARIOS: ${{ inputs.scenarios }}
         SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
         ARCHIVE: ${{ inputs.archive }}
@@ -148,6 +160,12 @@ runs:
         fi
         if [ "$COMMAND" != test ] && [ -n "$MODE" ]; then
             refuse "The input mode is for a test: expected command: test."
+        fi
+        if [ "$COMMAND" != test ] && [ -n "$ACCEPT" ]; then
+            refuse "The input accept is for a test: expected command: test."
+        fi
+        if [ "$COMMAND" != test ] && [ "$COMMAND" != sweep ] && [ -n "$SINCE$EXIT_ZERO_ON_FINDINGS" ]; then
+            refuse "The inputs since and exit-zero-on-findings are for test and sweep: remove them."
         fi
         if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF$SUITE" ]; then
             refuse "The inputs baseline, diff and suite are for an audit: expected command: audit."
@@ -258,6 +276,9 @@ runs:
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
         FAIL_ON: ${{ inputs.fail-on }}
+        ACCEPT: ${{ inputs.accept }}
+        SINCE: ${{ inputs.since }}
+        EXIT_ZERO_ON_FINDINGS: ${{ inputs.exit-zero-on-findings }}
         OPTIONS: ${{ inputs.options }}
         JOBS: ${{ inputs.jobs }}
         BINARY: ${{ inputs.binary }}
@@ -301,6 +322,9 @@ runs:
         case $COMMAND in
         test)
             option --mode "$MODE"
+            each_line --accept= "$ACCEPT"
+            each_line --since= "$SINCE"
+            option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
             option --server "$SERVER"
             option --behaviour "$BEHAVIOUR"
             option --max-time "$MAX_TIME"
@@ -318,6 +342,8 @@ runs:
             ;;
         sweep)
             option --seeds "$SEEDS"
+            each_line --since= "$SINCE"
+            option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
             option --behaviour "$BEHAVIOUR"
             option --fail-on "$FAIL_ON"
             option --program "${PROGRAM:+clients=$PROGRAM}"

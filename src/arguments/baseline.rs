@@ -6,17 +6,17 @@ use clap::{Args, ValueEnum};
 use rebound_batch::baseline::{
     FindingBaselineStatus, FindingWithStatus, FindingsOfReport, check_scenario, follow,
 };
+use rebound_batch::suite::{DiscoveryMode, TestReport};
 use rebound_sim::results::SweepReport;
 
-use super::FailOnArgument;
 use super::input::{ReportInput, read_input};
 use crate::exit::Failure;
 use crate::render::report::ReportDocument;
 
-/// The baseline options of `sweep` and `merge`.
+/// The baseline options of `sweep`, `test` and `merge`.
 #[derive(Args, Clone)]
 pub struct BaselineArguments {
-    /// Label findings as new or known, compared with these JSON sweep results, oldest first
+    /// Label findings as new or known, compared with these JSON results, oldest first
     #[arg(long, value_name = "FILE")]
     since: Vec<PathBuf>,
     /// Exit with 0 despite findings; with =known, only if none is new or regressed
@@ -28,8 +28,6 @@ pub struct BaselineArguments {
         default_missing_value = "all"
     )]
     exit_zero_on_findings: Option<ExitZeroOn>,
-    #[command(flatten)]
-    pub fail_on: FailOnArgument,
 }
 
 /// The findings that do not fail the command.
@@ -44,9 +42,7 @@ enum ExitZeroOn {
 impl BaselineArguments {
     /// Returns whether any of the options was given.
     pub fn is_given(&self) -> bool {
-        !self.since.is_empty()
-            || self.exit_zero_on_findings.is_some()
-            || self.fail_on.owners().is_some()
+        !self.since.is_empty() || self.exit_zero_on_findings.is_some()
     }
 
     /// Returns whether `--since` was given.
@@ -54,34 +50,58 @@ impl BaselineArguments {
         !self.since.is_empty()
     }
 
-    /// Reads the findings of the `--since` reports.
-    ///
-    /// # Errors
-    /// If a file is not a run or sweep of `scenario`, or `=known` is given without `--since`.
-    pub fn load(&self, scenario: &str) -> Result<Vec<FindingsOfReport>, Failure> {
+    fn files(&self) -> Result<&[PathBuf], Failure> {
         if self.exit_zero_on_findings == Some(ExitZeroOn::Known) && self.since.is_empty() {
             return Err(Failure::usage(
                 "--exit-zero-on-findings=known: expected --since FILE with the known findings",
             ));
         }
-        let earlier = self.since.iter().map(|path| read_findings(path));
+        Ok(&self.since)
+    }
+
+    /// Reads the `--since` reports of a test.
+    ///
+    /// # Errors
+    /// If a file is not a test in `mode`, or `=known` is given without `--since`.
+    pub fn load_tests(&self, mode: DiscoveryMode) -> Result<Vec<TestReport>, Failure> {
+        let read = |path: &PathBuf| match read_input(path)? {
+            ReportInput::Document(ReportDocument::Test(report)) if report.mode == mode => {
+                Ok(*report)
+            }
+            ReportInput::Document(_) | ReportInput::Scenario | ReportInput::Folder => {
+                Err(Failure::usage(format!(
+                    "--since {}: expected the output of `rebound test --format json` in {} mode",
+                    path.display(),
+                    mode.name()
+                )))
+            }
+        };
+        self.files()?.iter().map(read).collect()
+    }
+
+    /// Reads the findings of the `--since` reports.
+    ///
+    /// # Errors
+    /// If a file is not a run or sweep of `scenario`, or `=known` is given without `--since`.
+    pub fn load(&self, scenario: &str) -> Result<Vec<FindingsOfReport>, Failure> {
+        let earlier = self.files()?.iter().map(|path| read_findings(path));
         let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
         check_scenario(&earlier, scenario)?;
         Ok(earlier)
     }
 
-    /// Returns whether a flagged sweep with these findings fails the command.
-    pub fn fails(&self, statuses: &[FindingWithStatus]) -> bool {
-        let is_new = |it: &FindingWithStatus| {
+    /// Returns whether a flagged result with these findings fails the command.
+    pub fn fails(&self, statuses: impl IntoIterator<Item = FindingBaselineStatus>) -> bool {
+        let is_new = |status| {
             matches!(
-                it.course,
+                status,
                 FindingBaselineStatus::New | FindingBaselineStatus::Regressed
             )
         };
         match self.exit_zero_on_findings {
             None => true,
             Some(ExitZeroOn::All) => false,
-            Some(ExitZeroOn::Known) => statuses.iter().any(is_new),
+            Some(ExitZeroOn::Known) => statuses.into_iter().any(is_new),
         }
     }
 }

@@ -34,6 +34,16 @@ impl OverrideArguments {
         !self.overrides.is_empty()
     }
 
+    /// Returns the value of the last `requirepass` for all nodes, if that turns it on.
+    pub fn password(&self) -> Option<&str> {
+        let mut parsed = self
+            .overrides
+            .iter()
+            .filter_map(|text| Some((text.parse::<ScenarioOverride>().ok()?, text)));
+        let (change, text) = parsed.rfind(|(change, _)| change.name() == "requirepass")?;
+        Some(text.split_once('=')?.1).filter(|_| change.value() == "yes")
+    }
+
     /// Returns the overrides in order.
     ///
     /// # Errors

@@ -10,7 +10,9 @@ use clap::Args;
 use itertools::Itertools;
 use rebound_host::programs::ProgramCommand;
 use rebound_serve::ProgramSet;
-use rebound_sim::scenario::programs::{ALL_CLIENTS, NO_SCENARIO, ProgramLauncher};
+use rebound_sim::scenario::programs::{
+    ALL_CLIENTS, NO_SCENARIO, PASSWORD_VARIABLE, ProgramLauncher,
+};
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::ScenarioSource;
@@ -60,6 +62,12 @@ impl ProgramArguments {
     /// Returns whether a program was given.
     pub fn is_given(&self) -> bool {
         !self.programs.is_empty() || !self.trailing.is_empty()
+    }
+
+    /// Gives the servers and the programs a password, which is a secret like any other.
+    pub fn set_password(&mut self, password: &str) {
+        self.variables
+            .push(format!("{PASSWORD_VARIABLE}={password}").into());
     }
 
     /// Returns the client groups that get a program.

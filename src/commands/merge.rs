@@ -8,12 +8,14 @@ use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
 use rebound_batch::stored::{ReportFromCheckpoints, combine};
 
+use crate::arguments::FailOnArgument;
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::commands::audit;
 use crate::commands::compare::TableFormatArgument;
 use crate::commands::sweep::FinishedSweep;
+use crate::commands::test::{AcceptArgument, KnownFailures};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::ci::CiReport;
@@ -35,6 +37,10 @@ pub struct Arguments {
     #[command(flatten)]
     since: BaselineArguments,
     #[command(flatten)]
+    fail_on: FailOnArgument,
+    #[command(flatten)]
+    accept: AcceptArgument,
+    #[command(flatten)]
     formats: CiArguments,
 }
 
@@ -47,17 +53,23 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
     let outcome = match merged {
         Err(failure) => Err(failure),
+        Ok(ReportFromCheckpoints::Test(_))
+            if arguments.fail_on.owners().is_some() || arguments.keep.is_some() =>
+        {
+            Err(Failure::usage(
+                "the shards of a test take no --keep or --fail-on",
+            ))
+        }
+        Ok(ReportFromCheckpoints::Test(report)) => {
+            KnownFailures::load(&arguments.accept, &arguments.since, report.mode)
+                .and_then(|known| super::test::print(*report, &known, &mut ci_report, out))
+        }
+        Ok(_) if arguments.accept.is_given() => {
+            Err(Failure::usage("--accept is for the shards of a test"))
+        }
         Ok(ReportFromCheckpoints::Audit(report)) => {
             print_audit(arguments, *report, &mut ci_report, out)
         }
-        Ok(ReportFromCheckpoints::Test(_))
-            if arguments.since.is_given() || arguments.keep.is_some() =>
-        {
-            Err(Failure::usage(
-                "the shards of a test take no --keep, --fail-on, --since or --exit-zero-on-findings",
-            ))
-        }
-        Ok(ReportFromCheckpoints::Test(report)) => super::test::print(&report, &mut ci_report, out),
         Ok(_) if arguments.keep.is_some() => Err(Failure::usage(
             "--keep is for the shards of an audit: the other jobs have no scenarios to save",
         )),
@@ -69,7 +81,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             let earlier = arguments.since.load(&sweep.report.scenario);
             earlier.and_then(|earlier| {
                 let finished = FinishedSweep {
-                    fail_on: arguments.since.fail_on.owners(),
+                    fail_on: arguments.fail_on.owners(),
                     ..FinishedSweep::stored(&sweep, &earlier)
                 };
                 finished.print(&mut ci_report, out)?;
@@ -115,7 +127,7 @@ fn print_audit(
             "--since is for sweeps: an audit compares with its --baseline",
         ));
     }
-    if arguments.since.fail_on.owners().is_some() {
+    if arguments.fail_on.owners().is_some() {
         return Err(Failure::usage(
             "--fail-on is for sweeps: an audit judges only the servers",
         ));
@@ -126,7 +138,7 @@ fn print_audit(
     let folder = arguments.keep.as_deref();
     let folder = folder.unwrap_or(Path::new(audit::DEFAULT_FOLDER));
     let exit = audit::print(&mut report, Some(folder), ci_report, out)?;
-    let is_excused = exit == Exit::Flagged && !arguments.since.fails(&[]);
+    let is_excused = exit == Exit::Flagged && !arguments.since.fails([]);
     Ok(if is_excused { Exit::Clean } else { exit })
 }
 
@@ -135,7 +147,7 @@ fn print_comparison(
     report: &CompareReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    if arguments.since.is_given() {
+    if arguments.since.is_given() || arguments.fail_on.owners().is_some() {
         return Err(Failure::usage(
             "--fail-on, --since and --exit-zero-on-findings are about findings, and a comparison has none",
         ));

@@ -456,6 +456,24 @@ fn the_action_tests_a_program_with_and_without_a_scenario() {
     }
 }
 
+#[test]
+fn the_action_passes_the_known_failures_of_a_test() {
+    let lab = Lab::empty();
+    lab.write("print", "#!/bin/sh\nprintf '<%s>' \"$@\"\n");
+    lab.shell("chmod +x print");
+    let inputs = [
+        ("binary", "./print"),
+        ("command", "test"),
+        ("program", "true"),
+        ("accept", "crash\nplanned:bounce"),
+        ("since", "a $b.json"),
+        ("exit-zero-on-findings", "known"),
+    ];
+    let (_, printed) = act(&lab, &inputs);
+    let expected = "<--accept=crash><--accept=planned:bounce><--since=a $b.json><--exit-zero-on-findings=known>";
+    assert!(printed.contains(expected), "{printed}");
+}
+
 /// `real_servers::action` runs the audits.
 #[test]
 fn the_action_splits_a_suite_into_words_and_expands_nothing() {

@@ -14,6 +14,8 @@ use rebound_sim::results::{
     RunReport, SweepReport,
 };
 use rebound_sim::scenario::quoted;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 
@@ -180,7 +182,10 @@ fn hop_patterns(swept: &CauseSummary) -> Vec<(Option<String>, u64, &String)> {
 }
 
 /// The status of a finding relative to earlier reports.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
 pub enum FindingBaselineStatus {
     /// No earlier report has it.
     New,

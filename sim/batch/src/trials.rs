@@ -41,9 +41,9 @@ pub trait TrialOutline: Serialize + DeserializeOwned {
 
     fn has_failed(row: &Self::Row) -> bool;
 
-    /// Returns false for a row that an earlier release judged by other rules. It is run again.
-    fn is_current(_row: &Self::Row) -> bool {
-        true
+    /// Returns how many of a checkpoint's first rows still hold. The others are run again.
+    fn reuse(&mut self, rows: &[Self::Row]) -> usize {
+        rows.len()
     }
 
     /// Returns false for rows that this job cannot have written.
@@ -172,7 +172,8 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
 
     fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
         file.agree([(O::PARTS, &*saved.own.to_string(), &*self.own.to_string())])?;
-        self.trials = saved.trials.into_iter().take_while(O::is_current).collect();
+        self.trials = saved.trials;
+        self.trials.truncate(self.outline.reuse(&self.trials));
         Ok(())
     }
 

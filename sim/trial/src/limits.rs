@@ -23,6 +23,21 @@ pub struct UnmetLimit {
 }
 
 impl HarmLimits {
+    /// Returns each option with its value.
+    pub fn options(self) -> [(&'static str, Option<String>); 3] {
+        [
+            ("--max-outage", self.outage.map(|it| it.to_string())),
+            (
+                "--max-failed-calls",
+                self.failed_calls.map(|it| it.to_string()),
+            ),
+            (
+                "--max-lost-writes",
+                self.lost_writes.map(|it| it.to_string()),
+            ),
+        ]
+    }
+
     pub fn is_given(self) -> bool {
         self != HarmLimits::default()
     }

@@ -12,7 +12,7 @@ use rebound_server::valkey::Behaviour;
 use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::observation::TrialRun;
-use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged};
+use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
 use crate::rhythm::RequestSilence;
 
 /// A lost write is old if it preceded the failover by this much. No replication lag or `fsync`
@@ -33,6 +33,8 @@ pub struct MeasuredTrial {
     /// during the fault.
     pub runs: Vec<TrialRun>,
     pub figures: FailoverFigures,
+    /// The length of an outage that did not end in a run with a longer load either.
+    pub followed_for: Option<Duration>,
     /// The kinds of request that a program neglected. The caller adds them.
     pub silences: Vec<(String, RequestSilence)>,
     pub intent: FailoverIntent,
@@ -78,6 +80,7 @@ impl Trial {
         execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
     ) -> Result<MeasuredTrial, E> {
         let mut runs = vec![execute(Arc::clone(&self.plan))?];
+        let followed_for = follow_program(&mut runs[0], &execute)?;
         let mut figures = runs[0].figures();
         let least = self
             .intent
@@ -103,6 +106,9 @@ impl Trial {
             // The counts of a fault that only the trial ends would measure its arbitrary length.
             if !figures.outage().ends_with_fault() {
                 figures = figures.worst(longer.figures());
+            } else if figures.lost_writes == Some(0) {
+                // A loss that only the longer fault causes still refutes "none".
+                figures.lost_writes = figures.lost_writes.max(longer.figures().lost_writes);
             }
             // No client is to blame for giving up on servers that stayed down.
             if longer
@@ -116,10 +122,39 @@ impl Trial {
         Ok(MeasuredTrial {
             runs,
             figures,
+            followed_for,
             silences: Vec::new(),
             intent: self.intent,
         })
     }
+}
+
+/// Tells a program that recovers late, as when a DNS cache expires, from one that never does. A longer
+/// run replaces `run` if it shows the recovery. Otherwise this returns the length of its outage.
+fn follow_program<E>(
+    run: &mut TrialRun,
+    execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
+) -> Result<Option<Duration>, E> {
+    let is_open = run.plan.programs().is_some()
+        && run.figures().outage() == OutageLength::NeverEnds
+        && !run.has_no_primary();
+    let Some(plan) = is_open.then(|| with_longer_load(&run.plan)).flatten() else {
+        return Ok(None);
+    };
+    let longer = execute(Arc::new(plan))?;
+    let open = longer.outages.iter().filter(|it| !it.ended);
+    let length = open.map(|it| Duration(it.length_ns())).max();
+    // A program can depend on REBOUND_SECONDS, so the longer run may not have the outage at all.
+    if length.is_none()
+        && longer.is_complete()
+        && longer
+            .outages
+            .iter()
+            .any(|it| spans(it, run.plan.limits.load_until))
+    {
+        *run = longer;
+    }
+    Ok(length)
 }
 
 /// Returns the length of an outage that outlasted a fault, given the run with the prolonged fault.

@@ -11,6 +11,7 @@ use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, Finding, RunExtensions, RunReport, StepReport};
+use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::NodeId;
 
@@ -54,6 +55,14 @@ impl TrialRun {
     /// Returns whether the run reached its end, and every step took effect.
     pub fn is_complete(&self) -> bool {
         self.report.stopped.is_none() && !self.report.steps.iter().any(StepReport::failed)
+    }
+
+    /// Returns each execution of each program.
+    pub fn executions(&self) -> impl DoubleEndedIterator<Item = &ProgramExecution> {
+        self.extensions
+            .programs
+            .iter()
+            .flat_map(|it| &it.executions)
     }
 
     /// Returns the start of the failover. A drill first stops the Sentinels that are already down.

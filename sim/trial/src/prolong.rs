@@ -49,6 +49,14 @@ pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
     ends
 }
 
+/// Returns the scenario whose load goes on for another [`PROLONGATION`] after the same faults.
+pub fn with_longer_load(plan: &Plan) -> Option<Plan> {
+    let mut scenario = Value::clone(&plan.written);
+    let until = Duration(plan.limits.load_until.0) + PROLONGATION;
+    scenario["phases"]["load_until"] = serde_json::to_value(until).ok()?;
+    parse(&scenario.to_string(), &plan.path).ok()
+}
+
 /// Returns the run's scenario with [`PROLONGATION`] inserted just before `end`, unless that scenario
 /// would be too long.
 pub fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {

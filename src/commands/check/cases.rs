@@ -57,6 +57,9 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
             CheckOutcome::Passed => CiCaseStatus::Passed,
             CheckOutcome::Drifted => CiCaseStatus::Drifted,
             CheckOutcome::Failed => CiCaseStatus::Failed,
+            CheckOutcome::NotJudged if super::text::is_untested(found) => {
+                CiCaseStatus::Inconclusive
+            }
             CheckOutcome::NotJudged => CiCaseStatus::NotJudged,
         },
         expected: found.expected.clone(),

@@ -14,6 +14,12 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
     let default = arguments.default_folder();
     let mut folders = BTreeMap::<PathBuf, Vec<PathBuf>>::new();
     let mut whole = Vec::from_iter(arguments.paths.is_empty().then_some(default));
+    let kept = Path::new(crate::commands::test::DEFAULT_FOLDER);
+    if !whole.is_empty() && arguments.scenarios.is_none() && regression_file(kept).exists() {
+        whole.retain(|folder| folder.exists());
+        // Blessing a folder keeps every failure in it, so that must not be a side effect.
+        whole.extend((whole.is_empty() || !arguments.bless).then_some(kept));
+    }
     let keeps_seeds = !arguments.seeds_to_keep.is_empty();
     for path in &arguments.paths {
         let source = ScenarioSource::resolve_scenario(path)?;

@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::check::{
-    CheckSubject, RegressionCheckResults, RegressionTaskKind, SkippedFile, regression_file,
+    CheckSubject, RegressionCheckResults, RegressionFile, RegressionTaskKind, SkippedFile,
+    regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
 use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestTotals};
@@ -40,7 +41,8 @@ pub struct Arguments {
     /// Number of seeds to test each expectation with
     #[arg(long, value_name = "N", default_value_t = RegressionCheckOptions::SEEDS_PER_SCENARIO, value_parser = clap::value_parser!(u64).range(1..))]
     seeds_per_scenario: u64,
-    /// The folder with the scenarios and regressions.json [default: scenarios]
+    /// The folder with the scenarios and regressions.json [default: scenarios, and the seeds
+    /// that were kept in rebound-test]
     #[arg(long, value_name = "DIR")]
     scenarios: Option<PathBuf>,
     #[command(flatten)]
@@ -101,7 +103,15 @@ fn check_folder(
         bless: arguments.bless,
     };
     let target = &arguments.target;
-    let servers = target.servers.together()?;
+    let mut servers = target.servers.together()?;
+    // `test` takes its server from PATH, so its seeds need no --server either.
+    if servers.is_none()
+        && RegressionFile::has_only_tests_on_servers(&regression_file(&options.folder))
+    {
+        servers = target
+            .find_or_installed()?
+            .filter(|it| it.binaries().is_some());
+    }
     let overrides = match servers {
         Some(_) => target.overrides.parse()?,
         None => target.overrides.parse_modelled()?,
@@ -205,6 +215,13 @@ fn check_and_print(
     }
     Ok(if report.totals.failed > 0 {
         Exit::Flagged
+    } else if report.items.iter().any(text::is_untested) {
+        print_message(if arguments.bless {
+            "a run that tests nothing was not blessed: make its fault meet the clients, or save a new one with `rebound test`"
+        } else {
+            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --bless"
+        });
+        Exit::Inconclusive
     } else if report.totals.drifted > 0 {
         Exit::Drifted
     } else {

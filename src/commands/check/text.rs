@@ -3,12 +3,17 @@
 use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
 use rebound_batch::check::SkippedFile;
-use rebound_sim::results::{CheckOutcome, ScenarioTestKind};
+use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult};
 use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
 use crate::render::report::CheckReport;
 use crate::render::text::format::check_totals;
+
+/// Returns whether an item is a seed whose run has tested nothing.
+pub fn is_untested(item: &ScenarioTestResult) -> bool {
+    (item.kind, item.outcome) == (ScenarioTestKind::Regression, CheckOutcome::NotJudged)
+}
 
 /// Lists the skipped files, the items that did not pass, and the totals. With `passed`, it lists all items.
 pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
@@ -22,6 +27,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             CheckOutcome::Passed => (Style::Good, "passed "),
             CheckOutcome::Drifted => (Style::Warning, "drifted"),
             CheckOutcome::Failed => (Style::Bad, "FAILED "),
+            CheckOutcome::NotJudged if is_untested(item) => (Style::Warning, "untested"),
             CheckOutcome::NotJudged if out.quiet() => continue,
             CheckOutcome::NotJudged => (Style::Warning, "not judged"),
         };
@@ -38,18 +44,19 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             escape(&item.expected)
         ));
         if let Some(replay) = &item.replay
-            && item.outcome != CheckOutcome::NotJudged
+            && (item.outcome != CheckOutcome::NotJudged || is_untested(item))
         {
             text.push_str(&format!(
                 "         found   {}\n         replay  {replay}\n",
-                item.found
+                escape(&item.found)
             ));
             if let (ScenarioTestKind::Expectation, Some(reason)) = (item.kind, &item.note) {
                 text.push_str(&format!("         reason  {}\n", escape(reason)));
             }
         }
     }
-    if report.totals.not_judged > 0 && !out.quiet() {
+    let untested = report.items.iter().filter(|it| is_untested(it)).count();
+    if report.totals.not_judged > untested as u64 && !out.quiet() {
         let seeds = RegressionCheckOptions::SEEDS_PER_SCENARIO;
         text.push_str(&format!(
             "Shares and min_max_chain are judged only with --seeds-per-scenario {seeds} or more.\n"

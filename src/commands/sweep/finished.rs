@@ -202,7 +202,7 @@ impl<'a> FinishedSweep<'a> {
         let verdict = self.deciding_verdict();
         let mut statuses = self.followed.clone();
         statuses.retain(|status| self.counts(status.same.check.name(), Some(&status.same.cause)));
-        if verdict == Verdict::Flagged && !baseline.fails(&statuses) {
+        if verdict == Verdict::Flagged && !baseline.fails(statuses.iter().map(|it| it.course)) {
             self.verdict_ignoring_findings().into()
         } else {
             verdict.into()

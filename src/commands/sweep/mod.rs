@@ -22,8 +22,8 @@ use rebound_sim::valkey::Behaviour;
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource, SeedArguments,
-    parse_wall_time, report_all,
+    FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource,
+    SeedArguments, parse_wall_time, report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -59,6 +59,8 @@ pub struct Arguments {
     max_time: Option<Duration>,
     #[command(flatten)]
     baseline: BaselineArguments,
+    #[command(flatten)]
+    fail_on: FailOnArgument,
     #[command(flatten)]
     swarm: SwarmArguments,
     #[command(flatten)]
@@ -102,7 +104,7 @@ fn sweep_and_print(
     let (result, owners) = progress::sweep(&options, out)?;
     let finished = FinishedSweep {
         timing: arguments.timing,
-        fail_on: arguments.baseline.fail_on.owners(),
+        fail_on: arguments.fail_on.owners(),
         requested: arguments.behaviour.behaviour.clone(),
         ..FinishedSweep::new(
             &options,

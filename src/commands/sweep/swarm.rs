@@ -91,7 +91,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
     let finished = FinishedSweep {
-        fail_on: arguments.baseline.fail_on.owners(),
+        fail_on: arguments.fail_on.owners(),
         ..FinishedSweep::new(
             &sweep,
             &report.sweep,

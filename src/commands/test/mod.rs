@@ -1,5 +1,6 @@
 //! `rebound test`: finds out which failovers a program survives.
 
+mod known;
 mod output;
 
 use std::path::PathBuf;
@@ -15,6 +16,7 @@ use rebound_sim::scenario::escape;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
 use rebound_trial::limits::HarmLimits;
 
+use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
     JobsArgument, ModelOrServerArguments, ProgramArguments, check_runnable, load_plan, one_of,
@@ -25,7 +27,11 @@ use crate::output::{Output, print_multiline};
 use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::text::{executions, programs};
+pub use known::{AcceptArgument, KnownFailures};
 pub use output::print;
+
+/// The folder for the scenarios of failures.
+pub const DEFAULT_FOLDER: &str = "rebound-test";
 
 /// The wall time after which no further placement starts, unless the test is a shard.
 const DEFAULT_TIME: std::time::Duration = std::time::Duration::from_secs(60);
@@ -69,6 +75,10 @@ pub struct Arguments {
     /// Run only the Kth of N parts of the placements; auto/N takes K from a job array
     #[arg(long, value_name = "K/N", value_parser = parse_shard)]
     shard: Option<Shard>,
+    #[command(flatten)]
+    accept: AcceptArgument,
+    #[command(flatten)]
+    since: BaselineArguments,
     /// The longest acceptable outage
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse, help_heading = LIMITS)]
     max_outage: Option<Duration>,
@@ -98,11 +108,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         arguments.drill.clone().unwrap_or(".".into()),
     );
     let outcome = test_options(arguments).and_then(|options| {
+        let known = KnownFailures::load(
+            &arguments.accept,
+            &arguments.since,
+            options.deployment.mode(),
+        )?;
         let (report, ended) = progress::trials("placements", out, |listener| {
             suite::test(&options, listener)
         })?
         .map_err(|error| advise(error, &options))?;
-        let exit = print(&report, &mut ci_report, out)?;
+        let exit = print(report, &known, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });
     arguments.formats.finish(ci_report, outcome, out)
@@ -118,10 +133,20 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         return Err(Failure::usage("--duration: expected 5s to 20m"));
     }
     let overrides = &arguments.behaviour.overrides;
-    let plan = match &arguments.drill {
+    let mut plan = match &arguments.drill {
         Some(path) => load_plan(path, overrides)?,
         None => Arc::new(overrides.apply(&arguments.mode.plan())?),
     };
+    let mut programs = arguments.programs.clone();
+    if let Some(password) = overrides.password() {
+        // The replicas must log in too, unless a later --set says otherwise.
+        let login = "primaryauth=yes".parse().map_err(Failure::usage)?;
+        let changes = [vec![login], overrides.parse()?].concat();
+        plan = Arc::new(plan.with_overrides(&changes).map_err(Failure::usage)?);
+        if !["yes", "true"].contains(&password) {
+            programs.set_password(password);
+        }
+    }
     let idle = Arc::new(plan.with_steps(|_| false));
     let behaviour = arguments
         .behaviour
@@ -129,7 +154,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         .unwrap_or(plan.behaviour);
     // Several binaries are for the drill's own upgrade.
     check_runnable(behaviour.binaries().map_or(&idle, |_| &plan), behaviour)?;
-    let programs = arguments.programs.each_alone(&idle)?;
+    let programs = programs.each_alone(&idle)?;
     let deployment = TestDeployment {
         plan,
         behaviour,
@@ -168,7 +193,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
             lost_writes: arguments.max_lost_writes,
         },
         seed: arguments.seed,
-        folder: arguments.keep.clone().unwrap_or("rebound-test".into()),
+        folder: arguments.keep.clone().unwrap_or(DEFAULT_FOLDER.into()),
         threads: arguments.jobs.threads(),
         max_time: arguments
             .max_time
@@ -183,7 +208,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
     let message = error.to_string();
     let (name, finding, program) = match error {
         TestError::Job(error) => return error.into(),
-        TestError::NoCalls(_) => return Failure::usage(message),
+        TestError::NoCalls(_) | TestError::FixedAddress(_) => return Failure::usage(message),
         TestError::Control {
             name,
             finding,
@@ -206,7 +231,11 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
     if finding.cause == Cause::NoCommands.name() {
         Failure::new(
             Exit::NothingRan,
-            format!("{name} sent no request in its control run without faults. {instructions}"),
+            format!(
+                "{name} sent no request in its control run without faults. {instructions} A web \
+                 server needs a load driver in the same command: see \"Test a web server\" in \
+                 docs/how-to/test-your-application.md."
+            ),
         )
     } else if finding.check == CheckId::NotSimulated {
         Failure::new(Exit::Inconclusive, message)

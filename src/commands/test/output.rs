@@ -6,18 +6,25 @@ use rebound_batch::files;
 use rebound_batch::suite::TestReport;
 use rebound_sim::results::Verdict;
 
+use super::KnownFailures;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
 use crate::render::report::{ReportDocument, page};
-use crate::render::text::suite;
+use crate::render::text::{failed_run::FailedRun, suite};
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
-    report: &TestReport,
+    mut report: TestReport,
+    known: &KnownFailures<'_>,
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
+    let exit = known.apply(&mut report);
+    let report = &report;
+    if out.json_wanted() || out.quiet() {
+        suite::reuse_notes(report).for_each(|note| print_message(&note));
+    }
     add_cases(ci_report, report);
     let document = ReportDocument::Test(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
@@ -31,13 +38,11 @@ pub fn print(
         let folder = file.parent().map(files::prepare_folder).transpose();
         match folder.and_then(|_| files::write_json(file, &finding.scenario)) {
             // A test that passes needs no writable folder.
-            Err(error) if report.verdict == Verdict::Clean => {
-                print_message(&format!("warning: {error}"))
-            }
+            Err(error) if exit == Exit::Clean => print_message(&format!("warning: {error}")),
             saved => saved?,
         }
     }
-    Ok(report.verdict.into())
+    Ok(exit)
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
@@ -45,9 +50,9 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.heading = format!("{}: {}", suite::title(report), suite::headline(report));
     ci_report.table = suite::table(report);
     ci_report.figures = vec![("coverage", suite::notes(report).join(" "))];
-    (ci_report.figures).extend(suite::legend(report).map(|line| ("fault", line)));
+    (ci_report.figures).extend(suite::legend(report).map(|line| ("note", line)));
     for (program, result) in report.results() {
-        let finding = suite::findings(result).first();
+        let finding = result.findings().next();
         let place = finding.map_or(ci_report.default_location.clone(), |finding| {
             SourceLocation::of(&finding.file)
         });
@@ -63,13 +68,11 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
             (verdict, _) => verdict.into(),
         };
         case.found = suite::outcome(result);
-        for finding in suite::findings(result) {
-            case.details.extend([
-                ("why", suite::explanation(finding)),
-                ("replay", finding.replay.clone()),
-                ("keep", finding.keep.clone()),
-            ]);
-        }
+        case.course = result.changes.iter().map(|it| it.status).min();
+        case.details = FailedRun::all(result)
+            .iter()
+            .flat_map(|run| run.facts(false))
+            .collect();
         ci_report.cases.push(case);
     }
 }

@@ -4,7 +4,7 @@ use rebound_batch::suite::TestReport;
 
 use super::assets;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
-use crate::render::text::suite;
+use crate::render::text::{failed_run::FailedRun, suite};
 
 pub fn page(report: &TestReport) -> String {
     let subtitle = markup!(
@@ -25,21 +25,19 @@ pub fn page(report: &TestReport) -> String {
     for row in &rows[1..] {
         table.row(row.iter().map(|cell| Cell::text(cell)).collect());
     }
-    let failures = suite::failed_runs(report, usize::MAX)
-        .into_iter()
-        .map(|(heading, findings)| {
-            let mut facts = vec![("why", markup!("{}", suite::explanation(&findings[0])))];
-            facts.extend(
-                findings[1..]
-                    .iter()
-                    .map(|other| ("also", markup!("{}", other.why))),
-            );
-            facts.extend([
-                ("replay", command(&findings[0].replay)),
-                ("keep", command(&findings[0].keep)),
-            ]);
-            html::section(&heading, &html::facts(&facts))
+    let failures = suite::failed_runs(report).map(|(heading, run)| {
+        let facts = run.facts(true).into_iter().map(|(label, fact)| {
+            (
+                label,
+                if FailedRun::is_command(label) {
+                    command(&fact)
+                } else {
+                    markup!("{}", fact)
+                },
+            )
         });
+        html::section(&heading, &html::facts(&Vec::from_iter(facts)))
+    });
     let notes = suite::legend(report).chain([suite::notes(report).join(" ")]);
     assets::page(
         "Failover test",

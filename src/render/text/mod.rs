@@ -5,6 +5,7 @@ pub mod baseline;
 pub mod chart;
 pub mod comparison;
 pub mod executions;
+pub mod failed_run;
 pub mod format;
 pub mod latency;
 pub mod programs;

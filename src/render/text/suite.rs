@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::suite::{FailoverResult, TestFinding, TestReport};
+use rebound_batch::suite::{FailoverResult, TestFinding, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
-use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 
+use super::failed_run::FailedRun;
 use super::format::{count, grouped, in_verdict_colour, wrap};
 use super::table::{AlignedTable, TextAlign};
-use super::{programs, trial, width};
+use super::{executions, programs, trial, width};
 use crate::output::{Output, Style};
 
 const FIGURES: [&str; 6] = [
@@ -58,33 +58,50 @@ pub fn title(report: &TestReport) -> String {
     )
 }
 
-/// Returns the findings that have decided a verdict.
-pub fn findings(result: &FailoverResult) -> &[TestFinding] {
-    let mut lists = [&result.failures, &result.doubts].into_iter();
-    lists.find(|it| !it.is_empty()).unwrap_or(&result.harms)
-}
-
 /// Returns the result, with its first finding and that finding's request, or with the harm.
 pub fn outcome(result: &FailoverResult) -> String {
-    let first = result.failures.iter().chain(&result.doubts).next();
+    let first = result
+        .failures
+        .iter()
+        .chain(&result.doubts)
+        .chain(&result.accepted)
+        .next();
     let reason = String::from_iter(first.map(|it| format!("{}, {}", it.check, it.request)));
-    let harm = if result.failures.is_empty() {
+    let mut harm = if result.failures.is_empty() {
         result.harm()
     } else {
         Vec::new()
     };
+    harm.extend(known_failures(result));
     escape(&trial::result_cell(result.result(), &reason, &harm))
 }
 
-pub fn explanation(finding: &TestFinding) -> String {
-    let request = &finding.placed_at;
-    let moment = match finding.stage {
-        _ if request.is_empty() => return escape(&finding.why),
-        RequestStage::BeforeExecution => format!("before {request} was executed"),
-        RequestStage::BeforeReply => format!("before the reply to {request}"),
-        RequestStage::AfterReply => format!("after the reply to {request}"),
-    };
-    escape(&format!("The fault began {moment}. {}", finding.why))
+/// Returns the phrases that `--accept` and `--since` add to a row.
+fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
+    let accepted = result
+        .accepted
+        .iter()
+        .map(|it| format!("accepted: {}", it.check))
+        .unique();
+    let unused = result.unused_accepts.iter().map(|value| {
+        if result.runs < result.placements {
+            format!(
+                "accepted {value} no longer occurs in {}",
+                count(result.runs, "run")
+            )
+        } else {
+            format!("accepted {value} no longer occurs")
+        }
+    });
+    let changes = result
+        .changes
+        .iter()
+        .map(|it| format!("{}: {}", it.status.name(), it.check));
+    // The result's own word names the first.
+    accepted
+        .skip(usize::from(result.result() == TrialResult::Accepted))
+        .chain(unused)
+        .chain(changes.unique())
 }
 
 fn figure_cells(figures: FailoverFigures) -> [String; 6] {
@@ -134,27 +151,52 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
     for program in &report.programs {
         rows[0].push(escape(&program.name));
         for (row, result) in rows[1..].iter_mut().zip(&program.failovers) {
+            let accepted = result.accepted.first().filter(|_| result.doubts.is_empty());
+            let cell = match (
+                result.result(),
+                result.worst.map(figure_cells),
+                result.failures.first(),
+            ) {
+                (_, _, Some(failure)) => format!("FAILED: {}", escape(&failure.check)),
+                (TrialResult::Ok, Some([outage, ..]), None) => format!("ok, {outage}"),
+                (other, _, None) => escape(&trial::result_cell(
+                    other,
+                    accepted.map_or("", |it| &it.check),
+                    &result.harm(),
+                )),
+            };
             row.push(
-                match (
-                    result.result(),
-                    result.worst.map(figure_cells),
-                    result.failures.first(),
-                ) {
-                    (_, _, Some(failure)) => format!("FAILED: {}", escape(&failure.check)),
-                    (TrialResult::Ok, Some([outage, ..]), None) => format!("ok, {outage}"),
-                    (other, _, None) => escape(&trial::result_cell(other, "", &result.harm())),
-                },
+                [cell]
+                    .into_iter()
+                    .chain(known_failures(result).map(|it| escape(&it)))
+                    .join("; "),
             );
         }
     }
     rows
 }
 
-/// Describes the rows whose names could stand for other faults.
+/// Describes the rows whose names could stand for other faults, and what a pass does not show.
 pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
+    let passed = report
+        .results()
+        .filter(|(_, it)| it.verdict == Verdict::Clean);
+    let pops = passed
+        .flat_map(|(program, _)| &program.pops)
+        .unique()
+        .take(3)
+        .join(", ");
+    let pops = (!pops.is_empty()).then(|| {
+        format!(
+            "Any element that was popped before a fault ({pops}) was not judged. Only the program's \
+             own assertion can show a lost job."
+        )
+    });
     let rows = report.programs.iter().take(1).flat_map(|it| &it.failovers);
     rows.filter(|it| it.failover.is_ambiguous() && !it.description.is_empty())
-        .map(|it| escape(&format!("{}: {}", it.failover.name(), it.description)))
+        .map(|it| format!("{}: {}", it.failover.name(), it.description))
+        .chain(pops)
+        .map(|line| escape(&line))
 }
 
 /// Returns the sentences that say what the test has covered, and what it has not.
@@ -181,6 +223,7 @@ pub fn notes(report: &TestReport) -> Vec<String> {
         requests.iter().take(8).join(", ")
     )];
     notes.extend((runs < placements).then(|| "A longer --max-time covers more.".to_owned()));
+    notes.extend(reuse_notes(report));
     let mut not_judged = BTreeMap::<&str, u64>::new();
     for (reason, runs) in report.results().flat_map(|(_, result)| &result.not_judged) {
         let total = not_judged.entry(reason).or_default();
@@ -218,31 +261,40 @@ pub fn notes(report: &TestReport) -> Vec<String> {
     notes.iter().map(|note| escape(note)).collect()
 }
 
-/// Returns a heading and the findings of each run that has decided a verdict.
-pub fn failed_runs(report: &TestReport, most_per_failover: usize) -> Vec<(String, &[TestFinding])> {
-    let mut runs = Vec::new();
-    for (program, result) in report.results() {
-        let name = if report.programs.len() > 1 {
-            format!("{}, ", program.name)
-        } else {
-            String::new()
-        };
-        for run in findings(result)
-            .chunk_by(|one, next| one.file == next.file)
-            .take(most_per_failover)
-        {
-            runs.push((
+/// Says which results came from the checkpoint, and why others did not.
+pub fn reuse_notes(report: &TestReport) -> impl Iterator<Item = String> {
+    let reused = report.results().filter(|(_, it)| it.reused > 0);
+    let reused = reused
+        .map(|(program, it)| format!("{} of {}", it.reused, row_name(report, program, it)))
+        .join(", ");
+    let reused = (!reused.is_empty())
+        .then(|| format!("These results were reused from the checkpoint: {reused}."));
+    let outdated = report
+        .outdated
+        .iter()
+        .map(|why| format!("Stored results were discarded, because {why}."));
+    reused.into_iter().chain(outdated)
+}
+
+fn row_name(report: &TestReport, program: &TestedProgram, result: &FailoverResult) -> String {
+    let name = (report.programs.len() > 1).then_some(&*program.name);
+    name.into_iter().chain([result.failover.name()]).join(", ")
+}
+
+/// Returns each run that has decided a result, with a heading.
+pub fn failed_runs(report: &TestReport) -> impl Iterator<Item = (String, FailedRun<'_>)> {
+    report.results().flat_map(move |(program, result)| {
+        FailedRun::all(result).into_iter().map(move |run| {
+            let TestFinding { check, request, .. } = run.findings[0];
+            (
                 escape(&format!(
-                    "{name}{}: {}, {}",
-                    result.failover.name(),
-                    run[0].check,
-                    run[0].request
+                    "{}: {check}, {request}",
+                    row_name(report, program, result)
                 )),
                 run,
-            ));
-        }
-    }
-    runs
+            )
+        })
+    })
 }
 
 pub fn text(out: &Output, report: &TestReport) -> String {
@@ -269,19 +321,25 @@ pub fn text(out: &Output, report: &TestReport) -> String {
         return text;
     }
     text += &format!("\n{}", wrap(&notes(report).join(" "), ""));
-    for (heading, findings) in failed_runs(report, if out.verbose() { usize::MAX } else { 1 }) {
-        let first = &findings[0];
+    for (heading, run) in failed_runs(report).filter(|(_, run)| out.verbose() || !run.is_accepted())
+    {
         text += &format!(
             "\n{}\n{}",
             out.paint(Style::Bold, &heading),
-            wrap(&explanation(first), "  ")
+            run.text(out.verbose())
         );
+    }
+    for (program, result) in report
+        .results()
+        .filter(|(_, it)| out.verbose() && it.findings().next().is_none())
+    {
+        let name = format!("{} in {}", escape(&program.name), result.failover.name());
         text.extend(
-            findings[1..]
+            result
+                .execution
                 .iter()
-                .map(|other| wrap(&escape(&other.why), "  ")),
+                .map(|it| executions::output_tail(&name, it, true)),
         );
-        text += &format!("  {}\n  {}\n", escape(&first.replay), escape(&first.keep));
     }
     text
 }

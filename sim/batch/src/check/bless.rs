@@ -8,7 +8,7 @@ use rebound_sim::results::{CheckOutcome, RunReport, ScenarioTestResult, Verdict}
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
-use super::execute::RegressionTaskResult;
+use super::execute::JudgedTask;
 use super::file::RegressionEntry;
 use super::schedule_files::MAX_INLINE_CHOICES;
 use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind};
@@ -25,32 +25,45 @@ const EVENT_BUDGET: u64 = 1_000_000;
 const EXTRA_TRIALS: u64 = 30;
 
 /// Updates the entries that were judged, and marks their items as passed. Returns the items that
-/// are new or had not passed, as they were judged before.
+/// are new or had not passed, as they were judged before. A run that has tested nothing is not kept.
 ///
 /// `judged` begins with one element for each of `pinned`. The entries from `first_new` on are new.
 ///
 /// # Errors
 /// If the model panics.
 pub(super) fn bless(
-    entries: &mut [RegressionEntry],
+    entries: &mut Vec<RegressionEntry>,
     first_new: usize,
     pinned: &[PinnedTask],
-    judged: &mut [RegressionTaskResult],
+    judged: &mut [JudgedTask],
     threads: usize,
 ) -> Result<Vec<ScenarioTestResult>, Error> {
-    let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
     let pool = Pool::new(threads, ResultOrder::OfJobs);
-    let updated = pool.map(pinned.iter().zip(runs), |(pinned, run)| {
-        bless_entry(&entries[pinned.entry], &pinned.task, run)
+    let updated = pool.map(pinned.iter().zip(&*judged), |(pinned, judged)| {
+        let run = judged.result.run.as_ref();
+        judged
+            .blessed
+            .clone()
+            .map(|entry| with_schedule(entry, &pinned.task, run))
+            .transpose()
     })?;
+    entries.truncate(first_new);
     let mut blessed = Vec::new();
-    for ((pinned, entry), RegressionTaskResult { item, .. }) in
-        pinned.iter().zip(updated).zip(judged)
-    {
-        entries[pinned.entry] = entry;
-        let is_new = pinned.entry >= first_new;
+    for ((pinned, entry), judged) in pinned.iter().zip(updated).zip(judged) {
+        let (item, is_new) = (&mut judged.result.item, pinned.entry >= first_new);
         if is_new {
             "not kept".clone_into(&mut item.expected);
+        }
+        let Some(mut entry) = entry else {
+            item.outcome = CheckOutcome::NotJudged;
+            continue;
+        };
+        if is_new {
+            entry.note_first_result(&item.behaviour);
+            item.note = Some(entry.regression().note);
+            entries.push(entry);
+        } else {
+            entries[pinned.entry] = entry;
         }
         if is_new || item.outcome != CheckOutcome::Passed {
             blessed.push(item.clone());
@@ -63,16 +76,15 @@ pub(super) fn bless(
 }
 
 /// Returns the entry that expects `run`, with a schedule that reproduces its findings.
-fn bless_entry(
-    old: &RegressionEntry,
+fn with_schedule(
+    mut entry: RegressionEntry,
     item: &RegressionTask,
-    run: &RunReport,
+    run: Option<&RunReport>,
 ) -> Result<RegressionEntry, Error> {
-    let mut entry = old.blessed(&item.plan, run);
     // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
-    if entry.has_real_software() {
+    let Some(run) = run.filter(|_| !entry.has_real_software()) else {
         return Ok(entry);
-    }
+    };
     let stored = entry.schedule.take();
     let (&RegressionTaskKind::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
         return Ok(entry);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::check::expectation::ExpectationTally;
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
+    Cause, CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
 };
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
@@ -16,6 +16,7 @@ use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
+use crate::suite::KeptTest;
 use crate::verify::{RunSpec, mismatch, rdrand_note};
 
 /// The result of a check task.
@@ -29,7 +30,76 @@ pub struct RegressionTaskResult {
     pub run: Option<RunReport>,
 }
 
+/// The result of a task, with the entry that `--bless` would write for it.
+pub(super) struct JudgedTask {
+    pub result: RegressionTaskResult,
+    /// `None` for an expectation, and for a run that has tested nothing.
+    pub blessed: Option<RegressionEntry>,
+}
+
+impl JudgedTask {
+    pub fn without_run(item: ScenarioTestResult) -> JudgedTask {
+        JudgedTask {
+            result: RegressionTaskResult {
+                item,
+                seed: None,
+                run: None,
+            },
+            blessed: None,
+        }
+    }
+}
+
 impl RegressionTask {
+    pub(super) fn entry_item(
+        &self,
+        entry: &RegressionEntry,
+        outcome: CheckOutcome,
+        found: String,
+        replay: Option<String>,
+    ) -> ScenarioTestResult {
+        let mut expected = entry.describe();
+        if let Some(model) = entry.other_model_error()
+            && outcome != CheckOutcome::Passed
+        {
+            expected.push_str(&format!(" in model version {model} (now {MODEL})"));
+        }
+        ScenarioTestResult {
+            kind: ScenarioTestKind::Regression,
+            scenario: self.plan.path.clone(),
+            behaviour: self.behaviour.name.to_owned(),
+            seeds: entry.seed.clone(),
+            outcome,
+            expected,
+            found,
+            note: Some(entry.regression().note).filter(|note| !note.is_empty()),
+            replay,
+        }
+    }
+
+    /// Returns the reason why a run would have the same result with any bug, as a clause.
+    fn why_untested(&self, run: &RunReport) -> Option<String> {
+        let mut failed = run.steps.iter().filter(|step| step.failed());
+        // A finding is a result, unless a program had it before any fault.
+        let has_no_fault =
+            self.plan.programs().is_some() && failed.clone().count() == run.steps.len();
+        let is_inconclusive = run.verdict == Verdict::Inconclusive;
+        if let Some(step) = failed.next().filter(|_| is_inconclusive || has_no_fault) {
+            return Some(format!("the step \"{}\" did not take effect", step.action));
+        }
+        let is_idle = |cause: &str| {
+            [Cause::Untouched, Cause::NoCommands]
+                .iter()
+                .any(|it| it.name() == cause)
+        };
+        // The model's own budget or gaps can be the subject of a seed, but not for a program.
+        let finding = run
+            .findings
+            .iter()
+            .find(|it| is_idle(&it.cause) || self.plan.programs().is_some());
+        finding.filter(|_| is_inconclusive).map(|it| it.why.clone())
+    }
+
     /// Returns the run of `seed`.
     pub(super) fn run_spec(&self, seed: u64) -> RunSpec {
         RunSpec::new(Arc::clone(&self.plan), self.behaviour, seed)
@@ -63,8 +133,10 @@ impl RegressionTask {
         entry: &RegressionEntry,
         file: &Path,
         fail_on: Option<&[Owner]>,
-    ) -> Result<RegressionTaskResult, Error> {
-        let regression = entry.regression();
+    ) -> Result<JudgedTask, Error> {
+        if let Some(test) = KeptTest::of(&self.plan, self.behaviour, seed) {
+            return self.judge_kept_test(&test, entry, fail_on);
+        }
         let fails = |run: &RunReport| entry.judge(&self.plan, run) == CheckOutcome::Failed;
         let mut run = self.run_twice(seed, None)?;
         let mut by_schedule = false;
@@ -74,39 +146,34 @@ impl RegressionTask {
                 (run, by_schedule) = (scheduled, true);
             }
         }
-        let outcome = entry.judge(&self.plan, &run);
-        let mut expected = entry.describe();
-        if let Some(model) = entry.other_model_error()
-            && outcome != CheckOutcome::Passed
-        {
-            expected.push_str(&format!(" in model version {model} (now {MODEL})"));
+        // An audit's entry measures a figure, and its random steps need not all apply.
+        let untested = self.why_untested(&run).filter(|_| entry.symptom.is_none());
+        let mut outcome = entry.judge(&self.plan, &run);
+        if untested.is_some() && outcome != CheckOutcome::Failed {
+            outcome = CheckOutcome::NotJudged;
         }
-        let mut found = entry.blessed(&self.plan, &run).describe();
+        let blessed = entry.blessed(&self.plan, &run);
+        let mut found = blessed.describe();
+        found.extend(untested.iter().map(|why| format!(": {why}")));
         let mut replay = self.replay(outcome, Some(seed));
         if by_schedule {
             found.push_str(", by the entry's schedule");
             let file = shell_path(&file.to_string_lossy());
             replay = replay.map(|command| format!("{command} --schedule {file}"));
         }
-        let mut item = ScenarioTestResult {
-            kind: ScenarioTestKind::Regression,
-            scenario: self.plan.path.clone(),
-            behaviour: self.behaviour.name.to_owned(),
-            seeds: seed.to_string(),
-            outcome,
-            expected,
-            found,
-            note: Some(regression.note.clone()).filter(|note| !note.is_empty()),
-            replay,
-        };
+        let mut item = self.entry_item(entry, outcome, found, replay);
         if is_excused(&run, fail_on) {
             excuse(&mut item);
         }
-        Ok(RegressionTaskResult {
+        let result = RegressionTaskResult {
             item,
             // The seed without the schedule would replay a different run.
             seed: (!by_schedule).then_some(seed),
             run: Some(run),
+        };
+        Ok(JudgedTask {
+            result,
+            blessed: untested.is_none().then_some(blessed),
         })
     }
 
@@ -167,7 +234,7 @@ fn is_excused(run: &RunReport, fail_on: Option<&[Owner]>) -> bool {
 }
 
 /// Passes an item that has failed only for the findings of other owners.
-fn excuse(item: &mut ScenarioTestResult) {
+pub(super) fn excuse(item: &mut ScenarioTestResult) {
     if item.outcome == CheckOutcome::Failed {
         (item.outcome, item.replay) = (CheckOutcome::Passed, None);
         item.found

@@ -12,6 +12,7 @@ use rebound_sim::scenario::{Plan, ScenarioOverride, behaviour_named, quoted, she
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::kept_tests::KeptTestResult;
 use super::schedule_files;
 use super::subject::CheckSubject;
 use crate::audit::pinned::PinnedSymptom;
@@ -55,7 +56,7 @@ pub(crate) struct RegressionEntry {
     /// The seed, as a decimal string.
     pub seed: String,
     /// The expected verdict.
-    verdict: Verdict,
+    pub verdict: Verdict,
     /// The checks that have a finding, in alphabetical order.
     pub findings: Vec<CheckId>,
     /// The assertions or functions at which servers are expected to crash. If empty, any crash matches.
@@ -64,6 +65,9 @@ pub(crate) struct RegressionEntry {
     /// The expected amount of the symptom for which an audit saved the scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub symptom: Option<PinnedSymptom>,
+    /// The expected result of `rebound test`, if that saved the scenario.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<KeptTestResult>,
     /// Hash of the trace, 32 hexadecimal digits. It may be empty until `check --bless` fills it in.
     /// It stays empty for real servers and programs, whose traces change with every build.
     trace_hash: String,
@@ -100,6 +104,16 @@ impl RegressionFile {
         }
         schedule_files::load(path, &mut file.regressions)?;
         Ok(file.regressions)
+    }
+
+    /// Returns whether the file has entries, and `test` has judged all of them on real servers.
+    #[doc(hidden)]
+    pub fn has_only_tests_on_servers(path: &Path) -> bool {
+        let entries = RegressionFile::read(path).unwrap_or_default();
+        !entries.is_empty()
+            && entries
+                .iter()
+                .all(|it| it.test.is_some() && it.behaviour == REAL_SERVERS)
     }
 
     /// Replaces the file at `path` atomically.
@@ -141,19 +155,55 @@ impl RegressionEntry {
             findings: Vec::new(),
             crashes: BTreeSet::new(),
             symptom: symptom.map(|name| PinnedSymptom::measure(name, plan, run)),
+            test: None,
             trace_hash: String::new(),
             note: String::new(),
             model: None,
             schedule: None,
             schedule_file: None,
         };
-        let mut entry = entry.blessed(plan, run);
-        entry.note = format!(
-            "first kept under {} as {}",
-            run.behaviour,
-            entry.describe_without_trace()
+        entry.blessed(plan, run)
+    }
+
+    /// Gives a new entry its note.
+    pub fn note_first_result(&mut self, behaviour: &str) {
+        self.note = format!(
+            "first kept under {behaviour} as {}",
+            self.describe_without_trace()
         );
-        entry
+    }
+
+    /// Returns the result that `test` may have. An entry of release `4180439` has a run's findings.
+    pub fn expected_test_result(&self) -> KeptTestResult {
+        let checks = || {
+            self.findings
+                .iter()
+                .map(|it| it.name().to_owned())
+                .collect()
+        };
+        self.test.clone().unwrap_or(KeptTestResult {
+            failures: checks(),
+            harms: checks(),
+        })
+    }
+
+    /// Returns the entry that expects this result of `test`.
+    pub fn blessed_by_test(&self, result: KeptTestResult) -> RegressionEntry {
+        RegressionEntry {
+            verdict: if result.failures.is_empty() {
+                Verdict::Clean
+            } else {
+                Verdict::Flagged
+            },
+            findings: result
+                .failures
+                .iter()
+                .filter_map(|it| CheckId::named(it))
+                .collect(),
+            test: Some(result),
+            model: Some(MODEL.to_owned()),
+            ..self.clone()
+        }
     }
 
     /// Returns whether this entry of the file in `folder` names `scenario`.
@@ -241,6 +291,9 @@ impl RegressionEntry {
     }
 
     fn describe_without_trace(&self) -> String {
+        if let Some(result) = &self.test {
+            return result.to_string();
+        }
         let mut text = self.verdict.name().to_owned();
         let checks: BTreeSet<&str> = self.findings.iter().map(|check| check.name()).collect();
         if !checks.is_empty() {
@@ -282,6 +335,7 @@ impl RegressionEntry {
         RegressionEntry {
             verdict: blessed.verdict,
             findings: blessed.findings,
+            test: None,
             crashes: FindingIdentity::crash_sites(&run.findings),
             symptom: self
                 .symptom

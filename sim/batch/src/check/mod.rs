@@ -4,6 +4,7 @@ mod bless;
 mod execute;
 mod expectation;
 mod file;
+mod kept_tests;
 mod location;
 mod new_seeds;
 mod schedule_files;
@@ -23,6 +24,7 @@ use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder, available_threads};
 use crate::{files, memory_limit};
+use execute::JudgedTask;
 use file::RegressionEntry;
 use new_seeds::NewSeedSearch;
 use selection::TaskSelection;
@@ -224,10 +226,13 @@ pub fn check_subject(
         return Err(RegressionCheckError {
             error: error.clone(),
             mistakes: Vec::new(),
-            items: items.into_iter().zip(judged).collect(),
+            items: items
+                .into_iter()
+                .zip(judged.into_iter().map(|it| Ok(it?.result)))
+                .collect(),
         });
     }
-    let mut judged: Vec<RegressionTaskResult> = judged.into_iter().flatten().collect();
+    let mut judged: Vec<JudgedTask> = judged.into_iter().flatten().collect();
     let blessed = if blesses {
         bless::bless(
             &mut entries,
@@ -242,6 +247,7 @@ pub fn check_subject(
     if entries != stored {
         RegressionFile::write(&file, entries)?;
     }
+    let judged = Vec::from_iter(judged.into_iter().map(|it| it.result));
     let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
     let results = RegressionCheckResults {
         report: ScenarioTestReport {
@@ -265,21 +271,27 @@ fn judge_all(
     fail_on: Option<&[Owner]>,
     threads: usize,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<Vec<Result<RegressionTaskResult, Error>>, Error> {
+) -> Result<Vec<Result<JudgedTask, Error>>, Error> {
     // Errors count as results, so that one broken task does not stop the others.
     let judge = |(): &mut (), (index, item): (usize, &RegressionTask)| {
         Ok::<_, Error>(match &item.what {
             RegressionTaskKind::Seed(seed, _) => {
                 item.judge_entry(*seed, entries[index], file, fail_on)
             }
-            RegressionTaskKind::Expectation(index, seeds) => {
-                item.judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
-            }
+            RegressionTaskKind::Expectation(index, seeds) => item
+                .judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
+                .map(|result| JudgedTask {
+                    result,
+                    blessed: None,
+                }),
         })
     };
     let mut reported = 0;
-    let tick = |judged: &[Result<RegressionTaskResult, Error>]| {
-        let new = judged[reported..].iter().flatten().map(|one| &one.item);
+    let tick = |judged: &[Result<JudgedTask, Error>]| {
+        let new = judged[reported..]
+            .iter()
+            .flatten()
+            .map(|one| &one.result.item);
         let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
         reported = judged.len();
         observer.progress(&RegressionCheckProgress {

@@ -101,13 +101,13 @@ impl DiscoveryMode {
     pub fn instructions(self) -> &'static str {
         match self {
             Self::Standalone | Self::Dns => {
-                "The program must connect to REBOUND_HOST and REBOUND_PORT, or to an address that --map forwards. For a Sentinel or cluster client, pass --mode."
+                "The program must connect to localhost:6379, to REBOUND_HOST and REBOUND_PORT, or to an address that --map forwards. For a Sentinel or cluster client, pass --mode."
             }
             Self::Sentinel => {
                 "The program must ask REBOUND_SENTINELS, or addresses that --map forwards, for the primary of REBOUND_SERVICE."
             }
             Self::Cluster => {
-                "The program needs a cluster client that starts at REBOUND_NODES, or at an address that --map forwards."
+                "The program needs a cluster client that starts at REBOUND_NODES, or at an address that --map forwards. For a client of one address, pass --mode dns."
             }
         }
     }
@@ -175,6 +175,15 @@ impl TestDeployment {
             scenario["clients"] = json!([{"name": "app"}]);
         }
         scenario["clients"][0]["arrive"] = json!(PROGRAM_START);
+        // A quick-start connects to localhost, and means whatever leads to the primary.
+        let start = self
+            .plan
+            .groups
+            .first()
+            .and_then(|it| self.plan.dns_name_at(it.start[0]));
+        if let Some(name) = start.filter(|_| self.plan.extensions().localhost_name.is_none()) {
+            scenario["names"][name]["on_localhost"] = json!(true);
+        }
         // One dial for each failed call is ordinary, so only a loop without a pause counts.
         let storm = &mut scenario["checks"]["connection-storm"]["max_opened"];
         *storm = json!(storm.as_u64().unwrap_or(1000));

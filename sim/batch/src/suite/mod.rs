@@ -3,8 +3,12 @@
 //! A control run without faults shows a program's kinds of request. Each placement is then an
 //! ordinary scenario, so every other command can replay, shrink or keep it.
 
+mod acceptance;
 mod deployment;
+mod kept;
+mod opened_files;
 mod placement;
+mod remedies;
 mod report;
 mod state;
 mod trial;
@@ -30,9 +34,12 @@ use crate::pool::{Pool, ResultOrder};
 use crate::trials::TrialProgress;
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
+pub use acceptance::AcceptedFailure;
 pub use deployment::{DiscoveryMode, TestDeployment};
+pub(crate) use kept::KeptTest;
+use opened_files::OpenedFiles;
 use placement::{ControlRequests, Placement};
-pub use report::{FailoverResult, TestFinding, TestReport, TestedProgram};
+pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub(crate) use state::TestCheckpointState;
 
 /// The options of [`test()`].
@@ -66,6 +73,12 @@ pub enum TestError {
         "--max-failed-calls needs a program that reports its calls, but {0} wrote nothing to REBOUND_CALLS"
     )]
     NoCalls(String),
+    #[error(
+        "{0} connects to one node on localhost and never asks a Sentinel, so no address can follow \
+         the failover: use --mode dns, in which localhost:6379 leads to the primary, or let it ask the \
+         Sentinel at localhost:26379. To test it with one node all the same, pass --map localhost:6379=NODE"
+    )]
+    FixedAddress(String),
     #[error(transparent)]
     Job(#[from] Error),
 }
@@ -95,7 +108,9 @@ impl TestOptions {
                 || [CheckId::NotSimulated, CheckId::BudgetExceeded].contains(&finding.check)
                 || report.commands.served == 0
         };
-        if let Some(finding) = report.findings.iter().find(prevents_test) {
+        // A command that the model lacks is the cause of any other finding.
+        let obstacles = report.findings.iter().filter(prevents_test);
+        if let Some(finding) = obstacles.min_by_key(|it| it.check != CheckId::NotSimulated) {
             return Err(TestError::Control {
                 name,
                 finding: Box::new(finding.clone()),
@@ -105,6 +120,19 @@ impl TestOptions {
         if self.limits.failed_calls.is_some() && extensions.calls.is_none() {
             return Err(TestError::NoCalls(name));
         }
+        let used = program
+            .executions
+            .drain(..)
+            .next()
+            .unwrap_or_default()
+            .dependencies;
+        if case.plan.sentinel.is_some() && used.dials_fixed_port && !used.dials_sentinel {
+            return Err(TestError::FixedAddress(name));
+        }
+        let files = self
+            .resume
+            .as_ref()
+            .map(|_| OpenedFiles::of_control(&used.files));
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
         let end = last_contact(&case.plan);
         let (kinds, final_requests) = placement::kinds(
@@ -121,6 +149,7 @@ impl TestOptions {
         let kinds = ControlRequests {
             kinds,
             regular_work,
+            files: files.clone(),
         };
         let results = self.failovers.iter().map(|&failover| FailoverResult {
             failover,
@@ -132,13 +161,18 @@ impl TestOptions {
                 self.deployment.script(failover).map(|it| it.description),
             ),
             harms: Vec::new(),
+            accepted: Vec::new(),
+            unused_accepts: Vec::new(),
+            changes: Vec::new(),
+            execution: None,
+            reused: 0,
             scenario: None,
             worst: None,
             failures: Vec::new(),
             doubts: Vec::new(),
             not_judged: BTreeMap::new(),
         });
-        program.executions.clear();
+        let pops = kinds.kinds.iter().filter(|it| it.may_pop());
         Ok((
             TestedProgram {
                 name,
@@ -146,6 +180,8 @@ impl TestOptions {
                 requests,
                 final_requests,
                 failovers: results.collect(),
+                pops: pops.map(|it| it.pattern.clone()).collect(),
+                files: files.unwrap_or_default(),
             },
             kinds,
         ))
@@ -209,6 +245,8 @@ impl TestOptions {
                 real_servers: behaviour.binaries().is_some(),
                 seed: self.seed.to_string(),
                 programs,
+                outdated: None,
+                is_finished_shard: false,
             },
         })
     }

@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, Duration, Time};
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk, RequestStage};
-use rebound_sim::scenario::steps::{StepSpec, TriggerSpec};
+use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::rhythm::RequestRhythm;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::deployment::{PROGRAM_START, TestDeployment};
+use super::opened_files::OpenedFiles;
 
 /// The time after its first request in which a program is taken to be starting.
 const WARM_UP: Duration = Duration::secs(1);
@@ -32,15 +34,45 @@ pub(super) struct RequestKind {
     pub works_until: Option<Time>,
 }
 
+impl RequestKind {
+    /// The traffic does not show what a script does, but queues such as BullMQ pop in one.
+    pub(super) fn may_pop(&self) -> bool {
+        let ProgramRequest { command, risk, .. } = &self.example;
+        *risk == RequestRisk::Consumes
+            || *risk < RequestRisk::Reads && (command.starts_with("EVAL") || command == "FCALL")
+    }
+}
+
 /// The requests of a program without faults.
 pub(super) struct ControlRequests {
     pub kinds: Vec<RequestKind>,
     /// Empty for a short job or a test suite.
     pub regular_work: Vec<RequestRhythm>,
+    /// Only a test with a checkpoint needs them.
+    pub files: Option<OpenedFiles>,
+}
+
+/// Replaces each UUID or hash with `*`. A part of one may have no digit.
+fn without_identifiers(key: &str) -> String {
+    const MIN_LENGTH: usize = 20;
+    let is_part = |word: &str| {
+        word.chars()
+            .all(|it| it.is_ascii_hexdigit() || !it.is_alphanumeric())
+    };
+    let words = Vec::from_iter(key.split_inclusive(|it: char| !it.is_alphanumeric()));
+    let runs = words.chunk_by(|one, next| one.ends_with('-') && is_part(one) && is_part(next));
+    String::from_iter(runs.map(<[&str]>::concat).map(|run| {
+        let rest = run.trim_start_matches(|it: char| it.is_ascii_hexdigit() || it == '-');
+        if run.len() - rest.len() < MIN_LENGTH {
+            return run;
+        }
+        format!("*{}{rest}", if run.ends_with('-') { "-" } else { "" })
+    }))
 }
 
 /// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
 fn key_pattern(key: &str, depth: usize) -> String {
+    let key = without_identifiers(key);
     let mut segments = Vec::from_iter(key.splitn(depth + 1, ':'));
     if let Some(rest) = segments.get_mut(depth).filter(|_| !key.is_empty()) {
         *rest = "*";
@@ -136,7 +168,9 @@ pub(super) struct Placement<'a> {
     pub program: usize,
     pub failover: FailoverKind,
     pub kind: &'a RequestKind,
-    pub regular_work: &'a [RequestRhythm],
+    pub control: &'a ControlRequests,
+    /// A saved scenario, whose steps replace those of the catalogue.
+    pub saved: Option<&'a Plan>,
     pub stage: RequestStage,
     /// Its index among the placements of its program and failover.
     pub round: usize,
@@ -160,7 +194,8 @@ impl<'a> Placement<'a> {
             program,
             failover,
             kind,
-            regular_work: &control.regular_work,
+            control,
+            saved: None,
             stage,
             round: 0,
         }));
@@ -194,7 +229,11 @@ impl<'a> Placement<'a> {
     ) -> (Value, Option<Time>) {
         let kind = self.kind;
         // A slow timer needs one period to fail, and further ones to show whether it goes on.
-        let periods = self.regular_work.iter().map(|it| it.longest_gap.times(3));
+        let periods = self
+            .control
+            .regular_work
+            .iter()
+            .map(|it| it.longest_gap.times(3));
         let observation = periods
             .fold(Duration::secs(8), Ord::max)
             .min(Duration::secs(600));
@@ -223,13 +262,38 @@ impl<'a> Placement<'a> {
             after: self.follows_subscription().then_some(WARM_UP),
             ..StepSpec::default()
         };
-        let scenario = deployment.scenario(
+        let mut scenario = deployment.scenario(
             self.failover,
             script,
             &trigger,
             kind.example.sent_at,
             observation,
         );
+        if let Some(saved) = self.saved {
+            let (mut steps, mut delay) = (steps::read(saved), Duration::ZERO);
+            for step in steps
+                .iter_mut()
+                .filter(|it| it.when.iter().any(|when| when.request.is_some()))
+            {
+                let later = kind
+                    .example
+                    .sent_at
+                    .0
+                    .saturating_sub(step.not_before.unwrap_or(PROGRAM_START).0);
+                delay = Duration::secs(later / 1_000_000_000);
+                *step = StepSpec {
+                    action: step.action.take(),
+                    ..trigger.clone()
+                };
+            }
+            // The saved fault may be a prolonged one, so its phases move with the request.
+            let faults_until = Duration(saved.limits.heal_at.0) + delay;
+            let load_until =
+                (Duration(saved.limits.load_until.0) + delay).max(faults_until + observation);
+            scenario["timeline"] = steps::write(&steps);
+            scenario["phases"]["faults_until"] = json!(faults_until);
+            scenario["phases"]["load_until"] = json!(load_until);
+        }
         (scenario, kind.works_until)
     }
 }
@@ -245,6 +309,17 @@ mod tests {
             ("{user:17}:cart", 7, "{user:*}:cart"),
             ("job:3f2a-11ee-8c90", 7, "job:*"),
             ("user:alice:cart", 1, "user:*"),
+            (
+                "rq:job:3f2a11ee-aebc-4c90-beef-0123456789ab:deps",
+                7,
+                "rq:job:*:deps",
+            ),
+            (
+                "task-meta-deadbeef-aebc-4c90-beef-abcdefabcdef-x",
+                7,
+                "task-meta-*-x",
+            ),
+            ("feed-face", 7, "feed-face"),
             ("alice", 0, "*"),
             ("", 0, ""),
         ] {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use rebound_sim::results::Verdict;
-use rebound_sim::scenario::programs::ProgramReport;
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_sim::results::{ClientTraffic, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
+use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{NO_FAILOVER, TrialResult};
@@ -13,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::DiscoveryMode;
+use super::opened_files::OpenedFiles;
+use crate::baseline::FindingBaselineStatus;
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -34,6 +37,11 @@ pub struct TestReport {
     pub seed: String,
     /// The programs. Each was tested alone.
     pub programs: Vec<TestedProgram>,
+    /// The reason why results of the checkpoint were not reused, as a clause.
+    #[serde(skip)]
+    pub outdated: Option<String>,
+    #[serde(skip)]
+    pub(super) is_finished_shard: bool,
 }
 
 /// The results of one program.
@@ -50,6 +58,12 @@ pub struct TestedProgram {
     pub final_requests: Vec<String>,
     /// One entry for each failover.
     pub failovers: Vec<FailoverResult>,
+    /// The kinds of request that take an element from a queue, or may do so in a script. The traffic
+    /// does not show whether the program handled an element that it received.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pops: Vec<String>,
+    #[serde(skip)]
+    pub(super) files: OpenedFiles,
 }
 
 /// The results of one program in all placements of one failover.
@@ -79,11 +93,52 @@ pub struct FailoverResult {
     /// The first harm of each kind that is not the program's fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harms: Vec<TestFinding>,
+    /// The failures and doubts that `--accept` names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<TestFinding>,
+    /// The values of `--accept` whose failures did not occur.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unused_accepts: Vec<String>,
+    /// The failures and doubts, compared with the results of `--since`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<FailureChange>,
+    /// The program's output in the run of `scenario`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub execution: Option<ProgramExecution>,
+    /// The number of runs that came from the checkpoint.
+    #[serde(skip)]
+    pub reused: u64,
     /// The scenario of the placement with the longest outage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
     /// The number of runs that could not test the program, by reason.
     pub not_judged: BTreeMap<String, u64>,
+}
+
+/// A kind of failure, with its status since earlier results.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FailureChange {
+    /// The finding's `check`.
+    pub check: String,
+    /// The finding's `cause`.
+    pub cause: String,
+    /// The status.
+    pub status: FindingBaselineStatus,
+}
+
+/// The facts that explain the findings of a run.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TestDiagnosis {
+    /// The outages for which the program is most to blame, with their phases.
+    pub outages: Vec<ExplainedOutage>,
+    /// The length that an outage without an end reached in a longer run.
+    pub followed_ns: Option<u64>,
+    /// The program's output and failed children.
+    pub execution: Option<ProgramExecution>,
+    /// The counts of its traffic.
+    pub traffic: Option<ClientTraffic>,
 }
 
 /// A finding or an exceeded limit, with the run that shows it.
@@ -92,6 +147,9 @@ pub struct FailoverResult {
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, or the option of a limit.
     pub check: String,
+    /// The cause of a check's finding.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cause: String,
     /// The affected request, or else the one at which the failover was placed.
     pub request: String,
     /// The explanation.
@@ -99,6 +157,12 @@ pub struct TestFinding {
     /// The harm in a few words, unless the figures state it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<String>,
+    /// The changes that follow from the diagnosis, as sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remedies: Vec<String>,
+    /// The facts of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<TestDiagnosis>,
     /// The kind of request at which the failover was placed. Empty for a drill's own fault.
     pub placed_at: String,
     /// The stage of that request.
@@ -113,8 +177,37 @@ pub struct TestFinding {
     pub keep: String,
 }
 
+impl TestFinding {
+    pub(super) fn is_like(&self, other: &TestFinding) -> bool {
+        (&self.check, &self.cause) == (&other.check, &other.cause)
+    }
+}
+
 impl TestReport {
     pub const SCHEMA: &str = "rebound.test/1";
+
+    /// Returns the verdict of the rows that have not failed.
+    pub fn verdict_without_failures(&self) -> Verdict {
+        // Another shard may judge a failover that this one has not.
+        let counts = |it: &FailoverResult| !self.is_finished_shard || !it.doubts.is_empty();
+        if self
+            .results()
+            .any(|(_, it)| it.verdict == Verdict::Inconclusive && counts(it))
+        {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Clean
+        }
+    }
+
+    /// Derives the verdict from the rows.
+    pub(super) fn settle(&mut self) {
+        let failed = self
+            .results()
+            .map(|(_, it)| it.verdict)
+            .find(|it| *it == Verdict::Flagged);
+        self.verdict = failed.unwrap_or(self.verdict_without_failures());
+    }
 
     /// Returns each result with its program.
     pub fn results(&self) -> impl Iterator<Item = (&TestedProgram, &FailoverResult)> {
@@ -128,6 +221,12 @@ impl TestReport {
 }
 
 impl FailoverResult {
+    /// Derives the verdict from the findings.
+    pub(super) fn settle(&mut self) {
+        self.verdict = self.result().verdict();
+        self.result = self.result.and(Some(self.result()));
+    }
+
     /// Returns the worst result of any placement. One that missed the program counts only if all did.
     pub fn result(&self) -> TrialResult {
         let missed = self
@@ -141,6 +240,8 @@ impl FailoverResult {
             TrialResult::Inconclusive
         } else if !self.doubts.is_empty() || self.worst.is_none() || missed >= self.runs {
             TrialResult::NotTested
+        } else if !self.accepted.is_empty() {
+            TrialResult::Accepted
         } else if self.harm().is_empty() {
             TrialResult::Ok
         } else {
@@ -157,6 +258,10 @@ impl FailoverResult {
     }
 
     pub fn findings(&self) -> impl Iterator<Item = &TestFinding> {
-        self.failures.iter().chain(&self.doubts).chain(&self.harms)
+        self.failures
+            .iter()
+            .chain(&self.doubts)
+            .chain(&self.accepted)
+            .chain(&self.harms)
     }
 }

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use rebound_sim::results::Verdict;
 use rebound_trial::figures::FailoverFigures;
 
 use super::report::{FailoverResult, TestFinding, TestReport};
@@ -14,62 +13,50 @@ pub(crate) type TestCheckpointState = TrialBatch<TestReport>;
 
 fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
     for finding in more {
-        if known.iter().all(|other| other.check != finding.check) {
+        if !known.iter().any(|other| other.is_like(finding)) {
             known.push(finding.clone());
         }
     }
 }
 
-fn add(result: &mut FailoverResult, trial: &PlacementResult) {
-    let length = |figures: Option<FailoverFigures>| figures.map(|it| it.outage().severity());
-    if result.runs == 0 || length(trial.figures) > length(result.worst) {
-        result.scenario.clone_from(&trial.scenario);
+impl FailoverResult {
+    pub(super) fn add(&mut self, trial: &PlacementResult) {
+        let length = |figures: Option<FailoverFigures>| figures.map(|it| it.outage().severity());
+        if self.runs == 0 || length(trial.figures) > length(self.worst) {
+            self.scenario.clone_from(&trial.scenario);
+            self.execution.clone_from(&trial.execution);
+        }
+        self.runs += 1;
+        self.worst = self
+            .worst
+            .into_iter()
+            .chain(trial.figures)
+            .reduce(FailoverFigures::worst);
+        add_new(&mut self.failures, &trial.failures);
+        add_new(&mut self.doubts, &trial.doubts);
+        add_new(&mut self.harms, &trial.harms);
+        if let Some(reason) = &trial.not_judged {
+            *self.not_judged.entry(reason.clone()).or_default() += 1;
+        }
+        self.settle();
     }
-    result.runs += 1;
-    result.worst = result
-        .worst
-        .into_iter()
-        .chain(trial.figures)
-        .reduce(FailoverFigures::worst);
-    add_new(&mut result.failures, &trial.failures);
-    add_new(&mut result.doubts, &trial.doubts);
-    add_new(&mut result.harms, &trial.harms);
-    if let Some(reason) = &trial.not_judged {
-        *result.not_judged.entry(reason.clone()).or_default() += 1;
-    }
-    result.verdict = result.result().verdict();
-    result.result = result.result.and(Some(result.result()));
 }
 
 impl TestCheckpointState {
     pub(crate) fn report(&self) -> TestReport {
         let mut report = self.outline.clone();
-        let is_finished = self.finished_count() == self.own.count();
+        report.is_finished_shard =
+            self.own != self.all && self.finished_count() == self.own.count();
         for (index, program) in report.programs.iter_mut().enumerate() {
             for result in &mut program.failovers {
                 let key = (index, result.failover);
                 self.trials
                     .iter()
                     .filter(|trial| (trial.program, trial.failover) == key)
-                    .for_each(|trial| add(result, trial));
+                    .for_each(|trial| result.add(trial));
             }
         }
-        // Another shard may judge a failover that this one has not.
-        let counts = |result: &FailoverResult| {
-            self.own == self.all
-                || !is_finished
-                || result.verdict != Verdict::Inconclusive
-                || !result.doubts.is_empty()
-        };
-        let has = |verdict: &Verdict| {
-            report
-                .results()
-                .any(|(_, result)| result.verdict == *verdict && counts(result))
-        };
-        report.verdict = [Verdict::Flagged, Verdict::Inconclusive]
-            .into_iter()
-            .find(has)
-            .unwrap_or(Verdict::Clean);
+        report.settle();
         report
     }
 }
@@ -85,8 +72,24 @@ impl TrialOutline for TestReport {
         !row.failures.is_empty()
     }
 
-    fn is_current(row: &PlacementResult) -> bool {
-        row.scenario.is_some()
+    fn reuse(&mut self, rows: &[PlacementResult]) -> usize {
+        for (index, row) in rows.iter().enumerate() {
+            let Some((files, program)) = row.files.as_ref().zip(self.programs.get_mut(row.program))
+            else {
+                self.outdated = Some("an earlier release judged them".to_owned());
+                return index;
+            };
+            self.outdated = files.change(&program.files);
+            if self.outdated.is_some() {
+                return index;
+            }
+            let own = program
+                .failovers
+                .iter_mut()
+                .filter(|it| it.failover == row.failover);
+            own.for_each(|it| it.reused += 1);
+        }
+        rows.len()
     }
 
     fn accepts(&self, rows: &[PlacementResult]) -> bool {

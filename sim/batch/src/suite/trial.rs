@@ -1,11 +1,13 @@
 //! Runs one placement as a trial, and gives each of its findings a scenario and commands.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::results::CheckId;
-use rebound_sim::scenario::Plan;
+use rebound_sim::results::{CheckId, Owner};
+use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
+use rebound_sim::scenario::{Plan, scenario_arguments};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{MISSED, TrialCriteria, TrialRemark, TrialResult};
@@ -13,15 +15,23 @@ use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::TestOptions;
+use super::opened_files::OpenedFiles;
 use super::placement::{Placement, WIND_DOWN};
-use super::report::TestFinding;
+use super::remedies;
+use super::report::{TestDiagnosis, TestFinding};
 use crate::error::RunError;
 use crate::verify::RunSpec;
 use crate::{Error, saved_seed, trials};
+
+/// The first word of a saved scenario's symptom. The failover's name follows it.
+pub(super) const SAVED_BY_TEST: &str = "test";
+
+/// The most outages that a finding stores.
+const MAX_OUTAGES: usize = 4;
 
 /// The result of one placement.
 #[derive(Serialize, Deserialize)]
@@ -37,6 +47,37 @@ pub struct PlacementResult {
     pub harms: Vec<TestFinding>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub execution: Option<ProgramExecution>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files: Option<OpenedFiles>,
+}
+
+/// Returns the arguments for a command that is meant to run after the program has changed.
+pub(super) fn arguments_without_hash(plan: &Plan) -> String {
+    let mut options = plan.override_texts();
+    options.retain(|it| !it.starts_with("--program-hash "));
+    scenario_arguments(&plan.path, &options)
+}
+
+fn stored_execution(run: &TrialRun) -> Option<ProgramExecution> {
+    let execution = run.executions().next_back()?.clone();
+    Some(ProgramExecution {
+        dependencies: Default::default(),
+        ..execution
+    })
+}
+
+fn diagnose(run: &TrialRun, followed_for: Option<Duration>) -> TestDiagnosis {
+    let mut outages = run.outages.clone();
+    outages.sort_by_key(|it| Reverse((it.owned_ns(Owner::Client), it.length_ns())));
+    outages.truncate(MAX_OUTAGES);
+    TestDiagnosis {
+        outages,
+        followed_ns: followed_for.map(|it| it.0),
+        execution: stored_execution(run),
+        traffic: run.extensions.traffic.first().cloned(),
+    }
 }
 
 /// Returns a name that no other scenario gets, so that a regression seed can refer to it.
@@ -70,6 +111,9 @@ impl Placement<'_> {
         let is_placed = self.failover != FailoverKind::Drill;
         Ok(TestFinding {
             check: remark.check.to_owned(),
+            cause: remark.cause,
+            remedies: Vec::new(),
+            diagnosis: None,
             request: remark.request.unwrap_or(self.kind.pattern.clone()),
             why: remark.why,
             summary: remark
@@ -78,7 +122,10 @@ impl Placement<'_> {
             placed_at: String::from_iter(is_placed.then_some(&*self.kind.pattern)),
             stage: self.stage,
             replay: case.replay(),
-            keep: format!("rebound check --bless {}{servers}", case.plan.arguments()),
+            keep: format!(
+                "rebound check --bless {}{servers}",
+                arguments_without_hash(&case.plan)
+            ),
             scenario: scenario.clone(),
             file: case.plan.path.clone(),
         })
@@ -92,7 +139,7 @@ impl Placement<'_> {
     ) -> Result<Vec<(String, RequestSilence)>, Error> {
         let (plan, outage) = (&measured.runs[0].plan, Duration(measured.figures.outage_ns));
         let (log, last) = (RequestLog::of(plan), plan.limits.load_until);
-        let suspects = Vec::from_iter(self.regular_work.iter().filter_map(|usual| {
+        let suspects = Vec::from_iter(self.control.regular_work.iter().filter_map(|usual| {
             let own = log.rhythm(&usual.pattern);
             own.silence(
                 &RequestRhythm {
@@ -134,7 +181,7 @@ impl Placement<'_> {
     ) -> Result<TrialCriteria, Error> {
         let wind_down = Time(run.plan.limits.load_until.0 - WIND_DOWN.0);
         let has_failed = run.finding(CheckId::ProgramFailed).is_some();
-        let periods = self.regular_work.iter().map(|it| it.longest_gap);
+        let periods = self.control.regular_work.iter().map(|it| it.longest_gap);
         Ok(TrialCriteria {
             limits: options.limits,
             tolerates_clients: false,
@@ -147,7 +194,16 @@ impl Placement<'_> {
         })
     }
 
-    /// Runs the placement. A failure is repeated once, to prove that it reproduces.
+    fn opened_files(&self, options: &TestOptions, runs: &[TrialRun]) -> Option<OpenedFiles> {
+        let control = self.control.files.as_ref()?;
+        let executions = runs.iter().flat_map(TrialRun::executions);
+        let mut files = control.beyond(executions.flat_map(|it| &it.dependencies.files));
+        if (self.round, self.failover) == (0, options.failovers[0]) {
+            files.include(control);
+        }
+        Some(files)
+    }
+
     pub(super) fn run(&self, options: &TestOptions) -> Result<PlacementResult, Error> {
         let (deployment, failover) = (&options.deployment, self.failover);
         let script = deployment.script(failover).expect("the failover fits");
@@ -156,9 +212,12 @@ impl Placement<'_> {
         saved_seed::write(
             &mut scenario,
             options.seed,
-            "test",
+            &format!("{SAVED_BY_TEST} {}", failover.name()),
             "a result of rebound test",
         );
+        if options.limits.is_given() {
+            scenario["reproduces"]["limits"] = json!(options.limits);
+        }
         scenario["description"] = script.description.into();
         let trial = Trial {
             plan: self.case(options, &scenario)?.plan,
@@ -174,6 +233,8 @@ impl Placement<'_> {
             not_judged: None,
             harms: Vec::new(),
             scenario: Some(scenario.clone()),
+            execution: None,
+            files: self.opened_files(options, &[]),
         };
         let doubt = |check: CheckId, why| {
             let remark = TrialRemark::new(TrialResult::Inconclusive, check.name(), why);
@@ -195,33 +256,66 @@ impl Placement<'_> {
                 }
             };
         measured.silences = self.silences(options, &measured)?;
-        let remarks = measured.judge(self.criteria(options, &measured.runs[0], works_until)?);
+        let first = &measured.runs[0];
+        // Another placement must not make up for a run that the program has ended with its traffic.
+        if let Some(stop) = &first.report.stopped {
+            let why = format!("The run stopped early: raise {}.", stop.setting);
+            result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);
+        }
+        result.scenario = Some(Value::clone(&first.plan.written));
+        result.execution = stored_execution(first);
+        result.files = self.opened_files(options, &measured.runs);
+        let remarks = measured.judge(self.criteria(options, first, works_until)?);
+        self.add_remarks(&mut result, remarks, options, &measured)?;
+        Ok(result)
+    }
+
+    /// Adds the findings of a measured trial. A failure is repeated once, to prove that it reproduces.
+    fn add_remarks(
+        &self,
+        result: &mut PlacementResult,
+        remarks: Vec<TrialRemark>,
+        options: &TestOptions,
+        measured: &MeasuredTrial,
+    ) -> Result<(), Error> {
         let failure = remarks.iter().find(|it| it.result == TrialResult::Failed);
         let failed_run = failure.map(|it| &measured.runs[it.run]);
         if let Some(run) = failed_run {
-            RunSpec::new(Arc::clone(&run.plan), trial.behaviour, options.seed)
-                .reproduce(&run.report)?;
+            RunSpec::new(
+                Arc::clone(&run.plan),
+                options.deployment.behaviour,
+                options.seed,
+            )
+            .reproduce(&run.report)?;
         }
         for remark in remarks {
             let list = match remark.result {
                 TrialResult::NotTested if remark.check == MISSED => {
                     result.not_judged = result
                         .not_judged
+                        .take()
                         .or(Some(remark.why))
                         .filter(|_| failed_run.is_none());
                     continue;
                 }
                 TrialResult::Failed => &mut result.failures,
                 TrialResult::Inconclusive | TrialResult::NotTested => &mut result.doubts,
-                TrialResult::Harm | TrialResult::Ok => &mut result.harms,
+                TrialResult::Accepted | TrialResult::Harm | TrialResult::Ok => &mut result.harms,
             };
-            if list.iter().all(|known| known.check != remark.check) {
-                let scenario = &measured.runs[remark.run].plan.written;
-                list.push(self.finding(remark, options, scenario)?);
+            if list
+                .iter()
+                .all(|known| known.check != remark.check || known.cause != remark.cause)
+            {
+                let run = &measured.runs[remark.run];
+                list.push(TestFinding {
+                    remedies: remedies::sentences(&remark, run),
+                    diagnosis: Some(diagnose(run, measured.followed_for)),
+                    ..self.finding(remark, options, &run.plan.written)?
+                });
             }
         }
         result.figures = Some(measured.figures)
             .filter(|it| result.not_judged.is_none() || !it.harms().is_empty());
-        Ok(result)
+        Ok(())
     }
 }

@@ -42,7 +42,7 @@ impl TrialRun {
         }))
     }
 
-    pub(super) fn has_no_primary(&self) -> bool {
+    pub(crate) fn has_no_primary(&self) -> bool {
         self.outages.iter().any(|it| !it.ended)
             && (self.report.findings.iter())
                 .any(|it| (it.check, it.owner()) == (CheckId::NoPrimary, Owner::Servers))
@@ -60,6 +60,13 @@ impl TrialRun {
                     .period
                     .is_some_and(|(_, until)| until.0 >= self.report.virtual_ns)
         })
+    }
+
+    /// Returns whether the program failed in an outage, and not in a check after its work.
+    pub fn exits_during_outage(&self) -> bool {
+        let exit = self.finding(CheckId::ProgramFailed);
+        exit.is_some_and(|it| it.at_ns < self.plan.limits.load_until.0)
+            && self.outages.iter().any(|it| !it.ended)
     }
 
     /// A program can notice a loss only if it is served again, by a node that lacks the write.
@@ -118,12 +125,10 @@ impl TrialRun {
             .copied()
             .unwrap_or(1);
         let summary = if check == ProgramFailed {
-            let executions = self
-                .extensions
-                .programs
-                .iter()
-                .flat_map(|it| &it.executions);
-            let message = executions.flat_map(|it| &it.output_tail).last();
+            let message = self
+                .executions()
+                .filter_map(|it| it.last_message.as_ref())
+                .next_back();
             Some(message.map_or("the program fails".to_owned(), |it| {
                 format!("the program fails: {}", truncate(it, 60))
             }))
@@ -135,6 +140,7 @@ impl TrialRun {
         };
         Some(TrialRemark {
             summary,
+            cause: finding.cause.clone(),
             request: self.request_of(finding),
             ..TrialRemark::new(result, check.name(), &*finding.why)
         })
@@ -170,6 +176,16 @@ impl TrialRun {
             summary: Some("client: stuck-client".to_owned()),
             ..TrialRemark::new(Failed, CheckId::StuckClient.name(), why)
         })
+    }
+
+    /// Returns whether the client would be stuck if the time of unknown owner were its own.
+    pub(super) fn may_recover_slowly(&self, think_time: Duration) -> bool {
+        let config = &self.plan.checks.stuck_client;
+        let mut delays = self
+            .outages
+            .iter()
+            .map(|it| it.owned_ns(Owner::Client) + it.owned_ns(Owner::Unknown));
+        config.enabled && delays.any(|delay| delay > (config.within + think_time).0)
     }
 
     /// Returns the reason why the failover did not meet the clients, with the remedy.

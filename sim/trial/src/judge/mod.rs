@@ -19,6 +19,12 @@ use TrialResult::{Failed, Harm, Inconclusive, NotTested};
 pub const NO_FAILOVER: &str = "no-failover";
 /// The name of the remark that the failover did not meet the clients. Another placement may.
 pub const MISSED: &str = "missed";
+/// The name of the remark that a program, or a part of its work, stopped without an error.
+pub const STOPPED_EARLY: &str = "stopped-early";
+/// The name of the remark that a program resumed a part of its work only after a long pause.
+pub const PAUSED: &str = "paused";
+/// The name of the remark about harm that only the figures show.
+pub const OUTAGE: &str = "outage";
 
 /// The result of a trial. A later one takes precedence.
 #[derive(
@@ -30,6 +36,8 @@ pub enum TrialResult {
     Ok,
     /// The clients were harmed, within any limits and through no fault of their own.
     Harm,
+    /// The trial failed, but the user has accepted each of its failures.
+    Accepted,
     /// The failover did not happen, or did not meet the clients.
     NotTested,
     /// The run does not show whether a client is at fault, or whether a limit was met.
@@ -42,7 +50,7 @@ impl TrialResult {
     /// Returns the verdict that gives the exit code.
     pub fn verdict(self) -> Verdict {
         match self {
-            TrialResult::Ok | Harm => Verdict::Clean,
+            TrialResult::Ok | Harm | TrialResult::Accepted => Verdict::Clean,
             NotTested | Inconclusive => Verdict::Inconclusive,
             Failed => Verdict::Flagged,
         }
@@ -52,6 +60,7 @@ impl TrialResult {
         match self {
             TrialResult::Ok => "ok",
             Harm => "harm",
+            TrialResult::Accepted => "accepted",
             NotTested => "not tested",
             Inconclusive => "inconclusive",
             Failed => "FAILED",
@@ -65,6 +74,8 @@ pub struct TrialRemark {
     pub result: TrialResult,
     /// The name of a check or of a rule below, or the option of a limit.
     pub check: &'static str,
+    /// The cause of a check's finding. It is empty for the rules of trials.
+    pub cause: String,
     /// Sentences, or for [`MISSED`] a clause that follows "because".
     pub why: String,
     /// The harm in a few words, unless the figures state it.
@@ -80,11 +91,23 @@ impl TrialRemark {
         TrialRemark {
             result,
             check,
+            cause: String::new(),
             why: why.into(),
             summary: None,
             request: None,
             run: 0,
         }
+    }
+
+    /// Returns whether it explains missing requests and figures. No other failure may hide those,
+    /// because the user can accept it.
+    fn halts_work(&self) -> bool {
+        let halts = [
+            CheckId::StuckClient.name(),
+            CheckId::ProgramFailed.name(),
+            STOPPED_EARLY,
+        ];
+        self.result == Failed && halts.contains(&self.check)
     }
 }
 
@@ -148,15 +171,15 @@ impl MeasuredTrial {
         // A service that stops without an error has no failed request to show for it.
         if let Some(at) = left_at
             .filter(|at| has_succeeded && !criteria.is_at_start && Some(*at) < criteria.works_until)
-            && remarks.iter().all(|it| it.result != Failed)
+            && !remarks.iter().any(TrialRemark::halts_work)
         {
             let why = format!(
                 "The program neither had a connection nor tried for one after {at}, and did not \
                  fail. Without a fault, it goes on working."
             );
-            remarks.push(TrialRemark::new(Failed, "stopped-early", why));
+            remarks.push(TrialRemark::new(Failed, STOPPED_EARLY, why));
         }
-        if has_succeeded && self.figures.recovered && remarks.iter().all(|it| it.result != Failed) {
+        if has_succeeded && self.figures.recovered && !remarks.iter().any(TrialRemark::halts_work) {
             let silences = self.silences.iter();
             remarks.extend(silences.map(|(request, it)| judge_silence(request, *it, criteria)));
         }
@@ -177,13 +200,16 @@ impl MeasuredTrial {
         }
         if is_tested {
             remarks.extend(self.missing_failover(has_passed));
-            if remarks.iter().all(|it| it.result == Harm) {
-                remarks.extend(self.unknown_figure(has_passed));
+            if !remarks
+                .iter()
+                .any(|it| it.halts_work() || it.result == NotTested)
+            {
+                remarks.extend(self.unknown_figure(has_passed, criteria));
             }
         }
         // Harm needs a run that shows it, even if no check has a finding for it.
         if !self.figures.harms().is_empty() && remarks.iter().all(|it| it.result != Harm) {
-            remarks.push(TrialRemark::new(Harm, "outage", first.describe_outage()));
+            remarks.push(TrialRemark::new(Harm, OUTAGE, first.describe_outage()));
         }
         remarks
     }
@@ -243,7 +269,7 @@ impl MeasuredTrial {
     }
 
     /// "ok" claims that the clients recovered and lost nothing, so both must have been observed.
-    fn unknown_figure(&self, has_passed: bool) -> Option<TrialRemark> {
+    fn unknown_figure(&self, has_passed: bool, criteria: TrialCriteria) -> Option<TrialRemark> {
         let (run, outage) = (&self.runs[0], self.figures.outage());
         let doubt = |why| {
             Some(TrialRemark::new(
@@ -260,6 +286,8 @@ impl MeasuredTrial {
             doubt(
                 "The program last subscribed at a host that is down, and no missed message shows whether it still waits there. Publish in the test, and give the subscriber a health check.",
             )
+        } else if !criteria.tolerates_clients && run.may_recover_slowly(criteria.think_time) {
+            doubt("A long part of the outage is unexplained, so the client may be at fault.")
         } else if run.ends_with_two_primaries() {
             doubt(
                 "Two primaries are left at the end, so acknowledged writes may still be lost. Raise phases.load_until, or demote one.",
@@ -287,14 +315,14 @@ fn judge_silence(request: &str, silence: RequestSilence, criteria: TrialCriteria
         // A supervisor restarts a program that cannot start.
         RequestSilence::Stopped(at) => (
             if criteria.is_at_start { Harm } else { Failed },
-            "stopped-early",
+            STOPPED_EARLY,
             format!("sends no {request} after {}", short_span(at.0)),
         ),
         RequestSilence::Paused(time) => {
             let may_exceed = criteria.limits.outage.is_some_and(|limit| time > limit);
             (
                 if may_exceed { Inconclusive } else { Harm },
-                "paused",
+                PAUSED,
                 format!("sends no {request} for {}", short_span(time.0)),
             )
         }

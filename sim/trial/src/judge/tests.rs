@@ -98,6 +98,7 @@ fn each_rule_gives_its_result() {
         ("a prompt recovery", |run, _| _ = outage(run, 13, Scenario), [Ok, Ok]),
         ("a late client", |run, _| _ = outage(run, 13, Client), [Harm, Harm]),
         ("a long outage", |run, _| _ = outage(run, 30, Scenario), [Harm, Harm]),
+        ("a long unexplained outage", |run, _| _ = outage(run, 30, Unknown), [Inconclusive, Harm]),
         ("a timeout that outlasts both faults", |run, _| _ = outage(run, 70, Client), [Failed, Harm]),
         ("servers that need the fault's end", |run, end| _ = outage(run, end, Scenario), [Harm, Failed]),
         ("a client that needs it", |run, end| _ = outage(run, end, Client), [Failed, Failed]),
@@ -152,4 +153,17 @@ fn turning_off_another_check_does_not_excuse_unjudged_writes() {
         run.report.checks_off.push(CheckId::StuckClient);
     };
     assert_eq!(result(edit, TrialCriteria::default()), Inconclusive);
+}
+
+#[test]
+fn a_loss_in_the_prolonged_run_counts_against_a_limit_of_zero() {
+    let edit: Edit = |run, end| {
+        outage(run, end, Scenario);
+        if end > 18 {
+            lose(run, Scenario);
+        }
+    };
+    let mut criteria = TrialCriteria::default();
+    criteria.limits.lost_writes = Some(0);
+    assert_eq!(result(edit, criteria), Failed);
 }

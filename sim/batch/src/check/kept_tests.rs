@@ -1,0 +1,112 @@
+//! The regression entries whose scenarios `test` has saved. They get the verdict of `test`.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use rebound_sim::results::{CheckOutcome, Owner, Verdict};
+use rebound_trial::judge::{OUTAGE, PAUSED};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::execute::{JudgedTask, excuse};
+use super::file::RegressionEntry;
+use super::tasks::RegressionTask;
+use crate::error::Error;
+use crate::suite::{FailoverResult, KeptTest, TestError, TestFinding};
+
+/// The result of a failover, without the figures that any change to the program moves.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct KeptTestResult {
+    /// The checks, rules and limits that fail.
+    pub failures: BTreeSet<String>,
+    /// The checks that show harm for which the program is not to blame.
+    pub harms: BTreeSet<String>,
+}
+
+impl KeptTestResult {
+    fn of(row: &FailoverResult) -> KeptTestResult {
+        let checks =
+            |list: &[TestFinding]| BTreeSet::from_iter(list.iter().map(|it| it.check.clone()));
+        let mut harms = checks(&row.harms);
+        harms.retain(|it| it != OUTAGE && it != PAUSED);
+        KeptTestResult {
+            failures: checks(&row.failures),
+            harms,
+        }
+    }
+
+    /// New harm counts, because a program can prevent harm that is not its fault, as with `WAIT`.
+    fn has_more_than(&self, expected: &KeptTestResult) -> bool {
+        !self.failures.is_subset(&expected.failures) || !self.harms.is_subset(&expected.harms)
+    }
+}
+
+impl fmt::Display for KeptTestResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = [("FAILED", &self.failures), ("harm", &self.harms)].into_iter();
+        let parts = parts.filter(|(_, checks)| !checks.is_empty());
+        let text = parts.map(|(word, checks)| {
+            format!("{word} ({})", Vec::from_iter(checks.clone()).join(", "))
+        });
+        f.write_str(
+            &text
+                .reduce(|one, next| format!("{one}, {next}"))
+                .unwrap_or("ok".to_owned()),
+        )
+    }
+}
+
+impl RegressionTask {
+    pub(super) fn judge_kept_test(
+        &self,
+        test: &KeptTest,
+        entry: &RegressionEntry,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<JudgedTask, Error> {
+        let judged = |outcome, found| {
+            let replay = (outcome != CheckOutcome::Passed).then(|| test.command());
+            JudgedTask::without_run(self.entry_item(entry, outcome, found, replay))
+        };
+        let (row, gone) = match test.run() {
+            Ok(result) => result,
+            Err(TestError::Job(error)) => return Err(error),
+            Err(untestable) => return Ok(judged(CheckOutcome::Failed, untestable.to_string())),
+        };
+        let (found, expected) = (KeptTestResult::of(&row), entry.expected_test_result());
+        let is_decided = row.verdict != Verdict::Inconclusive;
+        // The findings of an earlier release's entry include those that do not fail a test.
+        let is_fixed = is_decided && entry.test.is_some() && found.failures != expected.failures;
+        let outcome = if found.has_more_than(&expected) || is_fixed {
+            CheckOutcome::Failed
+        } else if !is_decided || entry.verdict == Verdict::Inconclusive {
+            CheckOutcome::NotJudged
+        } else {
+            CheckOutcome::Passed
+        };
+        let mut text = if is_decided {
+            found.to_string()
+        } else {
+            row.result().word().to_owned()
+        };
+        text.extend(gone.map(|request| format!(" at the present requests, in place of {request}")));
+        let is_news = |it: &&TestFinding| {
+            !expected.failures.contains(&it.check) && outcome != CheckOutcome::Passed
+        };
+        let reason = row.findings().find(is_news).map(|it| &it.why);
+        text.extend(
+            reason
+                .or(row.not_judged.keys().next().filter(|_| !is_decided))
+                .map(|why| format!(": {why}")),
+        );
+        let mut judged = judged(outcome, text);
+        let counts = |owner: &Owner| {
+            !found.failures.is_empty() || *owner != Owner::Client && found.has_more_than(&expected)
+        };
+        if is_decided && fail_on.is_some_and(|owners| !owners.iter().any(counts)) {
+            excuse(&mut judged.result.item);
+        }
+        judged.blessed = is_decided.then(|| entry.blessed_by_test(found));
+        Ok(judged)
+    }
+}

@@ -1,0 +1,239 @@
+//! The failures that a user already knows: those of `--accept`, and those of earlier results.
+
+use std::fmt;
+use std::str::FromStr;
+
+use rebound_sim::results::CheckId;
+use rebound_sim::scenario::no_such;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use rebound_trial::judge::{PAUSED, STOPPED_EARLY, TrialResult};
+use rebound_trial::limits::HarmLimits;
+use strum::VariantArray;
+
+use super::report::{FailoverResult, FailureChange, TestFinding, TestReport};
+use crate::baseline::FindingBaselineStatus::{New, Ongoing, Regressed, Resolved};
+
+/// A value of `--accept`: `FAILOVER` or `FAILOVER:CHECK`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct AcceptedFailure {
+    pub failover: FailoverKind,
+    check: Option<&'static str>,
+}
+
+/// Returns the checks that a user can judge. The others say that the failover was not tested.
+fn acceptable_checks() -> impl Iterator<Item = &'static str> {
+    let untested = [CheckId::NotSimulated, CheckId::BudgetExceeded];
+    let checks = CheckId::VARIANTS
+        .iter()
+        .copied()
+        .filter(move |it| !untested.contains(it));
+    let limits = HarmLimits::default().options().map(|(option, _)| option);
+    checks
+        .map(CheckId::name)
+        .chain([STOPPED_EARLY, PAUSED])
+        .chain(limits)
+}
+
+/// Returns a check's name as `--accept` spells it. A limit loses the dashes of its option.
+fn spelled(check: &str) -> &str {
+    check.trim_start_matches('-')
+}
+
+impl FromStr for AcceptedFailure {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<AcceptedFailure, String> {
+        let (name, check) = text.split_once(':').unzip();
+        let (name, all) = (
+            name.unwrap_or(text).trim(),
+            FailoverKind::all_of(TrialCommand::Test),
+        );
+        let failover = all.clone().find(|it| it.name() == name).ok_or_else(|| {
+            no_such(
+                "failover",
+                "failovers",
+                name,
+                &Vec::from_iter(all.map(FailoverKind::name)),
+            )
+        })?;
+        let check = check.map(str::trim).map(|name| {
+            acceptable_checks()
+                .find(|it| spelled(it) == spelled(name))
+                .ok_or_else(|| {
+                    no_such(
+                        "acceptable check",
+                        "checks",
+                        name,
+                        &Vec::from_iter(acceptable_checks().map(spelled)),
+                    )
+                })
+        });
+        Ok(AcceptedFailure {
+            failover,
+            check: check.transpose()?,
+        })
+    }
+}
+
+impl fmt::Display for AcceptedFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.failover.name())?;
+        self.check
+            .map_or(Ok(()), |it| write!(f, ":{}", spelled(it)))
+    }
+}
+
+impl FailoverResult {
+    /// Returns the narrowest value of `--accept` for one of its findings, if there is one.
+    pub fn acceptance_of(&self, finding: &TestFinding) -> Option<AcceptedFailure> {
+        let check = acceptable_checks().find(|it| *it == finding.check);
+        check.and(self.worst).map(|_| AcceptedFailure {
+            failover: self.failover,
+            check,
+        })
+    }
+
+    fn accept(&mut self, values: &[AcceptedFailure]) {
+        let before = self.clone();
+        // A failover's name accepts a failure with the doubts that accompany it, but no mere doubt.
+        let covers = |value: &AcceptedFailure, finding: &TestFinding| {
+            before.acceptance_of(finding).is_some_and(|own| {
+                own == *value || value.check.is_none() && !before.failures.is_empty()
+            })
+        };
+        let own = values.iter().filter(|it| it.failover == before.failover);
+        for list in [&mut self.failures, &mut self.doubts] {
+            (self.accepted)
+                .extend(list.extract_if(.., |it| own.clone().any(|value| covers(value, it))));
+        }
+        self.settle();
+        // A row that is undecided, or that fails for another reason, may hide the accepted failure.
+        if self.result() <= TrialResult::Accepted {
+            let unused = own.filter(|value| !self.accepted.iter().any(|it| covers(value, it)));
+            self.unused_accepts = unused.map(ToString::to_string).collect();
+        }
+    }
+
+    /// A doubt that has become a failure is a new failure.
+    fn knows(&self, finding: &TestFinding, is_failure: bool) -> bool {
+        let doubts = self.doubts.iter().filter(|_| !is_failure);
+        // Release `4180439` stored neither a result nor causes.
+        let mut all = self.failures.iter().chain(&self.accepted).chain(doubts);
+        all.any(|it| it.is_like(finding) || self.result.is_none() && it.check == finding.check)
+    }
+
+    /// `earlier` has this row of each earlier report that ran it, oldest first.
+    fn changes_since(&self, earlier: &[&FailoverResult]) -> Vec<FailureChange> {
+        let change = |finding: &TestFinding, status| FailureChange {
+            check: finding.check.clone(),
+            cause: finding.cause.clone(),
+            status,
+        };
+        let open = self.failures.iter().chain(&self.doubts).enumerate();
+        let mut changes = Vec::from_iter(open.map(|(index, finding)| {
+            let age = earlier
+                .iter()
+                .rev()
+                .position(|it| it.knows(finding, index < self.failures.len()));
+            change(
+                finding,
+                age.map_or(New, |age| if age == 0 { Ongoing } else { Regressed }),
+            )
+        }));
+        // Fewer placements, or none that was judged, do not show that a failure is gone.
+        let is_decided = !matches!(
+            self.result(),
+            TrialResult::NotTested | TrialResult::Inconclusive
+        );
+        if let Some(last) = earlier
+            .last()
+            .filter(|last| is_decided && self.runs >= last.runs.min(self.placements))
+        {
+            let gone = last
+                .failures
+                .iter()
+                .filter(|old| self.findings().all(|it| it.check != old.check));
+            changes.extend(gone.map(|it| change(it, Resolved)));
+        }
+        changes
+    }
+}
+
+impl TestReport {
+    /// Moves the failures that `values` name to `accepted`, and corrects the verdicts.
+    pub fn accept(&mut self, values: &[AcceptedFailure]) {
+        let rows = self.programs.iter_mut().flat_map(|it| &mut it.failovers);
+        rows.for_each(|row| row.accept(values));
+        self.settle();
+    }
+
+    /// Labels the failures and doubts by comparing them with `earlier` reports, oldest first.
+    pub fn compare_with(&mut self, earlier: &[TestReport]) {
+        for program in self.programs.iter_mut().filter(|_| !earlier.is_empty()) {
+            for row in &mut program.failovers {
+                let same = earlier
+                    .iter()
+                    .flat_map(TestReport::results)
+                    .filter(|(other, old)| {
+                        other.name == program.name && old.failover == row.failover && old.runs > 0
+                    });
+                row.changes = row.changes_since(&Vec::from_iter(same.map(|(_, old)| old)));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    /// Each word is a check, with an optional `/cause`.
+    fn row(failures: &str, doubts: &str) -> FailoverResult {
+        let findings = |words: &str| {
+            Value::from_iter(words.split_whitespace().map(|word| {
+                let (check, cause) = word.split_once('/').unwrap_or((word, ""));
+                json!({"check": check, "cause": cause, "request": "", "why": "", "placed_at": "", "stage": "after-reply", "scenario": {}, "file": "", "replay": "", "keep": ""})
+            }))
+        };
+        let worst = json!({"outage_ns": 0, "recovered": true, "bounces": 0});
+        let row = json!({"failover": "crash", "verdict": "flagged", "result": "failed", "placements": 1, "runs": 1, "worst": worst, "failures": findings(failures), "doubts": findings(doubts), "not_judged": {}});
+        from_value(row).unwrap()
+    }
+
+    #[test]
+    fn a_value_accepts_only_what_it_names() {
+        use TrialResult::{Accepted, Failed, Inconclusive, NotTested, Ok};
+        for (failures, doubts, value, result, unused) in [
+            ("bounce", "", "crash:bounce", Accepted, 0),
+            ("bounce", "", "planned", Failed, 0),
+            ("bounce --max-outage", "", "crash:bounce", Failed, 0),
+            ("--max-outage", "", "crash:max-outage", Accepted, 0),
+            ("bounce", "lost-write", "crash:bounce", Inconclusive, 0),
+            ("bounce", "lost-write", "crash", Accepted, 0),
+            ("bounce", "no-failover", "crash", NotTested, 0),
+            ("", "lost-write", "crash", Inconclusive, 0),
+            ("", "lost-write", "crash:lost-write", Accepted, 0),
+            ("", "", "crash:bounce", Ok, 1),
+        ] {
+            let mut row = row(failures, doubts);
+            row.accept(&[value.parse().unwrap()]);
+            assert_eq!(
+                (row.result(), row.unused_accepts.len()),
+                (result, unused),
+                "{failures}; {doubts}; {value}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_the_same_failure_in_the_last_result_is_known() {
+        let (older, last) = (row("a", ""), row("b/one c", "d"));
+        let changes = row("a b/one b/two d", "").changes_since(&[&older, &last]);
+        assert_eq!(
+            Vec::from_iter(changes.iter().map(|it| it.status)),
+            [Regressed, Ongoing, New, New, Resolved]
+        );
+    }
+}

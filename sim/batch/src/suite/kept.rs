@@ -1,0 +1,116 @@
+//! Repeats a failover that `test` has saved, with the program as it is now.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::judge::TrialResult;
+use rebound_trial::limits::HarmLimits;
+use serde::Deserialize;
+
+use super::placement::Placement;
+use super::trial::{SAVED_BY_TEST, arguments_without_hash};
+use super::{FailoverResult, TestDeployment, TestError, TestOptions};
+use crate::saved_seed;
+
+/// The test of one saved failover.
+pub(crate) struct KeptTest(TestOptions);
+
+impl KeptTest {
+    /// Returns `None` unless `test` saved the scenario, and `plan` has one program.
+    pub fn of(plan: &Arc<Plan>, behaviour: &'static Behaviour, seed: u64) -> Option<KeptTest> {
+        let scenario = Arc::clone(plan.without_programs());
+        let (_, symptom) = saved_seed::read(plan).filter(|_| plan.program_reports().len() == 1)?;
+        let name = match symptom.strip_prefix(SAVED_BY_TEST)? {
+            // Release `4180439` had the failover only in the scenario's name, after the mode.
+            "" => plan.name.split_once('-')?.1,
+            rest => rest.strip_prefix(' ')?,
+        };
+        let failover = FailoverKind::deserialize(serde_json::Value::from(name)).ok()?;
+        let limits = plan.extensions().saved_limits;
+        let deployment = TestDeployment {
+            duration: (scenario.limits.deadline.since(scenario.limits.load_until))
+                .max(Duration::secs(5)),
+            plan: scenario,
+            behaviour,
+        };
+        deployment.script(failover).ok()?;
+        Some(KeptTest(TestOptions {
+            deployment,
+            programs: vec![("the program".to_owned(), Arc::clone(plan))],
+            failovers: vec![failover],
+            limits: HarmLimits {
+                outage: limits.outage,
+                failed_calls: limits.failed_calls,
+                lost_writes: limits.lost_writes,
+            },
+            seed,
+            folder: PathBuf::new(),
+            threads: 1,
+            max_time: None,
+            shard: None,
+            resume: None,
+        }))
+    }
+
+    /// Places the failover at its saved request. If that is gone, it is placed at each present kind of
+    /// request instead, and the saved one is returned too.
+    pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
+        let (mut program, control) = self.0.control(0)?;
+        let (mut row, saved) = (program.failovers.remove(0), &*self.0.deployment.plan);
+        let trigger = saved.request_triggers().next().map(|(_, it)| it);
+        let mut all = Placement::all(0, row.failover, &control);
+        let stage = trigger
+            .map(|it| it.stage)
+            .filter(|stage| all.iter().any(|it| it.stage == *stage));
+        all.retain(|it| stage.is_none_or(|stage| it.stage == stage));
+        let (same, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|placement| {
+            row.failover == FailoverKind::Drill
+                || trigger.is_some_and(|it| it.pattern == placement.kind.pattern)
+        });
+        let run = |placement| {
+            Placement {
+                saved: Some(saved),
+                ..placement
+            }
+            .run(&self.0)
+        };
+        for placement in same {
+            row.add(&run(placement)?);
+        }
+        if row.result() != TrialResult::NotTested {
+            return Ok((row, None));
+        }
+        for placement in others {
+            row.add(&run(placement)?);
+        }
+        Ok((row, trigger.map(|it| &*it.pattern)))
+    }
+
+    /// Returns the command that tests and explains this failover.
+    pub fn command(&self) -> String {
+        let TestOptions {
+            deployment,
+            limits,
+            seed,
+            programs,
+            failovers,
+            ..
+        } = &self.0;
+        let limits = limits
+            .options()
+            .into_iter()
+            .filter_map(|(option, value)| Some(format!(" {option} {}", value?)));
+        format!(
+            "rebound test {} --failover {} --duration {} --seed {seed} {}{}",
+            arguments_without_hash(&programs[0].1),
+            failovers[0].name(),
+            deployment.duration,
+            deployment.behaviour.options(),
+            String::from_iter(limits)
+        )
+    }
+}

@@ -1,0 +1,68 @@
+//! `--accept` and `--since`, with which a test passes despite the failures that its user knows.
+
+use clap::Args;
+use itertools::Itertools;
+use rebound_batch::suite::{AcceptedFailure, DiscoveryMode, TestReport};
+use rebound_sim::results::Verdict;
+
+use crate::arguments::baseline::BaselineArguments;
+use crate::exit::{Exit, Failure};
+use crate::output::print_message;
+
+/// The option `--accept` of `test` and `merge`.
+#[derive(Args)]
+pub struct AcceptArgument {
+    /// Let a test pass despite this failure, which the table still shows; repeatable
+    #[arg(long, value_name = "FAILOVER[:CHECK]", value_delimiter = ',')]
+    accept: Vec<AcceptedFailure>,
+}
+
+impl AcceptArgument {
+    pub fn is_given(&self) -> bool {
+        !self.accept.is_empty()
+    }
+}
+
+/// The values of both options, with the earlier results.
+pub struct KnownFailures<'a> {
+    accepted: &'a [AcceptedFailure],
+    baseline: &'a BaselineArguments,
+    earlier: Vec<TestReport>,
+}
+
+impl<'a> KnownFailures<'a> {
+    pub fn load(
+        accept: &'a AcceptArgument,
+        baseline: &'a BaselineArguments,
+        mode: DiscoveryMode,
+    ) -> Result<Self, Failure> {
+        Ok(KnownFailures {
+            accepted: &accept.accept,
+            baseline,
+            earlier: baseline.load_tests(mode)?,
+        })
+    }
+
+    /// Marks the known failures in `report`, and returns its exit code.
+    pub(super) fn apply(&self, report: &mut TestReport) -> Exit {
+        let mut idle = (self.accepted.iter()).filter(|value| {
+            report
+                .results()
+                .all(|(_, it)| it.failover != value.failover)
+        });
+        if let Some(values) = Some(idle.join(",")).filter(|it| !it.is_empty()) {
+            print_message(&format!(
+                "warning: --accept {values} has no effect, because the test does not run that failover"
+            ));
+        }
+        report.accept(self.accepted);
+        report.compare_with(&self.earlier);
+        let changes = report.results().flat_map(|(_, it)| &it.changes);
+        if report.verdict == Verdict::Flagged && self.baseline.fails(changes.map(|it| it.status)) {
+            Exit::Flagged
+        } else {
+            // A known failure does not excuse another failover that was not tested.
+            report.verdict_without_failures().into()
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! The way from a failure of `rebound test` to exit code 0, and the seeds that keep it there.
+
+use serde_json::{Value, json};
+
+use super::{assert_in_order, output, report};
+use crate::program::Lab;
+
+const TEST: &str = "test --behaviour 9.1 --duration 5s --max-time 0";
+const APP: &str = "-- python3 -S main.py";
+
+/// Writes to `localhost`, with the faults that `style.py` lists.
+const WRITER: &str = "\
+import os, socket, time, wire
+from style import STYLE
+wire.TIMEOUT = None if 'hangs' in STYLE else 1
+end, db, failed_at = time.monotonic() + float(os.environ['REBOUND_SECONDS']), None, 0
+old = socket.gethostbyname('db') if 'caches' in STYLE else None
+while time.monotonic() < end:
+    try:
+        if not db:
+            host = (old if time.monotonic() < failed_at + 30 else 'db') if old else 'localhost'
+            db = wire.Connection((host, 6379))
+            if 'password' in STYLE: assert db.call('AUTH', 'open-sesame') == 'OK'
+            db.call('CLIENT', 'SETINFO', 'LIB-NAME', 'valkey-py(shop)')
+        if 'pops' in STYLE: db.call('RPUSH', 'jobs', time.monotonic()); db.call('LPOP', 'jobs')
+        db.call('SET', 'other' if 'renamed' in STYLE else 'key', time.monotonic())
+    except OSError:
+        import handler
+        if 'fragile' in STYLE: raise
+        db, failed_at = None, failed_at or time.monotonic()
+    time.sleep(0.5)
+print('finished')
+";
+
+fn lab(style: &str) -> Lab {
+    let lab = Lab::empty();
+    lab.write("main.py", WRITER);
+    lab.write("handler.py", "");
+    lab.write("wire.py", include_str!("../../ground_truth/wire.py"));
+    restyle(&lab, style);
+    lab
+}
+
+fn restyle(lab: &Lab, style: &str) {
+    lab.write("style.py", &format!("STYLE = '{style}'"));
+}
+
+fn assert_test(lab: &Lab, options: &str, code: i32, expected: &[&str]) {
+    assert_in_order(
+        &output(lab, &format!("{TEST} {options} {APP}"), code),
+        expected,
+    );
+}
+
+#[test]
+fn a_failure_has_its_phases_a_tested_setting_and_an_option_that_accepts_it() {
+    let lab = lab("hangs");
+    let accepted = "--failover silent-host --accept silent-host:stuck-client";
+    assert_test(
+        &lab,
+        "--failover silent-host",
+        1,
+        &[
+            "phase",
+            "had not recovered after",
+            "remedy",
+            "socket_timeout=1",
+            "--accept silent-host:stuck-client",
+        ],
+    );
+    assert_test(
+        &lab,
+        "--failover silent-host --accept silent-host",
+        0,
+        &["accepted in 1", "accepted: stuck-client"],
+    );
+    assert_test(
+        &lab,
+        &format!("{accepted} --max-outage 9s"),
+        1,
+        &["--accept silent-host:max-outage"],
+    );
+    assert_test(&lab, "--accept crash:stuck", 2, &["stuck-client"]);
+    restyle(&lab, "");
+    assert_test(&lab, accepted, 0, &["no longer occurs"]);
+}
+
+#[test]
+fn a_client_is_followed_until_its_cache_expires() {
+    let result = report(&lab("caches"), &format!("{TEST} --failover crash {APP}"));
+    let row = &result["programs"][0]["failovers"][0];
+    let seconds = |nanos: &Value| nanos.as_u64().unwrap() / 1_000_000_000;
+    assert_eq!(
+        (&row["result"], seconds(&row["worst"]["write_outage"]["ns"])),
+        (&json!("failed"), 30)
+    );
+    assert!(seconds(&row["worst"]["client_outage_ns"]) > 20, "{row}");
+}
+
+#[test]
+fn only_a_new_failure_fails_a_test_with_a_baseline() {
+    let lab = lab("fragile");
+    lab.write(
+        "old.json",
+        &report(&lab, &format!("{TEST} --failover crash {APP}")).to_string(),
+    );
+    let known = "--since old.json --exit-zero-on-findings=known --failover";
+    assert_test(
+        &lab,
+        &format!("{known} crash"),
+        0,
+        &["ongoing: program-failed"],
+    );
+    assert_test(
+        &lab,
+        &format!("{known} restart"),
+        1,
+        &["new: program-failed"],
+    );
+    assert_test(
+        &lab,
+        &format!("{known} crash --mode cluster"),
+        2,
+        &["old.json", "cluster"],
+    );
+}
+
+#[test]
+fn a_pass_names_its_unjudged_pops_and_shows_its_output() {
+    assert_test(
+        &lab("pops"),
+        "--failover crash -v",
+        0,
+        &["LPOP jobs", "own assertion", "| finished"],
+    );
+}
+
+#[test]
+fn a_kept_failure_follows_the_program_and_its_limits() {
+    let lab = lab("fragile");
+    let result = report(
+        &lab,
+        &format!("{TEST} --failover crash --max-outage 4s {APP}"),
+    );
+    let keep = result["programs"][0]["failovers"][0]["failures"][0]["keep"]
+        .as_str()
+        .unwrap();
+    restyle(&lab, "renamed");
+    assert_in_order(
+        &output(&lab, &keep["rebound ".len()..], 0),
+        &["ok at the present requests"],
+    );
+    for (style, code, found) in [
+        ("", 0, "1 passed"),
+        ("renamed fragile", 1, "FAILED (program-failed)"),
+        ("caches", 1, "--max-outage"),
+    ] {
+        restyle(&lab, style);
+        assert_in_order(&output(&lab, &format!("check {APP}"), code), &[found]);
+    }
+}
+
+#[test]
+fn a_run_whose_fault_never_fires_is_neither_blessed_nor_passed() {
+    let lab = lab("");
+    let step = json!({"when": {"request": "BLPOP"}, "do": {"crash": {"node": "a"}}});
+    let scenario = json!({"name": "s", "behaviour": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app"}], "timeline": [step]});
+    lab.write("s.json", &scenario.to_string());
+    let refusal = output(
+        &lab,
+        &format!("check --scenarios . s.json --bless --seed 1 {APP}"),
+        3,
+    );
+    assert_in_order(&refusal, &["did not take effect"]);
+    assert_ne!(lab.shell("test -e regressions.json").code, 0);
+    let entry = json!({"scenario": "s.json", "behaviour": "9.1", "programs": ["clients"], "seed": "1", "verdict": "inconclusive", "findings": [], "trace_hash": "", "note": ""});
+    lab.write(
+        "regressions.json",
+        &json!({"schema": "rebound.regressions/1", "regressions": [entry]}).to_string(),
+    );
+    assert_in_order(
+        &output(&lab, &format!("check . {APP}"), 3),
+        &["untested", "0 passed"],
+    );
+}
+
+#[test]
+fn a_resumed_test_notices_a_changed_module() {
+    let (lab, options) = (lab(""), "--failover crash --resume state.json");
+    assert_test(&lab, options, 0, &[": ok"]);
+    assert_test(
+        &lab,
+        options,
+        0,
+        &["reused from the checkpoint: 1 of crash"],
+    );
+    restyle(&lab, "edited");
+    assert_test(&lab, options, 0, &["style.py has changed"]);
+    lab.write("handler.py", "raise SystemExit(1)");
+    assert_test(&lab, options, 1, &["handler.py has changed"]);
+}
+
+#[test]
+fn localhost_is_refused_where_it_cannot_follow_a_failover() {
+    assert_test(&lab(""), "--mode sentinel", 2, &["--mode dns", "--map"]);
+}
+
+#[test]
+fn a_password_reaches_the_servers_and_no_output() {
+    let lab = lab("password fragile");
+    let options = |password| format!("--failover crash --set requirepass={password}");
+    let result = report(&lab, &format!("{TEST} {} {APP}", options("open-sesame"))).to_string();
+    assert!(
+        result.contains("--env REBOUND_PASSWORD") && !result.contains("open-sesame"),
+        "{result}"
+    );
+    assert_test(&lab, &options("another-one"), 2, &["rejected its password"]);
+}
