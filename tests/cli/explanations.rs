@@ -242,3 +242,45 @@ fn running_the_scripts_does_not_excuse_a_loopback_bind() {
     let bind = unknowns.find(|unknown| unknown["text"].to_string().contains("`bind`"));
     assert_eq!(bind.expect(&ended.stdout)["script"], Value::Null);
 }
+
+#[test]
+fn a_split_vote_names_the_candidates_and_their_votes() {
+    let text = Lab::empty()
+        .run(&["run", &input("split-vote"), "--seed", "24"])
+        .stdout;
+    assert_opens_with(
+        &text,
+        &["b2 and c2 stood in epoch 12, and got 2 and 3 of the 4 votes needed"],
+    );
+}
+
+#[test]
+fn a_client_does_not_own_the_time_in_which_it_had_nothing_to_write() {
+    let (_, run) = Lab::empty().json(&["run", &input("split-vote"), "--seed", "26"]);
+    let phases = run["outages"][0]["phases"].as_array().unwrap().iter();
+    let owned: u64 = phases
+        .filter(|it| it["owner"] == "client")
+        .filter_map(|it| it["length_ns"].as_u64())
+        .sum();
+    assert!((1_200_000_000..2_000_000_000).contains(&owned), "{owned}");
+}
+
+#[test]
+fn the_outage_of_one_client_is_not_that_of_its_group() {
+    let (lab, cut) = (
+        Lab::empty(),
+        serde_json::json!({"from": "app/1", "to": "a", "lasts": "1s"}),
+    );
+    let scenario = serde_json::json!({
+        "name": "s", "behaviour": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app", "count": 3}],
+        "timeline": [{"at": "100ms", "do": {"cut": cut}}], "phases": {"faults_until": "2s", "load_until": "3s"},
+    });
+    lab.write("s.json", &scenario.to_string());
+    assert_opens_with(
+        &lab.run(&["run", "s.json"]).stdout,
+        &[
+            "of app/1 were unavailable",
+            "slowest of 3 clients, and at least half had no outage",
+        ],
+    );
+}

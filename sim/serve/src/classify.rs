@@ -32,8 +32,10 @@ const POPS: &str = "blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpo
 const CLAIMS: &str = "blmove brpoplpush lmove rpoplpush xread xreadgroup";
 
 /// The writes whose result does not depend on how often they run.
-const OVERWRITES: &str = "del exec expire expireat hdel hmset hset lset mset persist pexpire \
-    pexpireat psetex sadd set setbit setex setnx setrange srem unlink zrem";
+const OVERWRITES: &str = "del exec expire expireat geoadd getex getset hdel hexpire hexpireat \
+    hmset hpexpire hpexpireat hset hsetex hsetnx json.set lset mset msetnx persist pexpire \
+    pexpireat pfadd psetex sadd set setbit setex setnx setrange srem unlink xack xdel zadd zrem \
+    zremrangebylex zremrangebyscore";
 
 /// The effect of executing a command a second time. That of a transaction is the highest of its own.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +56,8 @@ impl RepeatEffect {
         if is_in("xreadgroup") && stream_option(args, "noack").is_some() {
             // The group moves past the entry, and keeps no pending entry to claim.
             RepeatEffect::Removes
+        } else if is_in("zadd") && args.iter().skip(2).any(|arg| arg.is_keyword("incr")) {
+            RepeatEffect::Accumulates
         } else if is_in(CLAIMS) {
             RepeatEffect::Claims
         } else if !kind.may_change_data() || is_in(OVERWRITES) {

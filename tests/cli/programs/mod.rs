@@ -1,5 +1,6 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
+pub mod actors;
 mod check;
 mod explanations;
 mod failures;

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Workspace, server};
+use crate::programs::actors::causes_after_resend;
 use crate::programs::network;
 
 /// Runs a command with a program, and with the server's own `valkey-cli` in `PATH`. The run must be
@@ -117,6 +118,27 @@ fn keys_and_flags_come_from_the_servers_command_table() {
                 .to_string()
                 .contains(&format!(r#"key is \"{key}\""#)),
             "{run}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_resent_script_is_a_duplicate_unless_it_recognizes_the_repetition() {
+    let options = format!("--server {}", server("9.1.0").display());
+    let add = "local id = ARGV[1] local count = redis.call('INCR', 'k') \
+        if redis.call('SADD', 'ids', id) == 1 then redis.call('RPUSH', 'jobs', id) end";
+    for (rest, cause) in [
+        ("return id", "no-effect"),
+        ("return count", "effect-again"),
+        ("return 1", "effect-again"),
+        ("redis.call('RPUSH', 'mail', id) return id", "effect-again"),
+    ] {
+        let request = format!("EVAL \"{add} {rest}\" 1 k {{}}");
+        assert_eq!(
+            causes_after_resend(&options, &request, 0.03),
+            [cause],
+            "{rest}"
         );
     }
 }

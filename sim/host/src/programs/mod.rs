@@ -143,7 +143,7 @@ pub enum ProgramActivity {
         socket: ProgramSocket,
         count: usize,
     },
-    /// It has appended a line to [`CALLS_FILE`].
+    /// It has appended a line, or a part of one, to [`CALLS_FILE`].
     CallLine {
         process: u32,
         bytes: Vec<u8>,

@@ -101,7 +101,7 @@ pub enum TracedOutput {
         process: u32,
         bytes: Vec<u8>,
     },
-    /// A process has completed a line of the [followed](TracedKernel::follow_file) file.
+    /// A process has added a line, or a part of one, to the [followed](TracedKernel::follow_file) file.
     Appended {
         process: u32,
         bytes: Vec<u8>,

@@ -28,6 +28,7 @@ struct ErrorCount {
     /// The node that sent the first one, if it was a reply.
     node: Option<NodeId>,
     last_at: Time,
+    is_stand_in: bool,
 }
 
 pub(super) struct ErrorSurfacedCheck {
@@ -68,6 +69,7 @@ impl Check for ErrorSurfacedCheck {
                 request,
                 outcome: Some(outcome),
                 message: None,
+                is_stand_in: false,
             };
             self.add(&error, state, findings);
         }
@@ -110,6 +112,7 @@ impl Check for ErrorSurfacedCheck {
                     ),
                 };
                 RawFinding::of_command(cause, at, command, why)
+                    .without_command_if(kind.is_stand_in)
                     .about_node(kind.node)
                     .during(at, kind.last_at)
             });
@@ -160,6 +163,7 @@ impl ErrorSurfacedCheck {
             first: (at, error.command),
             node,
             last_at: at,
+            is_stand_in: error.is_stand_in,
         });
     }
 

@@ -126,6 +126,15 @@ pub struct RawFinding {
 }
 
 impl RawFinding {
+    /// Names only the client, if the command and its key had no part in the failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_command_if(mut self, is_stand_in: bool) -> RawFinding {
+        let command = self.command.take_if(|_| is_stand_in);
+        self.client = command.map(|(client, ..)| client).or(self.client);
+        self
+    }
+
     /// Creates a finding that concerns no client.
     #[doc(hidden)]
     pub fn of_nodes(cause: Cause, at: Time, why: String) -> RawFinding {

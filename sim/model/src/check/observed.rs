@@ -122,6 +122,8 @@ pub struct SurfacedError {
     pub outcome: Option<CommandOutcome>,
     /// The error that a program has reported for its call.
     pub message: Option<String>,
+    /// True if `command` itself did not fail, and only stands for the client.
+    pub is_stand_in: bool,
 }
 
 /// An executed run with the observer's conclusions. Running a plan that has one starts no process.

@@ -180,6 +180,7 @@ impl StuckClientCheck {
                 || {
                     let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
                     RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
+                        .without_command_if(stall.is_stand_in)
                         .during(stall.since, stall.until)
                 },
             );

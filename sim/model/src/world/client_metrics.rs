@@ -119,7 +119,7 @@ impl ClientMetrics {
         let clients = (0..).map(ClientId).zip(&self.clients);
         clients.flat_map(|(id, client)| {
             let kinds = ReadOrWrite::ALL.into_iter().zip(&client.outages_by_kind);
-            kinds.filter_map(move |(kind, outages)| outages.longest_outage(id, kind))
+            kinds.flat_map(move |(kind, outages)| outages.longest_outages(id, kind))
         })
     }
 
@@ -381,11 +381,12 @@ impl ClientMetrics {
         let trackers = &mut self.clients[client.0 as usize].outages_by_kind;
         trackers.iter_mut().for_each(ClientOutageTracker::reset);
         for outage in observed.iter().filter(|outage| outage.client == client) {
-            trackers[outage.kind as usize].add_period(
-                outage.shard,
-                [outage.since, outage.until],
-                outage.has_ended,
-            );
+            let tracker = &mut trackers[outage.kind as usize];
+            if outage.of_consumer {
+                tracker.of_consumer.push(*outage);
+            } else {
+                tracker.add_period(outage.shard, [outage.since, outage.until], outage.has_ended);
+            }
         }
     }
 

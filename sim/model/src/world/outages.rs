@@ -47,6 +47,8 @@ pub(super) struct ClientOutageTracker {
     longest_active: [OutagePeriod; 2],
     /// The outages of a real client that are long enough to be judged one by one.
     notable: Vec<OutagePeriod>,
+    /// The outages of a real client's consumer, which must not hide those of its other commands.
+    pub(super) of_consumer: Vec<ClientOutage>,
 }
 
 /// Consecutive failed commands for one target.
@@ -94,20 +96,22 @@ impl OutagePeriod {
 impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
         self.ongoing_outages.clear();
+        self.of_consumer.clear();
         (self.longest, self.longest_active, self.notable) = Default::default();
     }
 
     pub(super) fn longest(&self) -> Duration {
-        self.longest.length
+        let lengths = self.of_consumer.iter().map(|it| it.until.since(it.since));
+        lengths.fold(self.longest.length, Duration::max)
     }
 
-    /// Returns the longest outage, if there was any.
-    pub(super) fn longest_outage(
+    /// Returns the longest outage, if there was any, and those of the consumer.
+    pub(super) fn longest_outages(
         &self,
         client: ClientId,
         kind: ReadOrWrite,
-    ) -> Option<ClientOutage> {
-        self.longest.of(client, kind)
+    ) -> impl Iterator<Item = ClientOutage> {
+        (self.longest.of(client, kind).into_iter()).chain(self.of_consumer.iter().copied())
     }
 
     pub(super) fn active_outages(
@@ -117,6 +121,7 @@ impl ClientOutageTracker {
     ) -> impl Iterator<Item = ClientOutage> {
         (self.longest_active.iter().chain(&self.notable))
             .filter_map(move |period| period.of(client, kind))
+            .chain(self.of_consumer.iter().copied())
     }
 
     pub(super) fn is_ongoing(&self) -> bool {

@@ -119,6 +119,9 @@ pub struct ClientStall {
     /// True if the command that waits never reached the wire, so that `command` only resembles it.
     #[doc(hidden)]
     pub is_unsent: bool,
+    /// True if `command` had no part in it, and only stands for the client.
+    #[doc(hidden)]
+    pub is_stand_in: bool,
 }
 
 impl ClientStall {
@@ -136,6 +139,7 @@ impl ClientStall {
             until,
             has_ended: false,
             writable_at: None,
+            is_stand_in: false,
             is_unsent: matches!(cause, StallReason::NoConnection),
             description,
         }

@@ -486,6 +486,12 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         self.observer.on_write(call, write.0..write.0 + 1);
     }
 
+    fn record_change_count(&mut self, call: ExternalRequestId, changes: u64) {
+        if let Some(result) = self.observer.script_result(call) {
+            result.changes = Some(changes);
+        }
+    }
+
     fn wall_clock(&self) -> Option<Duration> {
         Some(Duration::millis(self.config.unix_ms.unsigned_abs()))
     }

@@ -198,6 +198,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         {
             *last_slot = request.slot;
         }
+        if let Some(result) = self.observer.script_result(call) {
+            result.reply_hash = xxh3_64(&join(reply));
+        }
         let evidence = write_evidence(request.kind, &request.args, &reply[0]);
         request.possible_write = evidence.map(|evidence| {
             let mut write = PossibleWrite::new(evidence, *last_slot);

@@ -17,6 +17,7 @@ use rebound_sim::valkey::{HashSlot, NodeId};
 use super::commands::{ClientCommands, ObservedCommand};
 use super::outages::shard_of;
 use super::resends::MAX_RESEND_DELAY;
+use super::rhythm::UsualIntervals;
 use crate::observer::{AttemptId, ReportedCall, RequestAttempt};
 use crate::resp::Arg;
 
@@ -30,6 +31,7 @@ struct MatchedCall<'a> {
     /// Its last command or, if it has sent none, that of a call like it.
     example: &'a ObservedCommand,
     shard: Option<NodeId>,
+    has_unserved: bool,
 }
 
 /// The calls of one program.
@@ -58,6 +60,7 @@ impl<'a> CallJudge<'a> {
             attempts: Vec::new(),
             example: first,
             shard: None,
+            has_unserved: false,
         };
         let mut judge = CallJudge {
             plan,
@@ -108,8 +111,15 @@ impl<'a> CallJudge<'a> {
             }
             for index in callers.take(MAX_CANDIDATES) {
                 let matched = &mut judge.calls[*index];
+                // A call is named after the request that failed it, not after a later one.
+                if matched.call.has_succeeded()
+                    || !matched.has_unserved
+                    || matched.is_unserved(attempt)
+                {
+                    (matched.example, matched.shard) = (command, shard_of(plan, attempt));
+                }
+                matched.has_unserved |= matched.is_unserved(attempt);
                 matched.attempts.push(attempt);
-                (matched.example, matched.shard) = (command, shard_of(plan, attempt));
             }
         }
         judge.place_calls(has_wire_keys);
@@ -159,7 +169,7 @@ impl<'a> CallJudge<'a> {
                     .attempts
                     .iter()
                     .copied()
-                    .rfind(|attempt| attempt.has_failed() || attempt.ended > call.ended);
+                    .rfind(|attempt| matched.is_unserved(attempt));
                 let failed = unserved.filter(|attempt| attempt.ended <= call.ended);
                 // A pipeline fails as a whole if any of its shards does.
                 let shard = matched.shard.filter(|_| {
@@ -189,6 +199,7 @@ impl<'a> CallJudge<'a> {
                     request,
                     outcome,
                     message: call.error.clone(),
+                    is_stand_in: !matched.has_unserved,
                 }
             })
     }
@@ -211,6 +222,12 @@ impl<'a> CallJudge<'a> {
             .map(|matched| matched.call.ended.since(matched.call.started))
             .max()
             .unwrap_or(Duration::ZERO);
+        let healthy = self
+            .calls
+            .windows(2)
+            .filter(|it| it[0].call.has_succeeded());
+        let pauses = healthy.map(|pair| pair[1].call.started.since(pair[0].call.ended));
+        let pauses = UsualIntervals(pauses.collect());
         for matched in &self.calls {
             let (call, example) = (matched.call, all.facts.attempt(matched.example.last));
             let exit = all
@@ -236,8 +253,12 @@ impl<'a> CallJudge<'a> {
                     .chain([slow])
                     .flatten()
                     .min_by_key(|(_, since, _)| *since);
-                found.extend(first.map(|(first, since, _)| {
-                    self.describe(first, [since, served_at.max(since)], true)
+                found.extend(first.map(|(first, since, failed_at)| {
+                    // A caller that succeeds at its next regular turn has asked for nothing meanwhile.
+                    let was_idle =
+                        slow.is_none() && pauses.is_period(call.started.since(failed_at));
+                    let until = if was_idle { failed_at } else { served_at };
+                    self.describe(first, [since, until.max(since)], true)
                 }));
             } else if call.error.is_some() || exceeds(MAX_RESEND_DELAY) {
                 let since = if matched.is_wait() { end } else { call.started };
@@ -279,6 +300,7 @@ impl<'a> CallJudge<'a> {
         let mut stall = ClientStall::new(reason, command, [since, until], description);
         stall.has_ended = has_ended;
         stall.is_unsent |= first.attempts.is_empty();
+        stall.is_stand_in = !first.has_unserved && !has_ended;
         // A single failure of the last call says nothing about recovery.
         let is_stall = first.call.error.is_none() || (!has_ended && until > first.call.ended);
         (
@@ -312,7 +334,7 @@ impl<'a> CallJudge<'a> {
             .iter()
             .filter(is_write)
             .filter(move |matched| is_synchronous && !was_executed(matched));
-        lost.map(|MatchedCall { call, example, .. }| {
+        lost.map(|MatchedCall { call, example, attempts, .. }| {
             let why = format!(
                 "The program reported a write as successful at {}, but no node had executed it.",
                 call.ended
@@ -322,12 +344,16 @@ impl<'a> CallJudge<'a> {
                 call.ended,
                 self.all.identify(example),
                 why,
-            )
+            ).without_command_if(attempts.is_empty())
         })
     }
 }
 
 impl MatchedCall<'_> {
+    fn is_unserved(&self, attempt: &RequestAttempt) -> bool {
+        attempt.has_failed() || attempt.ended > self.call.ended
+    }
+
     /// Returns whether a healthy server may hold it.
     fn is_wait(&self) -> bool {
         self.attempts

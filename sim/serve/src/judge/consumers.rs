@@ -11,7 +11,6 @@ use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::wire_evidence::{ClientStall, StallReason};
 use rebound_sim::trace::ClientOutage;
-use rebound_sim::valkey::CommandKind;
 
 use super::commands::ClientCommands;
 use super::outages::shard_of;
@@ -23,11 +22,6 @@ use crate::resp::Arg;
 
 /// The time after a wake-up within which a consumer sends the script that fetches its job.
 const FETCH_DELAY: Duration = Duration::millis(20);
-
-/// Returns the script or function that an attempt calls.
-fn script_of(attempt: &RequestAttempt) -> Option<u32> {
-    Some(attempt.family).filter(|hash| *hash != 0 && attempt.kind != CommandKind::Exec)
-}
 
 /// Returns the first stalled consumer of each client, with its outage.
 pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOutage, ClientStall)> {
@@ -121,10 +115,10 @@ impl ConsumerTraffic<'_> {
         );
         stall.writable_at = write.map(|write| write.ended);
         let shard = shard_of(plan, self.last);
-        Some((
-            ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], false),
-            stall,
-        ))
+        let mut outage =
+            ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], false);
+        outage.of_consumer = true;
+        Some((outage, stall))
     }
 
     /// Returns the attempts of all clients that began before `time`, and the others.
@@ -195,7 +189,7 @@ impl ConsumerTraffic<'_> {
         later.iter().any(|attempt| {
             // A job that was under way may still end with a fetch.
             let is_fetch = fetch.is_some()
-                && script_of(attempt) == fetch
+                && attempt.script() == fetch
                 && attempt.begun.since(since) > MAX_RESEND_DELAY;
             (self.is_own(attempt) || !old_clients.contains(&self.all.owner_of(attempt)))
                 && !attempt.has_failed()
@@ -214,7 +208,7 @@ impl ConsumerTraffic<'_> {
             let next = self.own_attempts(woken).next();
             if let Some(script) = next
                 .filter(|next| next.begun.since(woken) <= FETCH_DELAY)
-                .and_then(script_of)
+                .and_then(RequestAttempt::script)
             {
                 *counts.entry(script).or_default() += 1;
             }

@@ -106,6 +106,7 @@ impl<'a> SurvivingWrites<'a> {
                 .is_some_and(|found| found.cause == Cause::EffectAgain);
             let owner = match facts.attempt(last).repeat_effect {
                 _ if !is_certain => Owner::Unknown,
+                _ if !changed => Owner::Scenario,
                 // A correct client may resend a command that only stores a value.
                 RepeatEffect::Overwrites => Owner::Scenario,
                 RepeatEffect::Claims | RepeatEffect::Removes | RepeatEffect::Accumulates => {
@@ -180,6 +181,16 @@ impl<'a> SurvivingWrites<'a> {
                 Cause::IdenticalRequests,
                 "The client also repeats this request without a failure, so the second may be a duplicate or a new command. Make each request unique, or write REBOUND_CALLS, to find out.",
             ),
+            (true, false)
+                if executed[1..]
+                    .iter()
+                    .all(|id| self.is_recognized(executed[0], *id)) =>
+            {
+                (
+                    Cause::NoEffect,
+                    "The script returned its first result again, and skipped most of its writes. The remaining ones were not judged.",
+                )
+            }
             (true, false) => (Cause::EffectAgain, "Each execution changed the dataset."),
             (true, true) if self.is_written_between(executed) => (
                 Cause::EffectAgain,
@@ -207,6 +218,28 @@ impl<'a> SurvivingWrites<'a> {
             node: self.all.connection_of(last).node,
             ..found
         })
+    }
+
+    /// Returns whether a script has recognized the `repeat` of its `first` execution. It may still
+    /// count or log that, as BullMQ does for a known job ID.
+    ///
+    /// The reply must identify the work: the same for both, and for no other request. That alone
+    /// could be an echo of an argument, so the repeat must also do under half of the usual changes.
+    fn is_recognized(&self, first: AttemptId, repeat: AttemptId) -> bool {
+        let (facts, results) = (&self.all.facts, &self.all.facts.script_results);
+        let Some((original, repeated)) = results.get(&first).zip(results.get(&repeat)) else {
+            return false;
+        };
+        let ordinary = results.iter().filter(|(id, _)| {
+            facts.attempt(**id).family == facts.attempt(first).family
+                && !self.all.resends.contains_key(id)
+        });
+        let usual = ordinary.clone().filter_map(|(_, it)| it.changes).min();
+        let mut others = ordinary.filter(|(id, _)| **id != first).peekable();
+        original.reply_hash == repeated.reply_hash
+            && others.peek().is_some()
+            && others.all(|(_, other)| other.reply_hash != original.reply_hash)
+            && repeated.changes.is_some_and(|it| Some(2 * it) < usual)
     }
 
     /// Returns true if another command wrote to the same key between these executions.

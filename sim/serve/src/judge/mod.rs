@@ -6,6 +6,7 @@
 //! | `scripts` | The outcome of each attempt that got `NOSCRIPT` |
 //! | `senders`, `clients` | The connections that belong to one client |
 //! | `resends`, `commands` | The attempts that belong to one command, and its hops |
+//! | `rhythm` | The pace at which a client works when nothing fails |
 //! | `outages`, `consumers` | The periods without service |
 //! | `duplicates`, `messages` | Repeated writes, lost pops and lost messages |
 //! | `calls` | Errors, outages and acknowledgements as a program's callers saw them |
@@ -25,6 +26,7 @@ mod messages;
 mod outages;
 mod recording;
 mod resends;
+mod rhythm;
 mod scripts;
 mod senders;
 mod service;

@@ -1,7 +1,7 @@
 //! An executed run of real clients with all conclusions about it, in the form that a plan holds.
 
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::Time;
@@ -186,12 +186,20 @@ impl RecordedClients for JudgedRecording {
     fn command_name(&self, client: ClientId, command: u32) -> Option<&str> {
         let attempt = self.last_attempt(client, command)?;
         let name = self.request(attempt.request)?.split(' ').next();
-        name.filter(|_| {
-            matches!(
-                attempt.kind,
-                CommandKind::OtherRead | CommandKind::OtherWrite
-            )
-        })
+        name.filter(|_| attempt.kind != CommandKind::Exec)
+    }
+
+    fn topology_queries(&self, client: ClientId) -> Vec<Time> {
+        let (all, facts) = (&self.commands, &self.commands.facts);
+        // A library may ask on a connection with another name, which counts as another client.
+        let own = (facts.connections.iter().zip(&all.clients.owners))
+            .filter(|(_, owner)| all.client_id(**owner) == client);
+        let processes = BTreeSet::from_iter(own.map(|(it, _)| (it.program, it.process)));
+        let queries = facts.topology_queries.iter().filter(|(number, _)| {
+            let connection = facts.connection(*number);
+            processes.contains(&(connection.program, connection.process))
+        });
+        queries.map(|(_, at)| *at).collect()
     }
 
     fn program_requests(&self) -> Vec<ProgramRequest> {

@@ -10,6 +10,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::valkey::CommandKind;
 
+use super::rhythm::UsualIntervals;
 use super::senders::ConnectionSender;
 use super::unanswered::REPLY_TIME;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt, TrafficObserver};
@@ -51,6 +52,8 @@ struct OrdinaryRepetition<'a> {
     counts_by_kind: BTreeMap<CommandKind, usize>,
     /// For each request that a thread sends twice in a row, the shortest pause in between.
     shortest_pauses: BTreeMap<u64, Duration>,
+    /// For each request, the times from one sending to the next by any thread.
+    intervals: BTreeMap<u64, UsualIntervals>,
     /// The threads that have had several attempts open at once.
     concurrent_threads: BTreeSet<SendingThread<'a>>,
 }
@@ -170,12 +173,17 @@ impl<'a> ResendFinder<'a> {
         let (facts, mut found) = (self.facts, OrdinaryRepetition::default());
         let mut order: Vec<AttemptId> = (0..facts.attempts.len() as u32).collect();
         order.sort_unstable_by_key(|id| (facts.attempt(*id).fingerprint, *id));
+        let mut follows_doubt = false;
         for pair in order.windows(2) {
             let [earlier, later] = [pair[0], pair[1]].map(|id| facts.attempt(id));
-            if earlier.fingerprint == later.fingerprint
-                && !self.is_in_doubt(earlier, later.begun)
-                && found.fingerprints.insert(later.fingerprint)
-            {
+            let is_same = earlier.fingerprint == later.fingerprint;
+            let is_ordinary = is_same && !self.is_in_doubt(earlier, later.begun);
+            // A timer can fire just after a resend.
+            if !std::mem::replace(&mut follows_doubt, is_same && !is_ordinary) && is_ordinary {
+                let usual = found.intervals.entry(later.fingerprint).or_default();
+                usual.0.push(later.begun.since(earlier.begun));
+            }
+            if is_ordinary && found.fingerprints.insert(later.fingerprint) {
                 *found.counts_by_kind.entry(later.kind).or_default() += 1;
             }
         }
@@ -291,6 +299,13 @@ impl<'a> ResendFinder<'a> {
         if let Some(is_resend) = self.is_in_one_call(earlier, later) {
             return is_resend.then_some(true);
         }
+        let usual = self.ordinary.intervals.get(&later.fingerprint);
+        let interval = later.begun.since(earlier.begun);
+        if !is_prompt
+            && usual.is_some_and(|usual| usual.is_period(pause) || usual.is_period(interval))
+        {
+            return None;
+        }
         let is_concurrent = self.ordinary.concurrent_threads.contains(&thread);
         let is_next = !went_on && !is_concurrent && earlier.thread == later.thread;
         let usual_pause = self.ordinary.shortest_pauses.get(&later.fingerprint);
@@ -305,6 +320,7 @@ impl<'a> ResendFinder<'a> {
             // A concurrent client may issue other commands without having given up on a failed one.
             !went_on || (is_prompt && is_concurrent)
         };
-        is_resend.then_some(is_next && usual_pause.is_none())
+        let is_early = || usual.is_some_and(|usual| usual.is_early(interval));
+        is_resend.then(|| (is_next && usual_pause.is_none()) || is_early())
     }
 }

@@ -3,19 +3,18 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
-use rebound_sim::valkey::CommandKind;
 
 use super::resends::MAX_RESEND_DELAY;
 use crate::observer::{AttemptOutcome, TrafficObserver};
 
 /// Marks each `NOSCRIPT` as a failure, unless its program soon got another reply for that script
-/// and slot.
+/// or transaction, and slot.
 ///
 /// A new primary lacks the scripts of the old one, and some libraries load theirs only at start-up.
 pub(super) fn fail_unloaded(facts: &mut TrafficObserver) {
     let mut next_calls: BTreeMap<_, Time> = BTreeMap::new();
     for attempt in facts.attempts.iter_mut().rev() {
-        if attempt.family == 0 || attempt.kind == CommandKind::Exec {
+        if attempt.family == 0 {
             continue;
         }
         let script = (
@@ -23,7 +22,11 @@ pub(super) fn fail_unloaded(facts: &mut TrafficObserver) {
             attempt.family,
             attempt.slot,
         );
-        if attempt.outcome != AttemptOutcome::Declined {
+        // A transaction is also declined when it is aborted.
+        let reply = facts.texts.reply(attempt.deciding_request);
+        if attempt.outcome != AttemptOutcome::Declined
+            || !reply.is_some_and(|text| text.starts_with("-NOSCRIPT"))
+        {
             next_calls.insert(script, attempt.begun);
         } else if next_calls
             .get(&script)

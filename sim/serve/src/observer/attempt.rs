@@ -63,6 +63,11 @@ impl RequestAttempt {
         self.executed != Time::NEVER
     }
 
+    /// Returns the script or function that it calls.
+    pub(crate) fn script(&self) -> Option<u32> {
+        Some(self.family).filter(|hash| *hash != 0 && self.kind != CommandKind::Exec)
+    }
+
     /// Returns true for a blocking pop or a subscription.
     pub(crate) fn is_wait(&self) -> bool {
         self.kind.is_blocking_pop() || is_subscription(self.kind)

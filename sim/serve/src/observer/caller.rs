@@ -80,7 +80,10 @@ pub(crate) struct CallerLog {
     pub calls: Vec<ReportedCall>,
     /// The indices of the open calls, by ID and process. Forked workers count alike.
     open: BTreeMap<(String, u32), usize>,
+    /// The number of line ends so far, and the bytes since the last one that have not been applied.
     lines: u64,
+    unread: Vec<u8>,
+    last_byte: u8,
     /// The limit on a program's output bounds the size of this list.
     pub printed: Vec<(Time, String)>,
 }
@@ -92,17 +95,37 @@ fn quote(text: &str) -> String {
 impl CallerLog {
     /// Prepares for a new execution, which has a new file.
     pub(crate) fn restart(&mut self) {
-        (self.open, self.lines) = Default::default();
+        (self.open, self.lines, self.unread, self.last_byte) = Default::default();
     }
 
+    /// Reads appended bytes. A line ends with LF, CR or both, and a whole object needs no line end.
     pub(crate) fn on_call_line(
         &mut self,
         now: Time,
         process: u32,
         bytes: &[u8],
     ) -> Result<(), InvalidCallLine> {
-        self.lines += 1;
-        let text = String::from_utf8_lossy(bytes);
+        for &byte in bytes {
+            match (std::mem::replace(&mut self.last_byte, byte), byte) {
+                (b'\r', b'\n') => {}
+                (_, b'\r' | b'\n') => {
+                    self.read_line(now, process)?;
+                    self.lines += 1;
+                }
+                _ => self.unread.push(byte),
+            }
+        }
+        if self.unread.trim_ascii_end().ends_with(b"}")
+            && serde_json::from_slice::<Value>(&self.unread).is_ok()
+        {
+            self.read_line(now, process)?;
+        }
+        Ok(())
+    }
+
+    fn read_line(&mut self, now: Time, process: u32) -> Result<(), InvalidCallLine> {
+        let bytes = std::mem::take(&mut self.unread);
+        let text = String::from_utf8_lossy(&bytes);
         // A `StreamWriter` of .NET begins with a byte order mark.
         let text = text.trim_start_matches('\u{feff}').trim();
         if text.is_empty() {
@@ -110,7 +133,7 @@ impl CallerLog {
         }
         self.apply(now, process, text)
             .map_err(|problem| InvalidCallLine {
-                number: self.lines,
+                number: self.lines + 1,
                 text: quote(text),
                 problem,
             })

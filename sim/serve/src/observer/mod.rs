@@ -48,6 +48,14 @@ pub(crate) struct ObservedWait {
     pub is_satisfied: Option<bool>,
 }
 
+/// The result of one execution of a script or a function.
+#[derive(Copy, Clone, Debug, Default)]
+pub(crate) struct ScriptResult {
+    pub reply_hash: u64,
+    /// An upper bound of its changes to the data, if it made any.
+    pub changes: Option<u64>,
+}
+
 /// The facts about the real clients of one run.
 #[derive(Debug, Default)]
 pub(crate) struct TrafficObserver {
@@ -66,6 +74,10 @@ pub(crate) struct TrafficObserver {
     /// The keys or channels of each request that consumes from them, by fingerprint.
     consumed_keys: BTreeMap<u64, Vec<Arg>>,
     pub waits: BTreeMap<ExternalRequestId, ObservedWait>,
+    /// The connection and the time of each `SENTINEL` command, and of each request for the slot map.
+    pub topology_queries: Vec<(u32, Time)>,
+    /// The scripts that real servers have executed, whether or not their replies arrived.
+    pub script_results: BTreeMap<AttemptId, ScriptResult>,
     pub pubsub: PubSubFacts,
     pub servers: ServerHistory,
     /// The number of error replies other than redirects, by connection and code.
@@ -152,6 +164,16 @@ impl TrafficObserver {
         let mut exits = self.program_exits.iter();
         let exit = exits.find(|(program, at)| Some(*program) == connection.program && *at >= since);
         exit.map(|(_, at)| *at)
+    }
+
+    /// Returns the record of a request's result, if it calls a script outside a transaction.
+    pub(crate) fn script_result(
+        &mut self,
+        request: ExternalRequestId,
+    ) -> Option<&mut ScriptResult> {
+        let id = self.texts.attempt_of(request)?;
+        self.attempt(id).script()?;
+        Some(self.script_results.entry(id).or_default())
     }
 
     /// Records that a request has changed a server's data, with these write IDs.

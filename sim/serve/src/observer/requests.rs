@@ -47,6 +47,15 @@ fn awaits_replicas(args: &[Arg]) -> bool {
     matches!(args, [.., replicas, _timeout] if replicas.to_integer() > Some(0))
 }
 
+fn is_topology_query(args: &[Arg]) -> bool {
+    let is_map = |word: &Arg| {
+        ["slots", "shards", "nodes"]
+            .iter()
+            .any(|it| word.is_keyword(it))
+    };
+    matches!(args, [name, what, ..] if name.is_keyword("sentinel") || (name.is_keyword("cluster") && is_map(what)))
+}
+
 impl TrafficObserver {
     /// Records a request on an open connection, and returns its ID.
     pub(crate) fn on_request(&mut self, request: &SentRequest<'_>) -> ExternalRequestId {
@@ -82,6 +91,9 @@ impl TrafficObserver {
                 is_satisfied: None,
             };
             self.waits.insert(id, wait);
+        }
+        if is_topology_query(args) {
+            self.topology_queries.push((number, self.now));
         }
         if is_at_node {
             self.pubsub.on_request(request, attempt, self.now);

@@ -40,16 +40,21 @@ impl ChangeCountInterval {
         self.undecided.push((request, call, write));
     }
 
+    /// Returns the changes up to `count` that the undecided requests have made together.
+    pub(super) fn undecided_changes(&self, count: Option<u64>) -> u64 {
+        // A finished snapshot lowers the count, and then nothing is known.
+        self.count.zip(count).map_or(0, |(before, after)| {
+            after.saturating_sub(before + self.certain_changes)
+        })
+    }
+
     /// Starts the next interval at `count`, and returns the undecided requests that wrote. If there
     /// are several, the changes go to those with the best evidence, and never to more requests than
     /// there were changes.
     pub(super) fn advance(&mut self, count: Option<u64>) -> Vec<(ExternalRequestId, WriteId)> {
+        let mut unexplained = self.undecided_changes(count);
         let mut ended = std::mem::take(self);
         self.count = count;
-        // A finished snapshot lowers the count, and then nothing is known.
-        let mut unexplained = ended.count.zip(count).map_or(0, |(before, after)| {
-            after.saturating_sub(before + ended.certain_changes)
-        });
         let rank = |(request, ..): &(PossibleWrite, _, _)| {
             (
                 request.max_changes.is_none(),

@@ -309,7 +309,9 @@ impl Checks {
                     .get("rdb_changes_since_last_save")
                     .and_then(|it| it.parse().ok());
                 if let Some(external) = &mut context.external {
+                    let changes = self.change_counts[index].undecided_changes(count);
                     for (call, write) in self.change_counts[index].advance(count) {
+                        external.record_change_count(call, changes);
                         external.record_write(call, write);
                     }
                 }

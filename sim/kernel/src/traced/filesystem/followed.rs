@@ -10,7 +10,7 @@ use crate::traced::{TracedKernel, TracedOutput};
 #[derive(Default)]
 pub(in crate::traced) struct FollowedFile {
     path: PathBuf,
-    /// The end of the last line that has been reported.
+    /// The end of the bytes that have been reported.
     offset: u64,
     /// The process that has written since then.
     writer: Option<u32>,
@@ -36,10 +36,7 @@ impl TracedKernel {
         };
         // A program may remove the file, which then has no new lines.
         let added = self.read_followed_file().unwrap_or_default();
-        for line in added
-            .split_inclusive(|byte| *byte == b'\n')
-            .filter(|line| line.ends_with(b"\n"))
-        {
+        for line in added.split_inclusive(|byte| *byte == b'\n') {
             self.followed.offset += line.len() as u64;
             self.output.push(TracedOutput::Appended {
                 process,

@@ -97,23 +97,47 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 all,
                 shard: *shard,
                 kind,
+                of_consumer: None,
                 commands,
                 dials: &dials[*client],
             };
-            for period in finder.find() {
-                let times = [period.since, period.until];
-                outages.push(ClientOutage::new(
-                    all.client_id(*client),
-                    kind,
-                    *shard,
-                    times,
-                    period.has_ended,
-                ));
-                stalls.extend(to_stall(&finder, &period));
+            for (period, of_consumer) in find_by_role(finder) {
+                let (client, times) = (all.client_id(*client), [period.since, period.until]);
+                let mut outage = ClientOutage::new(client, kind, *shard, times, period.has_ended);
+                outage.of_consumer = of_consumer;
+                outages.push(outage);
+                stalls.extend(to_stall(&finder, &period, of_consumer));
             }
         }
     }
     (outages, stalls)
+}
+
+/// Returns a client's outages, each with whether it is only its consumer's. A role has one of its own
+/// if it kept failing after the other role had been served.
+fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool)> {
+    let (mut shared, mut found) = (finder.find(), Vec::new());
+    let recoveries = Vec::from_iter(shared.iter().filter(|it| it.has_ended).map(|it| it.until));
+    for of_consumer in [false, true] {
+        finder.of_consumer = Some(of_consumer);
+        for own in finder.find() {
+            let is_missed =
+                |at: &Time| own.since < *at && *at + MAX_RESEND_DELAY < own.last_attempt_at;
+            let is_known = |it: &UnservedPeriod| it.since <= own.since && own.until <= it.until;
+            if own.failed_attempts > 1
+                && recoveries.iter().any(is_missed)
+                && !shared.iter().any(is_known)
+            {
+                let is_own = |id| finder.all.facts.attempt(id).is_wait() == of_consumer;
+                shared.retain(|it| {
+                    it.since <= own.since || own.until < it.until || !is_own(it.example)
+                });
+                found.push((own, of_consumer));
+            }
+        }
+    }
+    found.extend(shared.into_iter().map(|period| (period, false)));
+    found
 }
 
 fn collect_commands(
@@ -264,7 +288,11 @@ fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
 }
 
 /// Describes an outage that no command's duration shows: one without an end, or without a command.
-fn to_stall(finder: &OutagePeriodFinder<'_>, period: &UnservedPeriod) -> Option<ClientStall> {
+fn to_stall(
+    finder: &OutagePeriodFinder<'_>,
+    period: &UnservedPeriod,
+    of_consumer: bool,
+) -> Option<ClientStall> {
     let (plan, all) = (finder.plan, finder.all);
     let UnservedPeriod {
         since,
@@ -281,6 +309,7 @@ fn to_stall(finder: &OutagePeriodFinder<'_>, period: &UnservedPeriod) -> Option<
         return None;
     }
     let noun = match finder.kind {
+        _ if of_consumer => "blocking command or subscription",
         ReadOrWrite::Read => "read",
         ReadOrWrite::Write => "write",
     };

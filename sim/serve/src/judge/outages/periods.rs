@@ -14,6 +14,7 @@ use rebound_sim::valkey::NodeId;
 use super::{ClientDialHistory, Setback, SetbackKind, ShardCommands, served_at};
 use crate::judge::commands::ClientCommands;
 use crate::judge::resends::MAX_RESEND_DELAY;
+use crate::judge::rhythm::UsualIntervals;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 
 /// An outage, or its part so far.
@@ -26,6 +27,10 @@ pub(super) struct UnservedPeriod {
     pub failed_attempts: u64,
     /// The first of those, or else the nearest attempt that was served.
     pub example: AttemptId,
+    /// The start of the last of those.
+    pub last_attempt_at: Time,
+    /// True if nothing shows that the client had a command of this kind to send.
+    is_without_demand: bool,
     /// The node that answered the last attempt with an error or a redirect.
     refused_by: Option<NodeId>,
     /// The longest time between two of its setbacks.
@@ -54,11 +59,14 @@ impl ServiceGap<'_> {
     }
 }
 
+#[derive(Copy, Clone)]
 pub(super) struct OutagePeriodFinder<'a> {
     pub plan: &'a Plan,
     pub all: &'a ClientCommands,
     pub shard: Option<NodeId>,
     pub kind: ReadOrWrite,
+    /// Whether to judge only blocking pops and subscriptions, or only the other commands.
+    pub of_consumer: Option<bool>,
     pub commands: &'a ShardCommands,
     pub dials: &'a ClientDialHistory,
 }
@@ -66,7 +74,10 @@ pub(super) struct OutagePeriodFinder<'a> {
 impl OutagePeriodFinder<'_> {
     pub(super) fn find(&self) -> Vec<UnservedPeriod> {
         let facts = &self.all.facts;
-        let own = &self.commands.setbacks[self.kind as usize];
+        let has_role =
+            |id| (self.of_consumer).is_none_or(|role| role == facts.attempt(id).is_wait());
+        let mut own = self.commands.setbacks[self.kind as usize].clone();
+        own.retain(|it| matches!(it.kind, SetbackKind::Command(id) if has_role(id)));
         let mut setbacks = [&own[..], &self.dials.setbacks].concat();
         setbacks.compact_sort_by_key(|setback| setback.until);
         let first_failure = own.first().and_then(|setback| match setback.kind {
@@ -75,7 +86,9 @@ impl OutagePeriodFinder<'_> {
         });
         let served = self.commands.served.iter().copied();
         let served = served
-            .filter(|id| self.commands.proven_kind(*id, facts.attempt(*id)) == Some(self.kind));
+            .filter(|id| self.commands.proven_kind(*id, facts.attempt(*id)) == Some(self.kind))
+            .filter(|id| has_role(*id));
+        let usual = self.usual_pauses(served.clone(), &setbacks);
         let (mut periods, mut remaining) = (Vec::new(), &setbacks[..]);
         let (mut previous_id, mut usual_length) = (None, Duration::ZERO);
         for next_id in served.map(Some).chain([None]) {
@@ -93,7 +106,7 @@ impl OutagePeriodFinder<'_> {
             };
             let count = remaining.partition_point(|setback| setback.until <= gap.until);
             if count > 0 {
-                self.split_gap(&gap, &remaining[..count], &mut periods);
+                self.split_gap(&gap, &remaining[..count], &usual, &mut periods);
             } else if previous.is_some() && next.is_some() {
                 usual_length = usual_length.max(gap.until.since(gap.since).times(2));
             }
@@ -102,9 +115,30 @@ impl OutagePeriodFinder<'_> {
         periods.retain(|period| {
             let healthy = facts.healthy_latency(facts.attempt(period.example).connection);
             (period.has_ended && period.failed_attempts > 0)
-                || period.until.since(period.since) > healthy
+                || (period.until.since(period.since) > healthy && !period.is_without_demand)
         });
         periods
+    }
+
+    /// Returns the pauses after served commands in which nothing failed.
+    fn usual_pauses(
+        &self,
+        served: impl Iterator<Item = AttemptId>,
+        setbacks: &[Setback],
+    ) -> UsualIntervals {
+        let failures = setbacks
+            .iter()
+            .filter(|it| it.kind != SetbackKind::IdleClose);
+        let mut starts = Vec::from_iter(failures.map(|it| it.since));
+        starts.sort_unstable();
+        let mut served = served.map(|id| self.all.facts.attempt(id)).peekable();
+        let mut pauses = Vec::new();
+        while let Some(last) = served.next() {
+            let next = (served.peek()).map_or_else(|| self.all.present_until(last), |it| it.begun);
+            let failure = starts.get(starts.partition_point(|at| *at < last.ended));
+            pauses.push(failure.map_or(next, |at| next.min(*at)).since(last.ended));
+        }
+        UsualIntervals(pauses)
     }
 
     /// Adds the outages that end within a gap or with it.
@@ -112,9 +146,18 @@ impl OutagePeriodFinder<'_> {
         &self,
         gap: &ServiceGap<'_>,
         setbacks: &[Setback],
+        usual: &UsualIntervals,
         periods: &mut Vec<UnservedPeriod>,
     ) {
+        // A client that succeeds at its next regular turn has asked for nothing since it failed.
+        let is_failure = |setback: &Setback| setback.kind != SetbackKind::IdleClose;
+        let last = setbacks.iter().copied().rfind(is_failure);
+        let is_on_schedule = last.zip(gap.next).is_some_and(|(last, next)| {
+            usual.is_period(next.begun.since(last.since))
+                || usual.is_period(next.begun.since(last.until))
+        });
         let mut setbacks = setbacks.to_vec();
+        setbacks.retain(|setback| !is_on_schedule || is_failure(setback));
         setbacks.compact_sort_by_key(|setback| setback.since);
         let mut open: Option<UnservedPeriod> = None;
         for setback in &setbacks {
@@ -130,7 +173,10 @@ impl OutagePeriodFinder<'_> {
             open = Some(self.extend(gap, open, setback));
         }
         let Some(mut period) = open else { return };
-        let ended = if let Some(next) = gap.next {
+        let ended = if is_on_schedule {
+            period.has_ended = true;
+            None
+        } else if let Some(next) = gap.next {
             let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
             (period.until, period.has_ended) = (gap.until, true);
             ended
@@ -198,6 +244,8 @@ impl OutagePeriodFinder<'_> {
             has_ended: false,
             failed_attempts: 0,
             example: gap.neighbour,
+            last_attempt_at: Time::ZERO,
+            is_without_demand: false,
             refused_by: None,
             retry_interval: Duration::ZERO,
             is_still_waiting: false,
@@ -221,6 +269,7 @@ impl OutagePeriodFinder<'_> {
                 period.example = id;
             }
             period.failed_attempts += 1;
+            period.last_attempt_at = attempt.begun;
         }
         period
     }
@@ -342,7 +391,9 @@ impl OutagePeriodFinder<'_> {
         let is_unused = other_command.is_some()
             && period.failed_attempts == 0
             && !gap.was_active_at(period.since);
-        (is_unused || next_activity.since(until) >= quiet).then_some(UnservedPeriod {
+        let is_quiet = next_activity.since(until) >= quiet;
+        (is_unused || is_quiet).then_some(UnservedPeriod {
+            is_without_demand: is_unused && is_quiet,
             until,
             has_ended: true,
             ..period
