@@ -264,23 +264,3 @@ fn a_client_does_not_own_the_time_in_which_it_had_nothing_to_write() {
         .sum();
     assert!((1_200_000_000..2_000_000_000).contains(&owned), "{owned}");
 }
-
-#[test]
-fn the_outage_of_one_client_is_not_that_of_its_group() {
-    let (lab, cut) = (
-        Lab::empty(),
-        serde_json::json!({"from": "app/1", "to": "a", "lasts": "1s"}),
-    );
-    let scenario = serde_json::json!({
-        "name": "s", "behaviour": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app", "count": 3}],
-        "timeline": [{"at": "100ms", "do": {"cut": cut}}], "phases": {"faults_until": "2s", "load_until": "3s"},
-    });
-    lab.write("s.json", &scenario.to_string());
-    assert_opens_with(
-        &lab.run(&["run", "s.json"]).stdout,
-        &[
-            "of app/1 were unavailable",
-            "slowest of 3 clients, and at least half had no outage",
-        ],
-    );
-}

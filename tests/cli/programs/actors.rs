@@ -1,5 +1,7 @@
 //! The diagnosis of each role of a program, by what it last asked and heard.
 
+use rebound_batch::explain::ClientRemedy::{self, AskSentinelAgain, MakeIdempotent, ReliableQueue};
+use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
@@ -151,6 +153,7 @@ fn a_missing_script_fails_a_transaction() {
         &[
             "never recovered",
             "27 attempts did not succeed",
+            "NOSCRIPT",
             "| 27 failed",
         ],
     );
@@ -194,6 +197,40 @@ fn a_reported_call_needs_no_particular_line_end() {
         assert_eq!(
             report(&lab, "run s.json -- bash app.sh")["calls"]["failed"],
             1
+        );
+    }
+}
+
+#[test]
+fn a_finding_has_the_remedy_of_its_cause_or_of_its_outage() {
+    let lab = lab(&sentinel_failover());
+    let mut stored = report(&lab, &run("asks_once"));
+    let plan = parse(&lab.read("s.json"), "s.json").unwrap();
+    let outages: Vec<_> = serde_json::from_value(stored["outages"].take()).unwrap();
+    for (check, cause, owner, remedy) in [
+        (
+            "stuck-client",
+            "no-connection",
+            "client",
+            Some(AskSentinelAgain),
+        ),
+        ("stuck-client", "no-connection", "scenario", None),
+        (
+            "duplicate-write",
+            "effect-again",
+            "client",
+            Some(MakeIdempotent),
+        ),
+        ("lost-message", "lost-pop", "client", Some(ReliableQueue)),
+    ] {
+        let mut finding = stored["findings"][0].clone();
+        for (field, value) in [("check", check), ("cause", cause), ("owner", owner)] {
+            finding[field] = json!(value);
+        }
+        let finding = serde_json::from_value(finding).unwrap();
+        assert_eq!(
+            ClientRemedy::of_finding(&finding, &plan, &outages),
+            remedy.as_slice()
         );
     }
 }

@@ -93,7 +93,7 @@ impl Obstacle {
             Obstacle::Servers(_) | Obstacle::Rejected(..) => OutagePhaseCause::NoPrimary,
             Obstacle::Loop(..) => OutagePhaseCause::RedirectLoop,
             Obstacle::Lookup(..) | Obstacle::Stale(_) => OutagePhaseCause::StaleClient,
-            Obstacle::Delay(ClientActivity::NoDemand(_)) => OutagePhaseCause::Idle,
+            Obstacle::Delay(ClientActivity::ThinkTime(_)) => OutagePhaseCause::Idle,
             Obstacle::Delay(_) => OutagePhaseCause::ClientDelay,
             Obstacle::Unknown(..) => OutagePhaseCause::Unexplained,
         }
@@ -117,6 +117,8 @@ pub(crate) enum ClientActivity {
     IdleAfter(AttemptFailure),
     /// The workload of a modelled client has no command of this kind for the shard.
     NoDemand(ReadOrWrite),
+    /// Like `NoDemand`, for so long that it measures the workload and not the recovery.
+    ThinkTime(ReadOrWrite),
     /// Nothing fails any more, and its consumer never waits again.
     ConsumerStopped,
     ConnectingOrSending,

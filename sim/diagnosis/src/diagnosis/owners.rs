@@ -437,7 +437,7 @@ impl ServiceHistory {
                 PathProblem::Slow(_) | PathProblem::LossyDial(_) | PathProblem::LossyReply(_),
             ) => Owner::Scenario,
             // The workload is a part of the scenario.
-            Obstacle::Delay(ClientActivity::NoDemand(_)) => Owner::Scenario,
+            Obstacle::Delay(ClientActivity::ThinkTime(_)) => Owner::Scenario,
             Obstacle::Unknown(..) => Owner::Unknown,
             // The error says whether the node would have served another client.
             Obstacle::Rejected(failure, _) => match failure

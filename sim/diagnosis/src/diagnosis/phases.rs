@@ -140,14 +140,14 @@ impl DiagnosedOutage {
     }
 }
 
-/// Marks the long pauses of a modelled client, which measure its workload and not its recovery.
+/// Marks the long pauses of a modelled client.
 fn mark_think_time(phases: &mut [(Range<Time>, Obstacle)], kind: ReadOrWrite) {
-    use ClientActivity::{Idle, IdleAfter, NoDemand};
+    use ClientActivity::{Idle, IdleAfter, NoDemand, ThinkTime};
     for (period, obstacle) in phases {
-        if matches!(obstacle, Obstacle::Delay(Idle | IdleAfter(_)))
+        if matches!(obstacle, Obstacle::Delay(Idle | IdleAfter(_) | NoDemand(_)))
             && period.end > period.start + ClientOutage::LONGEST_SILENCE
         {
-            *obstacle = Obstacle::Delay(NoDemand(kind));
+            *obstacle = Obstacle::Delay(ThinkTime(kind));
         }
     }
 }

@@ -173,9 +173,23 @@ impl<'a> OutageRecorder<'a> {
 
     /// Returns whether the state needs `event`.
     fn record_net(&mut self, at: Time, event: TcpEvent<Message>) -> bool {
+        let clients = self.plan.visit.as_ref();
         if let Some(history) = self.history_at(observing_host(&event))
-            && let Some(event) = history.traffic.decode(at, &event)
+            && let Some(mut event) = history.traffic.decode(at, &event)
         {
+            // The trace does not show an error inside the reply to `EXEC`.
+            if let TrafficEvent::Replied {
+                reply,
+                command: Some(_),
+                ..
+            } = &mut event
+                && let Reply::Module(call) = *reply
+                && clients
+                    .and_then(|it| it.reply(call))
+                    .is_some_and(|it| it.starts_with("-NOSCRIPT"))
+            {
+                *reply = Reply::Error(ErrorKind::Other);
+            }
             history.push(at, ClientChange::Traffic(event));
         }
         match event {

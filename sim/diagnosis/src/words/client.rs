@@ -90,8 +90,10 @@ impl Wording<'_> {
             IdleAfter(ref last) => {
                 clause!("{name} had sent nothing since {}", self.failure(last, 1))
             }
-            NoDemand(ReadOrWrite::Read) => clause!("{name} had nothing to read there"),
-            NoDemand(ReadOrWrite::Write) => clause!("{name} had nothing to write there"),
+            NoDemand(kind) | ThinkTime(kind) => match kind {
+                ReadOrWrite::Read => clause!("{name} had nothing to read there"),
+                ReadOrWrite::Write => clause!("{name} had nothing to write there"),
+            },
             ConsumerStopped => clause!("the consumer of {name} did not pop or subscribe again"),
             ConnectingOrSending => clause!("{name} was connecting or sending"),
             Connecting(id) => clause!("{name} was connecting to {}", self.node(id)),

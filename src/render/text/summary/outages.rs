@@ -44,6 +44,8 @@ pub struct SharedOutage<'a> {
     /// The longest one, whose phases stand for all.
     pub longest: &'a ExplainedOutage,
     others: Vec<&'a ExplainedOutage>,
+    /// For a consumer, the outage from which the other commands of its client recovered.
+    other_role: Option<&'a ExplainedOutage>,
 }
 
 /// Returns the [`notable`] outages, with each one that repeats a longer one joined to that.
@@ -58,6 +60,13 @@ pub fn distinct(explanation: &RunExplanation) -> Vec<SharedOutage<'_>> {
             None => all.push(SharedOutage {
                 longest: outage,
                 others: Vec::new(),
+                other_role: (explanation.outages.iter()).find(|it| {
+                    outage.of_consumer
+                        && !it.of_consumer
+                        && it.client == outage.client
+                        && it.ended
+                        && (outage.since_ns..outage.until_ns).contains(&it.until_ns)
+                }),
             }),
         }
     }
@@ -116,7 +125,14 @@ impl SharedOutage<'_> {
 
     /// Returns the sentence about the groups that had the whole outage.
     pub fn headline(&self) -> String {
-        describe(&self.coinciding()[0], "")
+        let recovery = self.other_role.map(|other| {
+            let commands = if other.of_writes { "writes" } else { "reads" };
+            format!(
+                " Other {commands} resumed at {}.",
+                short_time(other.until_ns)
+            )
+        });
+        describe(&self.coinciding()[0], "") + &recovery.unwrap_or_default()
     }
 
     /// Returns a sentence for the groups that had each part of it, or that had it for other commands.
@@ -147,7 +163,7 @@ pub fn headline(outage: &ExplainedOutage) -> String {
 /// Describes coinciding outages, of which the first is the longest. `scope` follows their length.
 fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
     let (outage, mut text) = (outages[0], describe_length(outages, scope));
-    if outage.idle_ns() >= MIN_EXPLAINED_NS && outage.ended {
+    if outage.idle_ns() > 0 && outage.ended {
         text += &format!(
             " That leaves out {} without such a request.",
             short_span(outage.idle_ns())
@@ -175,8 +191,8 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
         (false, false) => "Reads",
     };
     let length_of = |outage: &ExplainedOutage| {
-        let idle = Some(outage.idle_ns()).filter(|idle| *idle >= MIN_EXPLAINED_NS && outage.ended);
-        short_span(outage.length_ns().saturating_sub(idle.unwrap_or(0)))
+        let idle = if outage.ended { outage.idle_ns() } else { 0 };
+        short_span(outage.length_ns().saturating_sub(idle))
     };
     let shard = outage.shard.as_ref();
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));

@@ -336,7 +336,13 @@ fn to_stall(
             format!("{count} attempts did not succeed from {since}"),
         ),
     };
-    let description = format!("{start} on, and no {noun}{scope} was served for {length}.{end}");
+    // Phases and counts have no name for an error that the model lacks.
+    let first = Some(all.facts.attempt(period.example))
+        .filter(|it| it.outcome == AttemptOutcome::OTHER_ERROR);
+    let error = first.and_then(|it| all.facts.error_of(it));
+    let error = error.map_or(String::new(), |it| format!(" The first got \"{it}\"."));
+    let description =
+        format!("{start} on, and no {noun}{scope} was served for {length}.{end}{error}");
     let command = all.identify(all.command_of(period.example)?);
     let mut stall = ClientStall::new(reason, command, [since, until], description);
     stall.has_ended = has_ended;
