@@ -144,14 +144,12 @@ fn follow_program<E>(
     let longer = execute(Arc::new(plan))?;
     let open = longer.outages.iter().filter(|it| !it.ended);
     let length = open.map(|it| Duration(it.length_ns())).max();
-    // A program can depend on REBOUND_SECONDS, so the longer run may not have the outage at all.
-    if length.is_none()
-        && longer.is_complete()
-        && longer
-            .outages
-            .iter()
-            .any(|it| spans(it, run.plan.limits.load_until))
-    {
+    // The longer run must show the whole wait, or the program's fault would vanish with it.
+    let shows_wait = longer
+        .outages
+        .iter()
+        .any(|it| spans(it, run.plan.limits.load_until));
+    if length.is_none() && longer.is_complete() && shows_wait {
         *run = longer;
     }
     Ok(length)
@@ -208,7 +206,7 @@ impl TrialRun {
                 .fold(0, u64::max)
         };
         // A run that did only a part of the failover shows only a part of its harm.
-        let no_outage = Some(if self.is_complete() {
+        let no_outage = Some(if self.is_complete() && !self.exits_during_outage() {
             OutageLength::Ns(0)
         } else {
             OutageLength::AtLeastNs(0)

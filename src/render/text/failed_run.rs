@@ -1,6 +1,7 @@
 //! One run of `rebound test` that was not ok: its cause, its remedy and the commands for it.
 
 use itertools::Itertools;
+use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::suite::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
@@ -41,7 +42,23 @@ impl<'a> FailedRun<'a> {
             .collect()
     }
 
-    pub fn is_accepted(&self) -> bool {
+    /// Returns false for an accepted failure, and for a run that only repeats the checks of others.
+    pub fn needs_attention(&self) -> bool {
+        let is_first = |own: &&TestFinding| {
+            self.row
+                .findings()
+                .find(|it| it.check == own.check)
+                .is_some_and(|it| it.file == own.file)
+        };
+        let has_news = self
+            .row
+            .changes
+            .iter()
+            .any(|it| it.status < FindingBaselineStatus::Ongoing);
+        !self.is_accepted() && (has_news || self.findings.iter().any(is_first))
+    }
+
+    fn is_accepted(&self) -> bool {
         self.row
             .accepted
             .iter()

@@ -268,7 +268,7 @@ pub fn reuse_notes(report: &TestReport) -> impl Iterator<Item = String> {
         .map(|(program, it)| format!("{} of {}", it.reused, row_name(report, program, it)))
         .join(", ");
     let reused = (!reused.is_empty())
-        .then(|| format!("These results were reused from the checkpoint: {reused}."));
+        .then(|| format!("These results were reused from the checkpoint: {reused}. The files that those runs read are unchanged; new files, links and the values of --env were not compared."));
     let outdated = report
         .outdated
         .iter()
@@ -321,7 +321,8 @@ pub fn text(out: &Output, report: &TestReport) -> String {
         return text;
     }
     text += &format!("\n{}", wrap(&notes(report).join(" "), ""));
-    for (heading, run) in failed_runs(report).filter(|(_, run)| out.verbose() || !run.is_accepted())
+    for (heading, run) in
+        failed_runs(report).filter(|(_, run)| out.verbose() || run.needs_attention())
     {
         text += &format!(
             "\n{}\n{}",

@@ -126,6 +126,27 @@ fn only_a_new_failure_fails_a_test_with_a_baseline() {
 }
 
 #[test]
+fn a_known_exit_hides_neither_another_error_nor_its_outage() {
+    let lab = lab("fragile");
+    assert_test(
+        &lab,
+        "--failover crash --accept crash:program-failed --max-outage 1s",
+        3,
+        &["the limit may be exceeded"],
+    );
+    let old = report(&lab, &format!("{TEST} --failover crash {APP}")).to_string();
+    assert_in_order(&old, &["Catch the error"]);
+    lab.write("old.json", &old);
+    lab.write("handler.py", "raise SystemExit('money is missing')");
+    assert_test(
+        &lab,
+        "--failover crash --since old.json --exit-zero-on-findings=known",
+        1,
+        &["new: program-failed"],
+    );
+}
+
+#[test]
 fn a_pass_names_its_unjudged_pops_and_shows_its_output() {
     assert_test(
         &lab("pops"),

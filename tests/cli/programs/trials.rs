@@ -28,6 +28,7 @@ while time.monotonic() < end:
         db, failed = None, True
     time.sleep(0.4)
     if failed and db and 'idles' in sys.argv: time.sleep(max(0, end - time.monotonic()))
+sys.exit(failed and 'exits' in sys.argv)
 ";
 
 fn lab() -> Lab {
@@ -135,6 +136,7 @@ fn work_must_resume_and_go_on_until_the_load_ends() {
     for (style, code, result) in [
         ("", 0, ": ok"),
         ("pool", 1, "sends no SET part:1 after"),
+        ("pool exits", 1, "sends no SET part:1 after"),
         ("idles", 1, "sends no RPUSH {b}n after"),
     ] {
         let command = format!(

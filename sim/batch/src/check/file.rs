@@ -12,7 +12,7 @@ use rebound_sim::scenario::{Plan, ScenarioOverride, behaviour_named, quoted, she
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::kept_tests::KeptTestResult;
+use super::kept_tests::{KeptTestResult, NO_RECOVERY};
 use super::schedule_files;
 use super::subject::CheckSubject;
 use crate::audit::pinned::PinnedSymptom;
@@ -175,7 +175,7 @@ impl RegressionEntry {
 
     /// Returns the result that `test` may have. An entry of release `4180439` has a run's findings.
     pub fn expected_test_result(&self) -> KeptTestResult {
-        let checks = || {
+        let checks = || -> BTreeSet<String> {
             self.findings
                 .iter()
                 .map(|it| it.name().to_owned())
@@ -183,7 +183,10 @@ impl RegressionEntry {
         };
         self.test.clone().unwrap_or(KeptTestResult {
             failures: checks(),
-            harms: checks(),
+            harms: checks()
+                .into_iter()
+                .chain([NO_RECOVERY.to_owned()])
+                .collect(),
         })
     }
 

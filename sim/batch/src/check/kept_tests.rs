@@ -14,13 +14,16 @@ use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::suite::{FailoverResult, KeptTest, TestError, TestFinding};
 
+/// The harm of an outage that does not end by itself.
+pub(super) const NO_RECOVERY: &str = "no-recovery";
+
 /// The result of a failover, without the figures that any change to the program moves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct KeptTestResult {
     /// The checks, rules and limits that fail.
     pub failures: BTreeSet<String>,
-    /// The checks that show harm for which the program is not to blame.
+    /// The checks that show harm for which the program is not to blame, and `no-recovery`.
     pub harms: BTreeSet<String>,
 }
 
@@ -30,6 +33,11 @@ impl KeptTestResult {
             |list: &[TestFinding]| BTreeSet::from_iter(list.iter().map(|it| it.check.clone()));
         let mut harms = checks(&row.harms);
         harms.retain(|it| it != OUTAGE && it != PAUSED);
+        harms.extend(
+            row.worst
+                .filter(|it| it.outage().needs_repair())
+                .map(|_| NO_RECOVERY.to_owned()),
+        );
         KeptTestResult {
             failures: checks(&row.failures),
             harms,

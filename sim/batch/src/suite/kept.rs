@@ -17,7 +17,11 @@ use super::{FailoverResult, TestDeployment, TestError, TestOptions};
 use crate::saved_seed;
 
 /// The test of one saved failover.
-pub(crate) struct KeptTest(TestOptions);
+pub(crate) struct KeptTest {
+    options: TestOptions,
+    /// The same with a control that lasts as long as the saved run.
+    longer: TestOptions,
+}
 
 impl KeptTest {
     /// Returns `None` unless `test` saved the scenario, and `plan` has one program.
@@ -31,15 +35,12 @@ impl KeptTest {
         };
         let failover = FailoverKind::deserialize(serde_json::Value::from(name)).ok()?;
         let limits = plan.extensions().saved_limits;
-        let deployment = TestDeployment {
-            duration: (scenario.limits.deadline.since(scenario.limits.load_until))
-                .max(Duration::secs(5)),
-            plan: scenario,
-            behaviour,
-        };
-        deployment.script(failover).ok()?;
-        Some(KeptTest(TestOptions {
-            deployment,
+        let with_duration = |duration| TestOptions {
+            deployment: TestDeployment {
+                plan: Arc::clone(&scenario),
+                behaviour,
+                duration,
+            },
             programs: vec![("the program".to_owned(), Arc::clone(plan))],
             failovers: vec![failover],
             limits: HarmLimits {
@@ -53,15 +54,27 @@ impl KeptTest {
             max_time: None,
             shard: None,
             resume: None,
-        }))
+        };
+        let (load_until, deadline) = (scenario.limits.load_until, scenario.limits.deadline);
+        let durations = [deadline.since(load_until), Duration(load_until.0)];
+        let [options, longer] = durations.map(|it| with_duration(it.max(Duration::secs(5))));
+        options.deployment.script(failover).ok()?;
+        Some(KeptTest { options, longer })
     }
 
     /// Places the failover at its saved request. If that is gone, it is placed at each present kind of
     /// request instead, and the saved one is returned too.
     pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
-        let (mut program, control) = self.0.control(0)?;
-        let (mut row, saved) = (program.failovers.remove(0), &*self.0.deployment.plan);
+        let saved = &*self.options.deployment.plan;
         let trigger = saved.request_triggers().next().map(|(_, it)| it);
+        let mut options = &self.options;
+        let (mut program, mut control) = options.control(0)?;
+        // A program that now starts more slowly reaches its work only in a longer control.
+        if trigger.is_some_and(|it| !program.requests.contains(&it.pattern)) {
+            options = &self.longer;
+            (program, control) = options.control(0)?;
+        }
+        let mut row = program.failovers.remove(0);
         let mut all = Placement::all(0, row.failover, &control);
         let stage = trigger
             .map(|it| it.stage)
@@ -76,7 +89,7 @@ impl KeptTest {
                 saved: Some(saved),
                 ..placement
             }
-            .run(&self.0)
+            .run(options)
         };
         for placement in same {
             row.add(&run(placement)?);
@@ -84,7 +97,8 @@ impl KeptTest {
         if row.result() != TrialResult::NotTested {
             return Ok((row, None));
         }
-        for placement in others {
+        // A program may fail after a fault during its start, so those placements prove nothing.
+        for placement in others.into_iter().filter(|it| !it.is_at_start()) {
             row.add(&run(placement)?);
         }
         Ok((row, trigger.map(|it| &*it.pattern)))
@@ -99,7 +113,7 @@ impl KeptTest {
             programs,
             failovers,
             ..
-        } = &self.0;
+        } = &self.options;
         let limits = limits
             .options()
             .into_iter()

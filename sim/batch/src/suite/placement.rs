@@ -4,8 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk, RequestStage};
+use rebound_sim::scenario::programs::requests::{
+    ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
+};
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
+use rebound_sim::valkey::NodeId;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::rhythm::RequestRhythm;
 use serde_json::{Value, json};
@@ -50,6 +53,33 @@ pub(super) struct ControlRequests {
     pub regular_work: Vec<RequestRhythm>,
     /// Only a test with a checkpoint needs them.
     pub files: Option<OpenedFiles>,
+}
+
+impl ControlRequests {
+    /// Returns the kind of the request with this label, or else its command.
+    pub(super) fn pattern_of<'a>(&'a self, label: &'a str) -> &'a str {
+        let matching = self.kinds.iter().filter(|kind| {
+            let (key, qualifier) = (String::new(), String::new());
+            let request = ProgramRequest {
+                command: label.to_owned(),
+                key,
+                qualifier,
+                ..kind.example.clone()
+            };
+            let (pattern, stage) = (kind.pattern.clone(), RequestStage::BeforeExecution);
+            RequestTrigger {
+                pattern,
+                stage,
+                node: None,
+            }
+            .matches(&request, NodeId(0))
+        });
+        let matching = matching.map(|kind| &*kind.pattern);
+        matching
+            .max_by_key(|it| it.len())
+            .or(label.split(' ').next())
+            .unwrap_or(label)
+    }
 }
 
 /// Replaces each UUID or hash with `*`. A part of one may have no digit.

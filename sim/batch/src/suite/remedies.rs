@@ -6,8 +6,11 @@ use rebound_diagnosis::report::ClientRemedy::{
     self, ReconnectOnReadonly, ResolveAgain, SetTimeout,
 };
 use rebound_sim::results::CheckId;
+use rebound_sim::scenario::programs::requests::RequestRisk;
 use rebound_trial::judge::{OUTAGE, STOPPED_EARLY, TrialRemark, TrialResult};
 use rebound_trial::observation::TrialRun;
+
+use super::placement::Placement;
 
 /// The settings with which reports/clients.md has tested libraries, by their `LIB-NAME`.
 const TESTED_SETTINGS: [(&[&str], ClientRemedy, &str); 6] = [
@@ -71,13 +74,24 @@ fn with_settings(remedy: ClientRemedy, run: &TrialRun) -> String {
 }
 
 /// Returns the remedy that follows from the rule of a trial, and not from a phase of an outage.
-fn of_rule(remark: &TrialRemark, run: &TrialRun) -> Option<&'static str> {
+fn of_rule(
+    remark: &TrialRemark,
+    run: &TrialRun,
+    placement: &Placement<'_>,
+) -> Option<&'static str> {
     let has_exited =
         remark.check == CheckId::ProgramFailed.name() && remark.result == TrialResult::Failed;
     let is_loss = remark.check == CheckId::LostWrite.name() && remark.result == TrialResult::Harm;
     if has_exited && run.exits_during_outage() {
         Some(
             "The program exited before it was served again. Catch the error, and retry on a new connection.",
+        )
+    } else if has_exited
+        && placement.kind.example.risk == RequestRisk::Consumes
+        && run.outages.iter().all(|it| it.ended)
+    {
+        Some(
+            "The fault met a pop. If a job is missing, keep each job on the server until it is done, with LMOVE or a consumer group, and read the unfinished ones again after an error.",
         )
     } else if remark.check == STOPPED_EARLY {
         Some("Catch errors inside the loop that does this work, or restart it when it ends.")
@@ -90,7 +104,11 @@ fn of_rule(remark: &TrialRemark, run: &TrialRun) -> Option<&'static str> {
 }
 
 /// Returns the remedies for a remark. The list is empty if the diagnosis proves none.
-pub(super) fn sentences(remark: &TrialRemark, run: &TrialRun) -> Vec<String> {
+pub(super) fn sentences(
+    remark: &TrialRemark,
+    run: &TrialRun,
+    placement: &Placement<'_>,
+) -> Vec<String> {
     let finding = (run.report.findings.iter())
         .find(|it| it.check.name() == remark.check && remark.why.ends_with(&it.why));
     let mut remedies = finding.map_or(Vec::new(), |it| {
@@ -115,7 +133,7 @@ pub(super) fn sentences(remark: &TrialRemark, run: &TrialRun) -> Vec<String> {
     }
     let diagnosed = remedies.into_iter().map(|it| with_settings(it, run));
     diagnosed
-        .chain(of_rule(remark, run).map(str::to_owned))
+        .chain(of_rule(remark, run, placement).map(str::to_owned))
         .collect()
 }
 

@@ -150,6 +150,10 @@ pub struct TestFinding {
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,
+    /// The pattern of the request whose data was harmed, or the program's error without its numbers.
+    /// It tells failures with one cause apart.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub subject: String,
     /// The affected request, or else the one at which the failover was placed.
     pub request: String,
     /// The explanation.
@@ -179,7 +183,7 @@ pub struct TestFinding {
 
 impl TestFinding {
     pub(super) fn is_like(&self, other: &TestFinding) -> bool {
-        (&self.check, &self.cause) == (&other.check, &other.cause)
+        (&self.check, &self.cause, &self.subject) == (&other.check, &other.cause, &other.subject)
     }
 }
 

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::results::{CheckId, Owner};
+use rebound_sim::results::{CheckId, FindingDetail, Owner};
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
@@ -112,6 +112,7 @@ impl Placement<'_> {
         Ok(TestFinding {
             check: remark.check.to_owned(),
             cause: remark.cause,
+            subject: String::new(),
             remedies: Vec::new(),
             diagnosis: None,
             request: remark.request.unwrap_or(self.kind.pattern.clone()),
@@ -129,6 +130,22 @@ impl Placement<'_> {
             scenario: scenario.clone(),
             file: case.plan.path.clone(),
         })
+    }
+
+    /// Returns the [subject](TestFinding::subject) of a remark. A stuck client is stuck at any request.
+    fn subject(&self, remark: &TrialRemark, run: &TrialRun) -> String {
+        let is =
+            |check: CheckId| remark.check == check.name() && remark.result != TrialResult::Harm;
+        if is(CheckId::ProgramFailed) {
+            let message = run
+                .executions()
+                .filter_map(|it| it.last_message.as_deref())
+                .next_back();
+            return FindingDetail::site_of_exit("exit", message.unwrap_or_default());
+        }
+        let request = (remark.request.as_ref())
+            .filter(|_| is(CheckId::DuplicateWrite) || is(CheckId::LostMessage));
+        String::from_iter(request.map(|it| self.control.pattern_of(it)))
     }
 
     /// Finds the regular requests that the program neglected because of the fault.
@@ -302,13 +319,14 @@ impl Placement<'_> {
                 TrialResult::Inconclusive | TrialResult::NotTested => &mut result.doubts,
                 TrialResult::Accepted | TrialResult::Harm | TrialResult::Ok => &mut result.harms,
             };
-            if list
-                .iter()
-                .all(|known| known.check != remark.check || known.cause != remark.cause)
-            {
-                let run = &measured.runs[remark.run];
+            let run = &measured.runs[remark.run];
+            let subject = self.subject(&remark, run);
+            if list.iter().all(|it| {
+                (&*it.check, &it.cause, &it.subject) != (remark.check, &remark.cause, &subject)
+            }) {
                 list.push(TestFinding {
-                    remedies: remedies::sentences(&remark, run),
+                    remedies: remedies::sentences(&remark, run, self),
+                    subject,
                     diagnosis: Some(diagnose(run, measured.followed_for)),
                     ..self.finding(remark, options, &run.plan.written)?
                 });

@@ -1,14 +1,15 @@
 //! The conclusions that follow from a single run.
 
+use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_diagnosis::words::{count, short_span};
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome};
 use rebound_scenario::scenario::truncate;
 
 use super::TrialRemark;
 use super::TrialResult::{Failed, Harm, Inconclusive};
 use crate::figures::OutageLength;
-use crate::observation::TrialRun;
+use crate::observation::{TrialRun, last_contact};
 use crate::rhythm::RequestLog;
 
 impl TrialRun {
@@ -62,11 +63,24 @@ impl TrialRun {
         })
     }
 
-    /// Returns whether the program failed in an outage, and not in a check after its work.
-    pub fn exits_during_outage(&self) -> bool {
+    /// Returns whether the program failed at its work, and not in a check after it.
+    pub(super) fn fails_during_load(&self) -> bool {
         let exit = self.finding(CheckId::ProgramFailed);
-        exit.is_some_and(|it| it.at_ns < self.plan.limits.load_until.0)
-            && self.outages.iter().any(|it| !it.ended)
+        exit.is_some_and(|it| Time(it.at_ns) + REACTION_TIME < self.plan.limits.load_until)
+    }
+
+    /// Returns whether the program failed before it was served again. One that dies of its first
+    /// error has no outage, but has left before the servers recovered.
+    pub fn exits_during_outage(&self) -> bool {
+        self.fails_during_load()
+            && (self.outages.iter().any(|it| !it.ended)
+                || self.outages.is_empty()
+                    && self.plan.visit.is_some()
+                    && last_contact(&self.plan)
+                        < self
+                            .promoted_at
+                            .or(self.restarted_at)
+                            .unwrap_or(self.began_at() + REACTION_TIME))
     }
 
     /// A program can notice a loss only if it is served again, by a node that lacks the write.

@@ -98,17 +98,6 @@ impl TrialRemark {
             run: 0,
         }
     }
-
-    /// Returns whether it explains missing requests and figures. No other failure may hide those,
-    /// because the user can accept it.
-    fn halts_work(&self) -> bool {
-        let halts = [
-            CheckId::StuckClient.name(),
-            CheckId::ProgramFailed.name(),
-            STOPPED_EARLY,
-        ];
-        self.result == Failed && halts.contains(&self.check)
-    }
 }
 
 /// The standard by which a trial is judged.
@@ -168,18 +157,28 @@ impl MeasuredTrial {
             }
         }
         self.excuse_exit(&mut remarks, criteria);
+        // Only a program that is stuck or dead has a reason for missing requests and figures. No
+        // other failure may hide those, because the user can accept it.
+        let fails = |check: CheckId| {
+            remarks
+                .iter()
+                .any(|it| (it.result, it.check) == (Failed, check.name()))
+        };
+        let has_exited = first.fails_during_load() || !self.figures.recovered;
+        let mut is_halted = fails(CheckId::StuckClient) && !self.figures.recovered
+            || fails(CheckId::ProgramFailed) && has_exited;
+        let has_stayed = !is_halted && first.report.stopped.is_none() && !first.fails_during_load();
         // A service that stops without an error has no failed request to show for it.
         if let Some(at) = left_at
-            .filter(|at| has_succeeded && !criteria.is_at_start && Some(*at) < criteria.works_until)
-            && !remarks.iter().any(TrialRemark::halts_work)
+            .filter(|at| has_stayed && !criteria.is_at_start && Some(*at) < criteria.works_until)
         {
             let why = format!(
                 "The program neither had a connection nor tried for one after {at}, and did not \
-                 fail. Without a fault, it goes on working."
+                 fail then. Without a fault, it goes on working."
             );
             remarks.push(TrialRemark::new(Failed, STOPPED_EARLY, why));
-        }
-        if has_succeeded && self.figures.recovered && !remarks.iter().any(TrialRemark::halts_work) {
+            is_halted = true;
+        } else if has_stayed && self.figures.recovered {
             let silences = self.silences.iter();
             remarks.extend(silences.map(|(request, it)| judge_silence(request, *it, criteria)));
         }
@@ -200,10 +199,7 @@ impl MeasuredTrial {
         }
         if is_tested {
             remarks.extend(self.missing_failover(has_passed));
-            if !remarks
-                .iter()
-                .any(|it| it.halts_work() || it.result == NotTested)
-            {
+            if !is_halted && remarks.iter().all(|it| it.result != NotTested) {
                 remarks.extend(self.unknown_figure(has_passed, criteria));
             }
         }
