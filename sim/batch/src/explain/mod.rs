@@ -31,8 +31,10 @@ use crate::verify::RunSpec;
 pub struct WorstOutages<'a> {
     plan: Arc<Plan>,
     inner: Option<&'a mut dyn Sink>,
-    /// By group, and then by [`ReadOrWrite`], or `None` for consumers. Each has the lengths of all.
-    worst: BTreeMap<(usize, Option<usize>), (ClientOutage, Vec<u64>)>,
+    /// By group, and then by [`ReadOrWrite`], or `None` for consumers.
+    worst: BTreeMap<(usize, Option<usize>), ClientOutage>,
+    /// Each client's longest outage of any kind, by group. One that hangs in a read sends no write.
+    longest_ns: BTreeMap<usize, BTreeMap<u32, u64>>,
 }
 
 impl<'a> WorstOutages<'a> {
@@ -42,6 +44,7 @@ impl<'a> WorstOutages<'a> {
             plan: Arc::clone(plan),
             inner,
             worst: BTreeMap::new(),
+            longest_ns: BTreeMap::new(),
         }
     }
 
@@ -80,7 +83,7 @@ impl<'a> WorstOutages<'a> {
         case: &'c RunSpec,
         report: &RunReport,
     ) -> Result<OutageRecorder<'c>, Error> {
-        let mut recorder = OutageRecorder::new(&case.plan, self.worst.values().map(|it| &it.0));
+        let mut recorder = OutageRecorder::new(&case.plan, self.worst.values());
         case.compare(report, &case.run(&mut recorder)?)?;
         Ok(recorder)
     }
@@ -89,13 +92,13 @@ impl<'a> WorstOutages<'a> {
         let mut all = Vec::new();
         for group in 0..case.plan.groups.len() {
             let [reads, writes] = ReadOrWrite::ALL.map(|kind| {
-                let (outage, lengths) = self.worst.get(&(group, Some(kind as usize)))?;
+                let outage = self.worst.get(&(group, Some(kind as usize)))?;
                 let mut diagnosed = DiagnosedOutage::new(recorder, outage);
-                diagnosed.spread = spread(lengths.clone(), case.plan.groups[group].count as usize);
+                diagnosed.spread = self.spread(group, outage);
                 Some(diagnosed)
             });
             let consumer = self.worst.get(&(group, None));
-            all.extend(consumer.map(|(outage, _)| DiagnosedOutage::new(recorder, outage)));
+            all.extend(consumer.map(|outage| DiagnosedOutage::new(recorder, outage)));
             // An outage of both is reported as one of writes, which may end a little earlier.
             let covers = |writes: &DiagnosedOutage, reads: &DiagnosedOutage| {
                 writes.length_ns() >= reads.length_ns() / 10 * 9
@@ -108,14 +111,16 @@ impl<'a> WorstOutages<'a> {
         all.compact_sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
         all
     }
-}
 
-/// Returns the median of a group's outages, unless the longest is typical enough to stand for all.
-fn spread(mut lengths: Vec<u64>, clients: usize) -> Option<OutageSpread> {
-    lengths.resize(clients, 0);
-    lengths.sort_unstable();
-    let (longest, median_ns) = (*lengths.last()?, lengths[(clients - 1) / 2]);
-    (median_ns < longest / 4 * 3).then_some(OutageSpread { clients, median_ns })
+    /// Returns the median of a group's outages, unless the `worst` is typical enough to stand for all.
+    fn spread(&self, group: usize, worst: &ClientOutage) -> Option<OutageSpread> {
+        let clients = self.plan.groups[group].count as usize;
+        let mut lengths = Vec::from_iter(self.longest_ns[&group].values().copied());
+        lengths.resize(clients, 0);
+        lengths.sort_unstable();
+        let (worst_ns, median_ns) = (worst.until.since(worst.since).0, lengths[(clients - 1) / 2]);
+        (median_ns < worst_ns / 4 * 3).then_some(OutageSpread { clients, median_ns })
+    }
 }
 
 impl Sink for WorstOutages<'_> {
@@ -132,12 +137,14 @@ impl Sink for WorstOutages<'_> {
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
         let length = |it: &ClientOutage| it.until.since(it.since);
         self.worst.clear();
+        self.longest_ns.clear();
         for outage in outages {
             let (group, _) = self.plan.group_of(outage.client.0);
             let role = (!outage.of_consumer).then_some(outage.kind as usize);
-            let entry = self.worst.entry((group, role));
-            let (worst, lengths) = entry.or_insert((outage, Vec::new()));
-            lengths.push(length(&outage).as_nanos());
+            let members = self.longest_ns.entry(group).or_default();
+            let longest = members.entry(outage.client.0).or_default();
+            *longest = length(&outage).as_nanos().max(*longest);
+            let worst = self.worst.entry((group, role)).or_insert(outage);
             if length(&outage) > length(worst) {
                 *worst = outage;
             }
