@@ -192,14 +192,15 @@ impl TrialRun {
         })
     }
 
-    /// Returns whether the client would be stuck if the time of unknown owner were its own.
+    /// Returns whether the client would be stuck only if the time of unknown owner were its own.
     pub(super) fn may_recover_slowly(&self, think_time: Duration) -> bool {
         let config = &self.plan.checks.stuck_client;
-        let mut delays = self
+        let is_long = |nanos| nanos > (config.within + think_time).0;
+        let mut parts = self
             .outages
             .iter()
-            .map(|it| it.owned_ns(Owner::Client) + it.owned_ns(Owner::Unknown));
-        config.enabled && delays.any(|delay| delay > (config.within + think_time).0)
+            .map(|it| [Owner::Client, Owner::Unknown].map(|owner| it.owned_ns(owner)));
+        config.enabled && parts.any(|[own, unknown]| !is_long(own) && is_long(own + unknown))
     }
 
     /// Returns the reason why the failover did not meet the clients, with the remedy.
