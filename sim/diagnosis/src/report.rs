@@ -169,8 +169,7 @@ impl DiagnosedOutage {
                 owner: Some(*owner),
                 why: clause.text,
                 setting: clause.setting.filter(|_| applies).map(str::to_owned),
-                remedy: (obstacle.remedy(self.outage.has_ended))
-                    .filter(|_| *owner == Owner::Client),
+                remedy: (obstacle.remedy(&self.outage)).filter(|_| *owner == Owner::Client),
             }
         });
         ExplainedOutage {
@@ -179,7 +178,9 @@ impl DiagnosedOutage {
             of_writes: self.outage.kind == ReadOrWrite::Write,
             of_consumer: self.outage.of_consumer,
             spread: self.spread,
-            shard: (plan.cluster.as_ref()).map(|_| plan.node_name(self.shard).to_owned()),
+            shard: (plan.cluster.as_ref())
+                .filter(|_| self.outage.shard.is_some() || !plan.is_external(client))
+                .map(|_| plan.node_name(self.shard).to_owned()),
             since_ns: self.since.nanos(),
             until_ns: self.outage.until.nanos(),
             ended: self.outage.has_ended,

@@ -66,6 +66,51 @@ def dead_consumer() -> None:
         call(ask_sentinel(), f"LPUSH jobs {n}")
 
 
+def late_consumer() -> None:
+    def consume() -> None:
+        while True:
+            if not call(primary(), "BLPOP jobs 0"):
+                time.sleep(13)
+
+    threading.Thread(target=consume, daemon=True).start()
+    for n in turns(0.5):
+        call(primary(), f"LPUSH jobs {n}")
+
+
+def rare_shard() -> None:
+    """Uses the first shard once, and later dials it. With a second argument, that takes a turn."""
+    for n in turns(0.5):
+        if n == 12:
+            call(NODES[3], "SET b 2")
+        elif n > 12 and n % 3 == 0 and not call(NODES[0], "PING") and sys.argv[2:]:
+            continue
+        call(NODES[1], f"SET c {n}")
+
+
+def fixed_subscriber() -> None:
+    host, port = NODES[1].rsplit(":", 1)
+    for _ in turns(0.5):
+        with contextlib.suppress(OSError), socket.create_connection((host, int(port))) as link:
+            link.sendall(b"SUBSCRIBE news\r\n")
+            while link.recv(999):
+                pass
+
+
+def keeps_connection() -> None:
+    """With a second argument, it exits on its first error."""
+    with socket.create_connection(("localhost", 6379)) as link:
+        for n in turns(0.5):
+            link.sendall(f"SET k {n}\r\n".encode())
+            if (reply := link.recv(999).decode())[:1] == "-" and sys.argv[2:]:
+                sys.exit(reply)
+
+
+def script_among_writes() -> None:
+    script = call(NODES[0], "SCRIPT LOAD \"return redis.call('INCR',KEYS[1])\"").split()[1]
+    for n in turns(0.5):
+        call(primary(), f"EVALSHA {script} 1 k {n}" if n % 8 else f"SET other {n}")
+
+
 def stuck_writer() -> None:
     threading.Thread(target=write_to, args=[NODES[0]], daemon=True).start()
     for _ in turns(0):

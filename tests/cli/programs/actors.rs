@@ -48,6 +48,18 @@ fn longest_phase(run: &Value) -> &Value {
     phases.max_by_key(|it| it["length_ns"].as_u64()).unwrap()
 }
 
+/// Returns the output of a passing `test` of a program that resends `request` after a lost reply.
+pub fn test_with_resend(options: &str, request: &str) -> String {
+    let lab = lab(&json!({}));
+    lab.write("request", request);
+    let test = format!("test {options} --duration 5s --max-time 0 --failover lost-reply");
+    output(
+        &lab,
+        &format!("{test} -- python3 -S app.py retries \"$(cat request)\" 0.03"),
+        0,
+    )
+}
+
 /// Returns the causes of the findings of a program that resends `request` after a lost reply.
 pub fn causes_after_resend(options: &str, request: &str, delay: f32) -> Vec<String> {
     let clog = json!({"from": "app", "to": "a", "direction": "backward", "lasts": "20ms"});
@@ -232,5 +244,65 @@ fn a_finding_has_the_remedy_of_its_cause_or_of_its_outage() {
             ClientRemedy::of_finding(&finding, &plan, &outages),
             remedy.as_slice()
         );
+    }
+}
+
+fn cluster_failover(order: [&str; 3]) -> Value {
+    let mut nodes = order.map(|name| json!({"name": name})).to_vec();
+    nodes.push(json!({"name": "b", "replica_of": "a"}));
+    json!({"cluster": {}, "config": {"cluster-node-timeout": "1s"}, "timeline": [crash()], "nodes": nodes})
+}
+
+#[test]
+fn dials_to_a_rarely_used_shard_are_an_outage_if_they_displace_commands() {
+    let lab = lab(&cluster_failover(["a", "c", "d"]));
+    let is_stuck = |actor| report(&lab, &run(actor))["causes"]["stuck-client"].is_object();
+    assert!(is_stuck("rare_shard blocking"));
+    assert!(!is_stuck("rare_shard"));
+}
+
+#[test]
+fn an_unsharded_subscriber_is_diagnosed_at_its_own_node() {
+    let run = report(
+        &lab(&cluster_failover(["c", "a", "d"])),
+        &run("fixed_subscriber"),
+    );
+    let outages = run["outages"].to_string();
+    assert_in_order(&outages, &["kept connecting to a"]);
+    assert!(
+        outages.contains("move-consumer") && !outages.contains("\"shard\""),
+        "{outages}"
+    );
+}
+
+#[test]
+fn a_consumer_that_sleeps_after_an_error_has_its_own_outage() {
+    let run = report(
+        &lab(&json!({"timeline": [crash(), promote()]})),
+        &run("late_consumer"),
+    );
+    let (outage, phase) = (&run["outages"][0], longest_phase(&run));
+    assert_eq!([&outage["of_consumer"], &outage["ended"]], [true, true]);
+    assert!(
+        phase["length_ns"].as_u64() > Some(12_000_000_000),
+        "{phase}"
+    );
+    assert_eq!(phase["remedy"], "retry-sooner");
+}
+
+#[test]
+fn other_writes_do_not_end_the_outage_of_a_missing_script() {
+    let run = report(&lab(&hand_over()), &run("script_among_writes"));
+    assert!(run["groups"][0]["writes"]["longest_outage_ns"].as_u64() > Some(13_000_000_000));
+    assert_in_order(&run["findings"].to_string(), &["NOSCRIPT errors"]);
+}
+
+#[test]
+fn readonly_through_localhost_has_a_remedy() {
+    let test = "test --behaviour 9.1 --duration 5s --max-time 0 --failover planned";
+    for habit in ["", "exits"] {
+        let command = format!("{test} -- python3 -S app.py keeps_connection {habit}");
+        let text = output(&lab(&json!({})), &command, 1);
+        assert_in_order(&text, &["Close the connection after a READONLY error"]);
     }
 }

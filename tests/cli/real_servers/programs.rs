@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Workspace, server};
-use crate::programs::actors::causes_after_resend;
+use crate::programs::actors::{causes_after_resend, test_with_resend};
 use crate::programs::network;
 
 /// Runs a command with a program, and with the server's own `valkey-cli` in `PATH`. The run must be
@@ -128,6 +128,8 @@ fn a_resent_script_is_a_duplicate_unless_it_recognizes_the_repetition() {
     let options = format!("--server {}", server("9.1.0").display());
     let add = "local id = ARGV[1] local count = redis.call('INCR', 'k') \
         if redis.call('SADD', 'ids', id) == 1 then redis.call('RPUSH', 'jobs', id) end";
+    let text = test_with_resend(&options, &format!("EVAL \"{add} return id\" 1 k {{}}"));
+    assert!(text.contains("script's writes were not judged"), "{text}");
     for (rest, cause) in [
         ("return id", "no-effect"),
         ("return count", "effect-again"),

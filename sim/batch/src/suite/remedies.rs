@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rebound_diagnosis::report::ClientRemedy::{
     self, ReconnectOnReadonly, ResolveAgain, SetTimeout,
 };
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::programs::requests::RequestRisk;
 use rebound_trial::judge::{OUTAGE, STOPPED_EARLY, TrialRemark, TrialResult};
 use rebound_trial::observation::TrialRun;
@@ -121,10 +121,27 @@ pub(super) fn sentences(
         "--max-failed-calls",
     ]
     .contains(&remark.check);
+    let has_got_readonly = remark.why.contains("READONLY")
+        || run
+            .report
+            .findings
+            .iter()
+            .flat_map(|it| &it.data)
+            .any(|it| it.cause == Cause::Error("READONLY"));
+    if remark.check == CheckId::ProgramFailed.name()
+        && run.exits_during_outage()
+        && has_got_readonly
+        && remedies.is_empty()
+    {
+        remedies.push(ReconnectOnReadonly);
+    }
+    // The remedy for a much shorter delay would not change the result.
+    let delays = run.outages.iter().map(|it| it.owned_ns(Owner::Client));
+    let least = delays.max().unwrap_or(0) / 5;
     for remedy in run
         .outages
         .iter()
-        .filter(|_| is_about_time)
+        .filter(|it| is_about_time && it.owned_ns(Owner::Client) >= least)
         .flat_map(|it| it.remedies())
     {
         if !remedies.contains(&remedy) {

@@ -351,7 +351,14 @@ impl ClientView<'_> {
                 .filter(|outcome| skips_refresh(policy, *outcome));
             return Some(StayReason::OldSlotMap(ignored));
         }
-        if let Some(name) = self.last_address.or(self.last_lookup)
+        // A connection that was opened after a name had moved was not made to that name.
+        let given = self.given_addresses.iter().copied().find(|name| {
+            is_replica
+                && state
+                    .name_target(*name)
+                    .is_some_and(|it| self.dialled_at <= it.since)
+        });
+        if let Some(name) = self.last_address.or(self.last_lookup).or(given)
             && state.plan.dns_name_at(name).is_some()
             && let Some(current) = state.name_target(name)
         {

@@ -50,6 +50,17 @@ fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Optio
     Some(commands.find(|it| it.kind == outage.kind)?.shard)
 }
 
+/// Returns the shard of the node at which an unsharded subscriber lost its connection.
+fn subscribed_shard(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> Option<NodeId> {
+    let (plan, changes) = (recorder.plan, &recorder.clients[&outage.client].changes);
+    let mut at_start = changes.iter().filter(|(at, _)| *at == outage.since);
+    let node = at_start.find_map(|(_, change)| match change {
+        ClientChange::Traffic(TrafficEvent::Closed(over)) => plan.node_at(over.peer),
+        ClientChange::Traffic(_) | ClientChange::Open(_) | ClientChange::Lookup(_) => None,
+    })?;
+    outage.of_consumer.then(|| plan.root_of(node))
+}
+
 /// Returns whether a modelled client had a command of the outage's kind for `shard` that was still
 /// open at the end, or that made an attempt after `since`.
 fn has_retried(
@@ -92,7 +103,9 @@ impl DiagnosedOutage {
     pub fn new(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> DiagnosedOutage {
         let changes = &recorder.clients[&outage.client].changes;
         let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
-        let shard = shard.unwrap_or(NodeId(0));
+        let shard = shard
+            .or_else(|| subscribed_shard(recorder, outage))
+            .unwrap_or(NodeId(0));
         let (mut segments, attempts) = obstacle_segments(recorder, outage, shard);
         attribute_idle_time(&mut segments);
         let is_served = |it: &Segment| {
@@ -359,7 +372,7 @@ fn external_obstacle(
     let may_be_dialling = last
         .is_some_and(|it| matches!(it.failure, AttemptFailure::NotAccepted(_)))
         && !client.has_found(state, available);
-    let has_stopped = outage.of_consumer && !outage.has_ended && next.is_none() && !may_be_dialling;
+    let has_stopped = outage.of_consumer && next.is_none() && !may_be_dialling;
     let begun = waits.iter().take_while(|wait| wait.since <= now);
     let mut current = begun.filter(|wait| now < wait.until);
     current

@@ -9,6 +9,7 @@ use super::attempts::AttemptFailure;
 use super::knowledge::KnowledgeSource;
 use super::obstacle::{ClientActivity, Obstacle, PathProblem, Staleness, StayReason};
 use super::redirects::LegReason;
+use crate::events::ClientOutage;
 use crate::report::ExplainedOutage;
 
 /// A change to a client or its settings. It displays as one imperative sentence.
@@ -32,6 +33,8 @@ pub enum ClientRemedy {
     ResolveAgain,
     /// Its consumer stopped after a failure.
     RestartConsumer,
+    /// Its consumer kept dialling a node that was down.
+    MoveConsumer,
     /// It resent a write that had taken effect.
     MakeIdempotent,
     /// It lost the reply to a pop.
@@ -85,8 +88,8 @@ impl ClientRemedy {
 }
 
 impl Obstacle {
-    /// Returns the remedy for a phase that the client owns. `has_ended` is about its whole outage.
-    pub(crate) fn remedy(&self, has_ended: bool) -> Option<ClientRemedy> {
+    /// Returns the remedy for a phase of `outage` that the client owns.
+    pub(crate) fn remedy(&self, outage: &ClientOutage) -> Option<ClientRemedy> {
         use {ClientActivity::*, Obstacle::*, PathProblem::*, Staleness::*};
         match self {
             Stale(DiallingSilent(_) | AwaitingSilent { .. } | Held(..))
@@ -96,13 +99,15 @@ impl Obstacle {
                 evidence, reason, ..
             }) => {
                 let failure = evidence.as_ref().map(|(failure, _)| failure);
-                remedy_for_staying(failure, reason.as_ref())
+                let redials = outage.of_consumer && failure.is_some_and(AttemptFailure::is_dial);
+                remedy_for_staying(failure, reason.as_ref()).or(redials.then_some(MoveConsumer))
             }
             Loop(_, legs) => (legs.iter())
                 .any(|leg| leg.reason == LegReason::WithoutAsking)
                 .then_some(FollowRedirects),
+            Delay(ConsumerStopped) if outage.has_ended => Some(RetrySooner),
             Delay(ConsumerStopped) => Some(RestartConsumer),
-            Delay(IdleAfter(_) | FailingUnsent(_)) if !has_ended => Some(Reconnect),
+            Delay(IdleAfter(_) | FailingUnsent(_)) if !outage.has_ended => Some(Reconnect),
             Delay(IdleAfter(_) | SentinelBackoff | RetryBackoff | DialBackoff(_)) => {
                 Some(RetrySooner)
             }

@@ -50,6 +50,8 @@ pub(super) struct ClientView<'a> {
     pub(super) is_stalled: bool,
     /// The name that it has last looked up.
     pub(super) last_lookup: Option<Addr>,
+    /// The addresses that a real client can reach without a lookup, as through `localhost`.
+    pub(super) given_addresses: Vec<Addr>,
     /// It has sent no command for the shard since that lookup.
     pub(super) is_lookup_unused: bool,
     /// See [`queries_of`].
@@ -95,6 +97,10 @@ impl<'a> ClientView<'a> {
             last_contact: None,
             is_stalled: false,
             last_lookup: None,
+            given_addresses: (plan.address_map().iter().map(|it| it.target))
+                .chain(group.start.iter().copied())
+                .filter(|_| plan.is_external(outage.client))
+                .collect(),
             is_lookup_unused: false,
             queries: queries_of(recorder, outage),
             last_success: None,

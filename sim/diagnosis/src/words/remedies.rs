@@ -14,6 +14,7 @@ impl fmt::Display for ClientRemedy {
             RefreshSlotMap => "Fetch the slot map again after a connection error or a timeout.",
             ResolveAgain => "Look up the name for each new connection, or shorten the DNS cache.",
             RestartConsumer => "Catch the consumer's errors, and pop or subscribe again.",
+            MoveConsumer => "Connect the consumer to another node when its own is down, and pop or subscribe there.",
             MakeIdempotent => "Make the write idempotent, or do not resend it after a lost reply.",
             ReliableQueue => "Keep each job on the server until it is done, with LMOVE or a stream's consumer group.",
             FollowRedirects => "Follow each redirect to its target, with ASKING after an ASK.",

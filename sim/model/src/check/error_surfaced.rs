@@ -20,6 +20,8 @@ use rebound_server::valkey::{CommandKind, ErrorKind, NodeId};
 #[derive(Clone, Debug)]
 struct ErrorCount {
     code: &'static str,
+    /// The code that they all had on the wire. `code` is `ERR` for any that the model lacks.
+    wire_code: Option<String>,
     owner: Owner,
     /// The clause that describes the first one.
     description: String,
@@ -91,7 +93,10 @@ impl Check for ErrorSurfacedCheck {
                 let noun = match kind.code {
                     Cause::FAILED_CALL => "failed call".to_owned(),
                     _ if is_cluster_redirect => "redirect error".to_owned(),
-                    code => format!("{code} error"),
+                    _ => kind
+                        .wire_code
+                        .as_ref()
+                        .map_or("error".to_owned(), |it| format!("{it} error")),
                 };
                 let is_shared = self
                     .kinds
@@ -143,11 +148,20 @@ impl ErrorSurfacedCheck {
         let owner = state
             .service
             .owner_of_error(request, self.noticed.entry(request.demand).or_default());
+        let wire_code = (self.plan.visit.as_ref())
+            .filter(|_| error.outcome == Some(CommandOutcome::Error(ErrorKind::Other)))
+            .and_then(|it| {
+                it.command_error(error.command.0, error.command.1)?
+                    .split(' ')
+                    .next()
+            })
+            .unwrap_or(code);
         if let Some(kind) = self
             .kinds
             .iter_mut()
             .find(|kind| (kind.code, kind.owner) == (code, owner))
         {
+            kind.wire_code.take_if(|it| it != wire_code);
             kind.count += 1;
             kind.last_at = at;
             return;
@@ -157,6 +171,7 @@ impl ErrorSurfacedCheck {
             .filter(|_| request.kind != FailureKind::Unanswered);
         self.kinds.push(ErrorCount {
             code,
+            wire_code: Some(wire_code.to_owned()),
             owner,
             description: self.describe(error, node),
             count: 1,

@@ -59,6 +59,8 @@ struct OngoingOutage {
     since: Time,
     /// The times at which the last two failed.
     failures: [Time; 2],
+    /// The end of the last failure, or of the waits and failures at other shards that followed it.
+    busy_until: Time,
 }
 
 /// One outage. The default is an empty one.
@@ -134,7 +136,7 @@ impl ClientOutageTracker {
         let [_, ended] = &mut self.longest_active;
         let ends = |it: &mut OngoingOutage| [target, OutageScope::Keyless].contains(&it.scope);
         for outage in self.ongoing_outages.extract_if(.., ends) {
-            let (since, [_, last]) = (outage.since.min(issued), outage.failures);
+            let (since, last) = (outage.since.min(issued), outage.busy_until);
             self.longest.keep_longer(target, [since, now], true);
             let was_silent = issued > last + ClientOutage::LONGEST_SILENCE;
             ended.keep_longer(target, [since, if was_silent { last } else { now }], true);
@@ -142,17 +144,29 @@ impl ClientOutageTracker {
         if !prompt {
             self.longest.keep_longer(target, [issued, now], true);
             ended.keep_longer(target, [issued, now], true);
+            self.mark_busy(target, issued, now);
+        }
+    }
+
+    /// Records a slow or failed command. A client that waits for another shard is not thinking.
+    fn mark_busy(&mut self, scope: OutageScope, issued: Time, until: Time) {
+        for it in &mut self.ongoing_outages {
+            if it.scope == scope || issued.since(it.busy_until) <= ClientOutage::LONGEST_SILENCE {
+                it.busy_until = until;
+            }
         }
     }
 
     /// Records a command that failed `at` a time, which is [`Time::NEVER`] if it is unfinished.
     pub(super) fn on_failed(&mut self, scope: OutageScope, issued: Time, at: Time) {
+        self.mark_busy(scope, issued, at);
         match self.ongoing_outages.iter_mut().find(|it| it.scope == scope) {
             Some(it) => (it.since, it.failures) = (issued.min(it.since), [it.failures[1], at]),
             None => self.ongoing_outages.push(OngoingOutage {
                 scope,
                 since: issued,
                 failures: [Time::ZERO, at],
+                busy_until: at,
             }),
         }
     }
@@ -233,6 +247,19 @@ mod tests {
             let active =
                 active.map(|it| (it.until.since(it.since).0 / 1_000_000_000, it.has_ended));
             assert_eq!(Vec::from_iter(active), expected, "{failed:?}");
+        }
+    }
+
+    #[test]
+    fn a_wait_for_another_shard_is_no_silence() {
+        let at = |second| Time::ZERO + Duration::secs(second);
+        for (issued, until) in [(15, 18), (17, 15)] {
+            let mut outages = ClientOutageTracker::default();
+            outages.on_failed(A, at(10), at(15));
+            outages.on_served(B, at(issued), at(18), false);
+            outages.on_served(A, at(18), at(18), true);
+            let active = outages.active_outages(ClientId(0), ReadOrWrite::Write);
+            assert_eq!(Vec::from_iter(active.map(|it| it.until)), [at(until)]);
         }
     }
 

@@ -23,7 +23,8 @@ use crate::resp::Arg;
 /// The time after a wake-up within which a consumer sends the script that fetches its job.
 const FETCH_DELAY: Duration = Duration::millis(20);
 
-/// Returns the first stalled consumer of each client, with its outage.
+/// Returns the first stalled consumer of each client, and then those that resumed late, each with
+/// its outage.
 pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOutage, ClientStall)> {
     let facts = &all.facts;
     let mut consumers: BTreeMap<(usize, &Arg), Vec<AttemptId>> = BTreeMap::new();
@@ -48,8 +49,12 @@ pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOuta
     let losses: BTreeMap<_, _> = lost
         .map(|lost| ((lost.attempt, &lost.target.1), lost.until))
         .collect();
-    let mut stalled = BTreeMap::new();
+    let (mut stalled, mut late) = (BTreeMap::new(), BTreeMap::new());
     for (&(client, key), waits) in &consumers {
+        for found in find_late(plan, all, key, waits) {
+            // One pop can wait for several keys.
+            late.entry((client, found.0.since)).or_insert(found);
+        }
         let last_id = waits[waits.len() - 1];
         let last = facts.attempt(last_id);
         // A key that is waited for once, such as that of one reply, is finished when the next begins.
@@ -69,7 +74,37 @@ pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOuta
             stalled.extend(consumer.find_stall(plan).map(|stall| (client, stall)));
         }
     }
-    stalled.into_values().collect()
+    stalled.into_values().chain(late.into_values()).collect()
+}
+
+/// Returns the unusually long pauses after a failed pop, during which the shard served other
+/// commands of the process. Those end the client's outage, but not the consumer's.
+fn find_late(
+    plan: &Plan,
+    all: &ClientCommands,
+    key: &Arg,
+    waits: &[AttemptId],
+) -> Vec<(ClientOutage, ClientStall)> {
+    let pairs = waits
+        .windows(2)
+        .map(|ids| [ids[0], ids[1]].map(|id| all.facts.attempt(id)));
+    let pause = |[last, next]: [&RequestAttempt; 2]| next.begun.since(last.ended);
+    let served = pairs.clone().filter(|[last, _]| last.is_served());
+    // The shortest pause is the period of a polling loop. Longer ones are the work on jobs.
+    let usual = served.map(pause).min().unwrap_or_default();
+    let late = pairs.enumerate().filter(|&(_, [last, next])| {
+        last.has_failed() && was_blocked(next) && pause([last, next]) > usual + MAX_RESEND_DELAY
+    });
+    Vec::from_iter(late.filter_map(|(index, [last, _])| {
+        let consumer = ConsumerTraffic {
+            all,
+            key,
+            waits: &waits[..=index],
+            last,
+            unsubscribed_at: None,
+        };
+        consumer.find_late_resumption(plan)
+    }))
 }
 
 /// One client's waits for one key or channel, with the rest of the run.
@@ -88,7 +123,7 @@ impl ConsumerTraffic<'_> {
         let until = self.all.present_until(self.last);
         // A program may stop its consumers once the load has ended.
         if until.min(plan.limits.load_until).since(since) <= MAX_RESEND_DELAY
-            || self.has_resumed(since)
+            || self.resumed_at(since).is_some()
         {
             return None;
         }
@@ -118,6 +153,32 @@ impl ConsumerTraffic<'_> {
         let mut outage =
             ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], false);
         outage.of_consumer = true;
+        Some((outage, stall))
+    }
+
+    fn find_late_resumption(&self, plan: &Plan) -> Option<(ClientOutage, ClientStall)> {
+        let (wait, since, what) = self.find_interruption()?;
+        let (until, shard) = (self.resumed_at(since)?, shard_of(plan, self.last));
+        let mut others = self.own_attempts(self.last.ended);
+        let other = others.find(|it| it.is_served() && shard_of(plan, it) == shard);
+        let other = other.filter(|it| until.since(it.ended) > MAX_RESEND_DELAY)?;
+        let description = format!(
+            "The client waited for \"{}\", and {what} at {since}. The consumer resumed only after {}, although its process was served at {}.",
+            self.key,
+            until.since(since),
+            other.ended
+        );
+        let command @ (client, _, kind) = self.all.identify(self.all.command_of(wait)?);
+        let mut stall = ClientStall::new(
+            StallReason::NoConnection,
+            command,
+            [since, until],
+            description,
+        );
+        stall.writable_at = (!other.writes.is_empty()).then_some(other.ended);
+        let mut outage =
+            ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], true);
+        (stall.has_ended, outage.of_consumer) = (true, true);
         Some((outage, stall))
     }
 
@@ -176,8 +237,8 @@ impl ConsumerTraffic<'_> {
         Some((*self.waits.last()?, at, what))
     }
 
-    /// Returns true if the consumer, or a new client in its place, consumed after `since`.
-    fn has_resumed(&self, since: Time) -> bool {
+    /// Returns when the consumer, or a new client in its place, first consumed after `since`.
+    fn resumed_at(&self, since: Time) -> Option<Time> {
         let (earlier, later) = self.split_attempts(since);
         let old_clients: BTreeSet<usize> = earlier
             .iter()
@@ -186,7 +247,7 @@ impl ConsumerTraffic<'_> {
         let fetch = self
             .find_fetch_script()
             .filter(|_| !is_subscription(self.last.kind));
-        later.iter().any(|attempt| {
+        let resumed = later.iter().find(|attempt| {
             // A job that was under way may still end with a fetch.
             let is_fetch = fetch.is_some()
                 && attempt.script() == fetch
@@ -194,7 +255,8 @@ impl ConsumerTraffic<'_> {
             (self.is_own(attempt) || !old_clients.contains(&self.all.owner_of(attempt)))
                 && !attempt.has_failed()
                 && (is_fetch || self.all.facts.consumed_keys(attempt).contains(self.key))
-        })
+        });
+        resumed.map(|attempt| attempt.begun)
     }
 
     /// Returns the script that follows most waits. A worker with a backlog calls it without waiting.

@@ -4,6 +4,7 @@ use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_diagnosis::words::{count, short_span};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome};
+use rebound_scenario::scenario::programs::requests::RequestRisk;
 use rebound_scenario::scenario::truncate;
 
 use super::TrialRemark;
@@ -96,6 +97,17 @@ impl TrialRun {
             })
     }
 
+    /// Returns whether a finding is about a script that recognized its repetition, but still wrote.
+    fn is_unjudged_repetition(&self, finding: &Finding) -> bool {
+        let data = finding
+            .data
+            .as_ref()
+            .filter(|it| it.cause == Cause::NoEffect);
+        data.zip(self.plan.visit.as_ref())
+            .and_then(|(it, clients)| clients.command_request(it.client?, it.command?.0))
+            .is_some_and(|it| matches!(it.risk, RequestRisk::Accumulates | RequestRisk::Consumes))
+    }
+
     pub(super) fn judge_finding(
         &self,
         finding: &Finding,
@@ -121,6 +133,7 @@ impl TrialRun {
             // The clients met another failover than the one in the table.
             Owner::Servers if check == ServerCrash => Inconclusive,
             Owner::Servers => Harm,
+            Owner::Scenario if self.is_unjudged_repetition(finding) => Harm,
             Owner::Scenario
                 if matches!(
                     check,
@@ -146,6 +159,8 @@ impl TrialRun {
             Some(message.map_or("the program fails".to_owned(), |it| {
                 format!("the program fails: {}", truncate(it, 60))
             }))
+        } else if self.is_unjudged_repetition(finding) {
+            Some("a repeated script's writes were not judged".to_owned())
         } else if check == LostMessage {
             Some(format!("loses {}", count(total, "message")))
         } else {

@@ -42,6 +42,25 @@ struct Setback {
     until: Time,
 }
 
+/// A part of a client's work that can fail while the rest is served.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum ClientRole {
+    NonBlocking,
+    Consumer,
+    /// The calls of a script that a server lacked, by [`RequestAttempt::family`].
+    Script(u32),
+}
+
+impl ClientRole {
+    fn includes(self, attempt: &RequestAttempt) -> bool {
+        match self {
+            ClientRole::NonBlocking => !attempt.is_wait(),
+            ClientRole::Consumer => attempt.is_wait(),
+            ClientRole::Script(family) => attempt.family == family,
+        }
+    }
+}
+
 /// One client's commands for one shard.
 #[derive(Default)]
 struct ShardCommands {
@@ -51,6 +70,8 @@ struct ShardCommands {
     setbacks: [Vec<Setback>; 2],
     /// Each `PUBLISH` that was served while writes of keys were failing, as a replica does.
     published_while_failing: BTreeSet<AttemptId>,
+    /// The number of calls that failed with `NOSCRIPT`, by [`RequestAttempt::family`].
+    missing_scripts: BTreeMap<u32, u32>,
 }
 
 impl ShardCommands {
@@ -97,7 +118,8 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 all,
                 shard: *shard,
                 kind,
-                of_consumer: None,
+                client: *client,
+                role: None,
                 commands,
                 dials: &dials[*client],
             };
@@ -114,12 +136,16 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
 }
 
 /// Returns a client's outages, each with whether it is only its consumer's. A role has one of its own
-/// if it kept failing after the other role had been served.
+/// if it kept failing after another role had been served.
 fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool)> {
     let (mut shared, mut found) = (finder.find(), Vec::new());
     let recoveries = Vec::from_iter(shared.iter().filter(|it| it.has_ended).map(|it| it.until));
-    for of_consumer in [false, true] {
-        finder.of_consumer = Some(of_consumer);
+    let scripts = finder.commands.missing_scripts.iter();
+    let scripts =
+        scripts.filter_map(|(family, count)| (*count > 1).then_some(ClientRole::Script(*family)));
+    for role in scripts.chain([ClientRole::NonBlocking, ClientRole::Consumer]) {
+        finder.role = Some(role);
+        let of_consumer = role == ClientRole::Consumer;
         for own in finder.find() {
             let is_missed =
                 |at: &Time| own.since < *at && *at + MAX_RESEND_DELAY < own.last_attempt_at;
@@ -127,8 +153,9 @@ fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool
             if own.failed_attempts > 1
                 && recoveries.iter().any(is_missed)
                 && !shared.iter().any(is_known)
+                && (of_consumer || !found.iter().any(|(it, _)| is_known(it)))
             {
-                let is_own = |id| finder.all.facts.attempt(id).is_wait() == of_consumer;
+                let is_own = |id| role.includes(finder.all.facts.attempt(id));
                 shared.retain(|it| {
                     it.since <= own.since || own.until < it.until || !is_own(it.example)
                 });
@@ -166,6 +193,13 @@ fn collect_commands(
         };
         if attempt.has_failed() || attempt.outcome == AttemptOutcome::Unanswered {
             add_setback(unserved_since(facts, attempt), attempt.ended);
+        }
+        if attempt.has_failed()
+            && facts
+                .error_of(attempt)
+                .is_some_and(|it| it.starts_with("NOSCRIPT"))
+        {
+            *own.missing_scripts.entry(attempt.family).or_default() += 1;
         }
         let is_publish = attempt.kind == CommandKind::Publish;
         if !is_publish && ReadOrWrite::of(attempt.kind) == ReadOrWrite::Write {

@@ -11,7 +11,7 @@ use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
-use super::{ClientDialHistory, Setback, SetbackKind, ShardCommands, served_at};
+use super::{ClientDialHistory, ClientRole, Setback, SetbackKind, ShardCommands, served_at};
 use crate::judge::commands::ClientCommands;
 use crate::judge::resends::MAX_RESEND_DELAY;
 use crate::judge::rhythm::UsualIntervals;
@@ -50,12 +50,15 @@ struct ServiceGap<'a> {
     until: Time,
     /// Twice the longest earlier gap without a setback.
     usual_length: Duration,
+    /// True if failed dials to the shard took the place of commands.
+    has_blocking_dials: bool,
 }
 
 impl ServiceGap<'_> {
-    /// Returns true if the client was sending commands regularly until `at`.
+    /// Returns true if the client was sending commands regularly until `at`, or kept trying to.
     fn was_active_at(&self, at: Time) -> bool {
-        self.usual_length > Duration::ZERO && at.since(self.since) <= self.usual_length
+        self.has_blocking_dials
+            || (self.usual_length > Duration::ZERO && at.since(self.since) <= self.usual_length)
     }
 }
 
@@ -65,8 +68,9 @@ pub(super) struct OutagePeriodFinder<'a> {
     pub all: &'a ClientCommands,
     pub shard: Option<NodeId>,
     pub kind: ReadOrWrite,
-    /// Whether to judge only blocking pops and subscriptions, or only the other commands.
-    pub of_consumer: Option<bool>,
+    pub client: usize,
+    /// The only role to judge, if not all.
+    pub role: Option<ClientRole>,
     pub commands: &'a ShardCommands,
     pub dials: &'a ClientDialHistory,
 }
@@ -74,8 +78,10 @@ pub(super) struct OutagePeriodFinder<'a> {
 impl OutagePeriodFinder<'_> {
     pub(super) fn find(&self) -> Vec<UnservedPeriod> {
         let facts = &self.all.facts;
-        let has_role =
-            |id| (self.of_consumer).is_none_or(|role| role == facts.attempt(id).is_wait());
+        let has_role = |id| {
+            self.role
+                .is_none_or(|role| role.includes(facts.attempt(id)))
+        };
         let mut own = self.commands.setbacks[self.kind as usize].clone();
         own.retain(|it| matches!(it.kind, SetbackKind::Command(id) if has_role(id)));
         let mut setbacks = [&own[..], &self.dials.setbacks].concat();
@@ -89,6 +95,7 @@ impl OutagePeriodFinder<'_> {
             .filter(|id| self.commands.proven_kind(*id, facts.attempt(*id)) == Some(self.kind))
             .filter(|id| has_role(*id));
         let usual = self.usual_pauses(served.clone(), &setbacks);
+        let dialling = self.pauses_with_failed_dials();
         let (mut periods, mut remaining) = (Vec::new(), &setbacks[..]);
         let (mut previous_id, mut usual_length) = (None, Duration::ZERO);
         for next_id in served.map(Some).chain([None]) {
@@ -96,12 +103,18 @@ impl OutagePeriodFinder<'_> {
                 break;
             };
             let [previous, next] = [previous_id, next_id].map(|id| Some(facts.attempt(id?)));
+            let since = previous.and_then(served_at).unwrap_or(Time::ZERO);
+            let until = next.and_then(served_at).unwrap_or(Time::NEVER);
+            let [start, end] = [since, until].map(|at| dialling.partition_point(|it| it.0 < at));
+            let long = dialling[start..end].iter().filter(|it| it.1).count();
             let gap = ServiceGap {
                 previous,
                 next,
                 neighbour,
-                since: previous.and_then(served_at).unwrap_or(Time::ZERO),
-                until: next.and_then(served_at).unwrap_or(Time::NEVER),
+                since,
+                until,
+                // Dials in the background leave the pace of the other shards' commands unchanged.
+                has_blocking_dials: long > 1 && 2 * long > end - start,
                 usual_length,
             };
             let count = remaining.partition_point(|setback| setback.until <= gap.until);
@@ -118,6 +131,33 @@ impl OutagePeriodFinder<'_> {
                 || (period.until.since(period.since) > healthy && !period.is_without_demand)
         });
         periods
+    }
+
+    /// Returns the start of each pause between a cluster client's commands in which a dial to the
+    /// shard failed, and whether it was clearly longer than any pause without such a dial.
+    fn pauses_with_failed_dials(&self) -> Vec<(Time, bool)> {
+        let facts = &self.all.facts;
+        let mut dials = Vec::from_iter(self.dials.setbacks.iter().filter_map(|it| {
+            let connection = facts.connection(it.connection?);
+            (connection.failure.is_some() && self.is_in_shard(connection.node?)).then_some(it.since)
+        }));
+        if self.plan.cluster.is_none() || self.shard.is_none() || dials.is_empty() {
+            return Vec::new();
+        }
+        dials.sort_unstable();
+        let own = facts.attempts.iter().filter(|it| {
+            self.all.owner_of(it) == self.client && ReadOrWrite::of(it.kind) == self.kind
+        });
+        let (mut usual, mut pauses) = (Duration::ZERO, Vec::new());
+        for (last, next) in own.clone().zip(own.skip(1)) {
+            let length = next.begun.since(last.ended);
+            match dials.get(dials.partition_point(|at| *at < last.ended)) {
+                Some(at) if *at < next.begun => pauses.push((last.ended, length)),
+                Some(_) | None => usual = usual.max(length),
+            }
+        }
+        let is_long = |it: Duration| usual > Duration::ZERO && it.times(2) > usual.times(3);
+        Vec::from_iter(pauses.into_iter().map(|(at, it)| (at, is_long(it))))
     }
 
     /// Returns the pauses after served commands in which nothing failed.
