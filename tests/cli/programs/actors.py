@@ -69,12 +69,12 @@ def dead_consumer() -> None:
 def late_consumer() -> None:
     def consume() -> None:
         while True:
-            if not call(primary(), "BLPOP jobs 0"):
+            if not call(ask_sentinel(), "BLPOP jobs 0"):
                 time.sleep(13)
 
     threading.Thread(target=consume, daemon=True).start()
     for n in turns(0.5):
-        call(primary(), f"LPUSH jobs {n}")
+        call(ask_sentinel(), f"LPUSH jobs {n}")
 
 
 def rare_shard() -> None:

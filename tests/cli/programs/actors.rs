@@ -277,15 +277,12 @@ fn an_unsharded_subscriber_is_diagnosed_at_its_own_node() {
 
 #[test]
 fn a_consumer_that_sleeps_after_an_error_has_its_own_outage() {
-    let run = report(
-        &lab(&json!({"timeline": [crash(), promote()]})),
-        &run("late_consumer"),
-    );
+    let run = report(&lab(&sentinel_failover()), &run("late_consumer"));
     let (outage, phase) = (&run["outages"][0], longest_phase(&run));
     assert_eq!([&outage["of_consumer"], &outage["ended"]], [true, true]);
     assert!(
-        phase["length_ns"].as_u64() > Some(12_000_000_000),
-        "{phase}"
+        outage["until_ns"].as_u64() > Some(15_200_000_000),
+        "{outage}"
     );
     assert_eq!(phase["remedy"], "retry-sooner");
 }
