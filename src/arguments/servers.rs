@@ -93,6 +93,18 @@ impl RealServerArguments {
         !self.servers.is_empty()
     }
 
+    /// Returns the behaviour of the server `name`, if that is in `PATH`.
+    pub fn installed(name: &str) -> Result<Option<&'static Behaviour>, Failure> {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let exists = std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
+        let servers = Vec::from_iter(exists.then(|| name.into()));
+        RealServerArguments {
+            servers,
+            ..RealServerArguments::default()
+        }
+        .together()
+    }
+
     /// Returns whether `--logs` was given.
     pub fn keeps_logs(&self) -> bool {
         self.logs.is_some()
@@ -234,16 +246,8 @@ impl ModelOrServerArguments {
 
     /// Like [`find`](Self::find), but defaults to the `valkey-server` in `PATH`, if there is one.
     pub fn find_or_installed(&self) -> Result<Option<&'static Behaviour>, Failure> {
-        const SERVER: &str = "valkey-server";
-        let path = std::env::var_os("PATH").unwrap_or_default();
         match self.find()? {
-            None if std::env::split_paths(&path).any(|folder| folder.join(SERVER).is_file()) => {
-                RealServerArguments {
-                    servers: vec![SERVER.into()],
-                    ..RealServerArguments::default()
-                }
-                .together()
-            }
+            None => RealServerArguments::installed("valkey-server"),
             selected => Ok(selected),
         }
     }

@@ -35,7 +35,7 @@ pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
 #[doc(hidden)]
-pub use suggest::{CandidateChange, candidate_changes};
+pub use suggest::{CandidateChange, candidate_changes, procedure_changes};
 pub use table::{ComparisonAccumulator, ComparisonTallies};
 pub use variants::{
     DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,

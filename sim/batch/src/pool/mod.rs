@@ -143,8 +143,9 @@ impl Pool {
         }
     }
 
-    /// Like [`Pool::run_all`], for work that keeps no state between jobs.
-    pub(crate) fn map<J, T: Send>(
+    /// Like `run_all`, for work that keeps no state between jobs.
+    #[doc(hidden)]
+    pub fn map<J, T: Send>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         work: impl Fn(J) -> Result<T, Error> + Sync,

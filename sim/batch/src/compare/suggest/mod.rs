@@ -31,6 +31,7 @@ use crate::pool::Pool;
 use crate::seeds::Seeds;
 pub use change::CandidateChange;
 use score::{HarmReductions, MIN_GAIN, harm_reductions, is_improvement, score};
+pub use steps::candidate_changes as procedure_changes;
 
 /// The number of events that the default seeds of the baseline add up to.
 const BASELINE_EVENTS: u64 = 15_000_000;

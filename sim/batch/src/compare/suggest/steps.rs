@@ -395,7 +395,8 @@ impl TimelineJson<'_> {
 }
 
 /// Returns the changes to the timeline that apply to `baseline`.
-pub(super) fn candidate_changes(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
+#[doc(hidden)]
+pub fn candidate_changes(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
     let plan = &*baseline.plan;
     let steps = plan.written["timeline"].as_array();
     let timeline = TimelineJson {
