@@ -21,6 +21,7 @@ use rebound_kernel::FileId;
 use rebound_sim::real::{Context, Effect, Input, ServerError};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::InstanceId;
 
 pub(super) use self::outcome::initial_start_error;
 use self::pod::{ContainerCommand, RunningPod};
@@ -277,6 +278,10 @@ impl NodeScriptRunner {
         {
             // After a reboot the kubelet keeps a pod's volumes, but runs its init containers again.
             pod.finished_init_containers = 0;
+            // A scenario whose node has no volume means that the pod is replaced instead.
+            pod.is_deleted |= host.servers[host.index]
+                .node()
+                .is_some_and(|it| host.plan.loses_volume(InstanceId::Node(it), false));
         }
         Ok(input == Input::Terminate && self.terminate(host, context)?)
     }
