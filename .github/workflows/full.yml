@@ -23,7 +23,7 @@ jobs:
             "docs packages peers artefacts",
             "instructions expectations reports profiles browser shards",
             "servers hosted conformance_report",
-            "server_expectations known_bugs audits findings drills drill_matrix",
+            "server_expectations known_bugs audits findings drills drill_matrix haproxy",
             "clients client_bugs programs ground_truth"
           ]') }}
     runs-on: ubuntu-latest
