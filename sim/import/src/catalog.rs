@@ -99,13 +99,17 @@ const UNSUPPORTED: &[(&str, &str)] = &[
 ];
 
 /// The settings without an effect on a failover. A `*` stands for any beginning or end.
+///
+/// They concern logs, encodings, the names of files, commands that no drill sends, or processor time,
+/// which is part of the assumed load and save times. `connectivity` checks those for addresses and TLS.
 const IRRELEVANT: &str = "
-    *-cpulist *_cpulist *-incremental-fsync *-key-save-delay acl-* acllog-* active* always-show-logo
+    *-cpulist *_cpulist *-incremental-fsync acl-* acllog-* active-defrag-* active-expire-*
+    activedefrag activerehashing always-show-logo
     aof-* appenddirname appendfilename availability-zone bf-* bind* cf-* client-default-resp
     cluster-announce-* cluster-compatibility-* cluster-config-file cluster-databases cluster-port
     cluster-slot-* commandlog-* crash-* daemonize databases dbfilename debug-context dir disable-thp
     enable-* events-per-io-thread extended-redis-compatibility gopher-enabled hash-* hide-user-* hll-*
-    ignore-warnings io-threads-* jemalloc-* key-load-delay latency-* lazyfree-* lazyexpire-* lfu-* list-*
+    ignore-warnings io-threads-* jemalloc-* latency-* lazyfree-* lazyexpire-* lfu-* list-*
     loading-process-* locale-collate log* lua-* max-new-tls-* maxmemory-* min-io-threads-*
     min-string-size-* *mptcp notify-keyspace-events oom-score-* pidfile prefetch-* proc-title-template
     protected-mode proto-max-bulk-len rdbchecksum rdbcompression rdma-* replica-lazy-flush
@@ -113,7 +117,7 @@ const IRRELEVANT: &str = "
     syslog-* tls-* tracking-table-max-keys ts-* unixsocket* use-exit-on-panic vset-* watchdog-period zset-*
     array-* key-memory-histograms lookahead";
 
-/// The same for the words that follow `sentinel`.
+/// The same for the words that follow `sentinel`: its saved state, its address and a guard on `SET`.
 const IRRELEVANT_TO_SENTINEL: &str = "*-epoch announce-* deny-scripts-reconfig myid";
 
 /// Returns whether the model has the setting with this current name.

@@ -7,9 +7,10 @@ use itertools::Itertools;
 use rebound_sim::scenario::{shell_word, truncate};
 
 use crate::directive::ConfigDirective;
+use crate::options::FailoverKind;
 use crate::process::ProcessConfig;
 use crate::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
-use crate::source::{InputPlace, matches_glob};
+use crate::source::{InputPlace, is_listed, matches_glob};
 use crate::template::is_unknown;
 use crate::variation::{AssumedRange, Variation};
 
@@ -20,6 +21,7 @@ pub(crate) const RUN_SCRIPTS: &str = "Run the scripts with --export-scripts DIR"
 #[derive(Copy, Clone, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub enum UnreadKind {
+    Backend,
     Directive,
     Field,
     #[strum(to_string = "entry point of the image")]
@@ -27,6 +29,48 @@ pub enum UnreadKind {
     Object,
     Service,
     Variable,
+}
+
+/// The drills that depend on an unknown.
+#[derive(Copy, Clone, PartialEq, Eq, Hash)]
+pub enum UnknownScope {
+    All,
+    Restart,
+    Shutdown,
+    Rollout,
+    HostLoss,
+}
+
+impl UnknownScope {
+    fn of_field(name: &str) -> UnknownScope {
+        let scopes = [
+            (
+                Self::Shutdown,
+                "depends_on readinessGates stop_grace_period stop_signal",
+            ),
+            (
+                Self::Rollout,
+                "rollback_config strategy update_config updateStrategy",
+            ),
+            (
+                Self::HostLoss,
+                "*/hostname */zone affinity nodeAffinity podAffinity nodeName nodeSelector placement",
+            ),
+        ];
+        let scope = scopes.iter().find(|(_, names)| is_listed(name, names));
+        scope.map_or(Self::All, |(scope, _)| *scope)
+    }
+
+    pub fn includes(self, drill: FailoverKind) -> bool {
+        use FailoverKind::{AllPodsRestart, PlannedFailover, SilentHost, SplitBrain, ZoneLoss};
+        match self {
+            Self::All => true,
+            Self::Restart => !matches!(drill, PlannedFailover | SplitBrain),
+            Self::Shutdown => drill.is_rolling() || drill == AllPodsRestart,
+            Self::Rollout => drill.is_rolling(),
+            Self::HostLoss => matches!(drill, SilentHost | ZoneLoss),
+        }
+    }
 }
 
 /// A mistake that breaks the deployment, and that no run reproduces.
@@ -51,6 +95,8 @@ pub struct ImportUnknown {
     /// If it concerns only settings, whether each of their processes is a Sentinel. Replies then answer it.
     #[serde(skip)]
     pub settings_of: BTreeSet<bool>,
+    #[serde(skip)]
+    pub scope: UnknownScope,
 }
 
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
@@ -126,7 +172,11 @@ impl ImportNotes {
         if matches!(kind, UnreadKind::Service | UnreadKind::Object) {
             self.bystanders.push((name, format!("{place}: {text}")));
         } else {
-            self.unknown(format!("{place}: {text}"));
+            let scope = (kind == UnreadKind::Field).then(|| UnknownScope::of_field(&name));
+            self.unknown_within(
+                scope.unwrap_or(UnknownScope::All),
+                format!("{place}: {text}"),
+            );
         }
     }
 
@@ -212,9 +262,14 @@ impl ImportNotes {
     }
 
     pub fn unknown(&mut self, text: impl Into<String>) {
+        self.unknown_within(UnknownScope::All, text);
+    }
+
+    pub fn unknown_within(&mut self, scope: UnknownScope, text: impl Into<String>) {
         self.unknowns.push(ImportUnknown {
             text: text.into(),
             script: None,
+            scope,
             settings_of: self.settings_of.clone(),
         });
     }
@@ -232,6 +287,7 @@ impl ImportNotes {
         self.unknowns.push(ImportUnknown {
             text,
             script: Some(script),
+            scope: UnknownScope::All,
             settings_of: self.settings_of.clone(),
         });
     }

@@ -18,9 +18,12 @@ pub struct ImportOptions {
     pub replicas: Option<u8>,
     pub service: Option<String>,
     pub placement: Option<HostPlacement>,
-    /// Only a variation sets this and the next field.
+    /// Only a variation sets this and the next two fields.
     pub pace: Option<RolloutPace>,
     pub shares_password: bool,
+    pub closes_sessions: bool,
+    /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).
+    pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.
     pub has_scripts: bool,
     /// The values of `--set`.
@@ -82,7 +85,7 @@ impl ImportOptions {
     }
 
     /// Returns whether `--set` changes `key`.
-    pub(crate) fn overrides_key(&self, key: &str) -> bool {
+    pub fn overrides_key(&self, key: &str) -> bool {
         let mut names = self.overrides.iter().map(ScenarioOverride::name);
         names.any(|name| name.rsplit([':', '.']).next() == Some(key))
     }

@@ -40,6 +40,8 @@ pub struct ContainerFacts {
     pub shared_network: Option<String>,
     /// The names that `links` and `extra_hosts` define for it.
     pub extra_hosts: Vec<String>,
+    /// Each service of `links`, with the alias by which this container knows it.
+    pub links: Vec<(String, String)>,
     /// The name of the StatefulSet, Deployment or Compose service.
     pub workload: String,
     /// The product and the image's tag, such as `valkey:8.1`.
@@ -52,6 +54,9 @@ pub struct ContainerFacts {
     /// The placement that the manifest prescribes.
     pub placement: Option<HostPlacement>,
     pub readiness: PodReadiness,
+    pub update: UpdateStrategy,
+    /// Whether it starts only once the pod with the previous ordinal is ready.
+    pub starts_in_order: bool,
     /// Whether it is in a native sidecar, which the kubelet stops after the other containers.
     pub stops_last: bool,
     pub second_start: SecondStart,
@@ -75,7 +80,28 @@ pub struct ContainerFacts {
     pub missing_file: Option<String>,
 }
 
+/// The way in which the pods of a workload are replaced.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub enum UpdateStrategy {
+    /// No controller does it, so an operator chooses the order.
+    #[default]
+    Manual,
+    /// One pod at a time, by descending ordinal.
+    Rolling,
+    /// All pods stop before any starts.
+    Recreate,
+}
+
 impl ContainerFacts {
+    /// Returns whether `address`, which may have a domain and a port, names this container alone.
+    pub fn has_address(&self, address: &str) -> bool {
+        let aliases = self.aliases.iter().filter(|_| !self.is_pod);
+        let mut rests = aliases
+            .chain([&self.host])
+            .filter_map(|it| address.strip_prefix(it));
+        rests.any(|rest| rest.is_empty() || rest.starts_with(['.', ':']))
+    }
+
     /// Returns a name that is equal for containers with the same loopback interface.
     pub fn network_namespace(&self) -> &str {
         self.shared_network.as_ref().unwrap_or(&self.host)
@@ -131,7 +157,7 @@ pub enum SecondStart {
 }
 
 /// The lifetime of a container's data directory.
-#[derive(Copy, Clone, Default, PartialEq, Eq)]
+#[derive(Copy, Clone, Default, PartialEq, Eq, Hash)]
 pub enum DataStorage {
     #[default]
     Persistent,

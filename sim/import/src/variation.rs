@@ -16,6 +16,11 @@ pub struct AssumedRange {
     pub extremes: Vec<Variation>,
 }
 
+impl AssumedRange {
+    pub const LIBRARY: &str = "the client library";
+    pub const REPLICAS: &str = "the number of replicas";
+}
+
 /// A change to the options. It displays as a phrase that follows "with".
 #[derive(Clone)]
 pub enum Variation {
@@ -28,6 +33,8 @@ pub enum Variation {
     Pace(RolloutPace),
     Mode(DeploymentMode),
     SharedPassword,
+    ClosedSessions,
+    Position(usize),
 }
 
 impl Variation {
@@ -49,6 +56,8 @@ impl Variation {
             Variation::Pace(pace) => options.pace = Some(*pace),
             Variation::Mode(mode) => options.mode = Some(*mode),
             Variation::SharedPassword => options.shares_password = true,
+            Variation::Position(index) => options.position = *index,
+            Variation::ClosedSessions => options.closes_sessions = true,
         }
     }
 }
@@ -64,6 +73,8 @@ impl fmt::Display for Variation {
             Variation::Pace(pace) => pace.fmt(f),
             Variation::Mode(mode) => write!(f, "--mode {mode}"),
             Variation::SharedPassword => f.write_str("one password for all"),
+            Variation::Position(index) => write!(f, "--position {index}"),
+            Variation::ClosedSessions => f.write_str("on-marked-down shutdown-sessions"),
         }
     }
 }

@@ -292,7 +292,7 @@ impl FailoverSite<'_> {
             RetiredNode => self.retired_node()?,
             RollingRestart | RollingUpgrade => self.rolling_restart(),
             AllPodsRestart => FailoverScript::new(
-                "All processes get SIGTERM at once, and restart together.",
+                "All processes get SIGTERM at once, and then restart.",
                 self.rollout.all_at_once(),
             ),
             Drill => self.own_timeline()?,
@@ -484,11 +484,9 @@ impl FailoverSite<'_> {
     fn rolling_restart(&self) -> FailoverScript {
         let what = (self.rollout.upgrade_to)
             .map_or("restarted".to_owned(), |it| format!("upgraded to {it}"));
-        let description = format!(
-            "The servers are {what} one at a time, replicas first. Each gets SIGTERM, and the next \
-             waits until it is back."
-        );
-        FailoverScript::new(description, self.rollout.one_at_a_time())
+        let order = self.rollout.describe_order();
+        let description = format!("The servers are {what} {order}. Each gets SIGTERM.");
+        FailoverScript::new(description, self.rollout.update())
     }
 
     /// Returns the scenario's own timeline. A fault that outlasts a failover is meant to cause one.

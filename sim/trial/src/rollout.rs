@@ -9,12 +9,20 @@ use crate::steps::{after, first, once, restart, terminate, then};
 /// The processes of a deployment, as an orchestrator replaces them.
 #[derive(Default)]
 pub struct Rollout<'a> {
-    /// All running servers and Sentinels.
-    pub processes: Vec<ManagedProcess>,
-    /// The pods of the servers, in the order of their replacement.
-    pub pods: Vec<RolloutPod>,
+    /// Each has a controller of its own, so they are replaced at the same time.
+    pub workloads: Vec<RolloutWorkload>,
     /// The version that an upgrade installs.
     pub upgrade_to: Option<&'a str>,
+}
+
+/// The pods of one controller or operator.
+pub struct RolloutWorkload {
+    /// The pods by ascending ordinal. A rolling update begins with the last.
+    pub pods: Vec<RolloutPod>,
+    /// True if even an update stops all pods before it starts any.
+    pub stops_together: bool,
+    /// True if a stopped pod starts only once the previous one is ready.
+    pub starts_in_order: bool,
 }
 
 /// A server or a Sentinel.
@@ -53,22 +61,46 @@ impl ManagedProcess {
     }
 }
 
-impl Rollout<'_> {
+impl RolloutPod {
+    fn wait_until_ready(&self, steps: &mut Vec<StepSpec>) {
+        steps.extend(self.delay.map(|time| after(time, None)));
+        steps.extend(
+            self.ready_when
+                .map(|state| once(&*self.server.name, state, None)),
+        );
+        steps.extend((self.needs_healthy_cluster).then(|| once(None, ClusterHealthy, None)));
+        steps.extend(self.hold.map(|time| after(time, None)));
+    }
+}
+
+impl RolloutWorkload {
     /// Stops all processes at once, and starts them when the last one has exited.
-    pub(crate) fn all_at_once(&self) -> Vec<StepSpec> {
-        let (last, others): (Vec<_>, Vec<_>) = self.processes.iter().partition(|it| it.stops_last);
+    fn all_at_once(&self, version: Option<&str>) -> Vec<StepSpec> {
+        let sidecars = self.pods.iter().flat_map(|pod| &pod.sidecars);
+        let processes = self.pods.iter().map(|pod| &pod.server).chain(sidecars);
+        let (last, others): (Vec<_>, Vec<_>) = processes.partition(|it| it.stops_last);
         let mut steps = Vec::from_iter(others.iter().map(|it| first(it.terminate())));
         steps.extend(others.iter().map(|it| it.wait_for_exit()));
-        steps.extend(last.iter().map(|it| then(it.terminate())));
+        let step = if steps.is_empty() { first } else { then };
+        steps.extend(last.iter().map(|it| step(it.terminate())));
         steps.extend(last.iter().map(|it| it.wait_for_exit()));
-        steps.extend(self.processes.iter().map(ManagedProcess::restart));
+        for (index, pod) in self.pods.iter().enumerate() {
+            if self.starts_in_order && index > 0 {
+                self.pods[index - 1].wait_until_ready(&mut steps);
+            }
+            steps.push(then(restart(&pod.server.name, version)));
+            steps.extend(pod.sidecars.iter().map(ManagedProcess::restart));
+        }
         steps
     }
 
-    /// Replaces each pod once the previous one is ready.
-    pub(crate) fn one_at_a_time(&self) -> Vec<StepSpec> {
+    /// Replaces each pod once the previous one is ready, unless they stop together.
+    fn update(&self, version: Option<&str>) -> Vec<StepSpec> {
+        if self.stops_together {
+            return self.all_at_once(version);
+        }
         let mut steps = Vec::new();
-        for pod in &self.pods {
+        for pod in self.pods.iter().rev() {
             let name = &*pod.server.name;
             let step = if steps.is_empty() { first } else { then };
             steps.push(step(pod.server.terminate()));
@@ -77,13 +109,36 @@ impl Rollout<'_> {
                 steps.push(then(sidecar.terminate()));
             }
             steps.extend(pod.sidecars.iter().map(ManagedProcess::wait_for_exit));
-            steps.push(once(name, Stopped, restart(name, self.upgrade_to)));
+            steps.push(once(name, Stopped, restart(name, version)));
             steps.extend(pod.sidecars.iter().map(ManagedProcess::restart));
-            steps.extend(pod.delay.map(|time| after(time, None)));
-            steps.extend(pod.ready_when.map(|state| once(name, state, None)));
-            steps.extend((pod.needs_healthy_cluster).then(|| once(None, ClusterHealthy, None)));
-            steps.extend(pod.hold.map(|time| after(time, None)));
+            pod.wait_until_ready(&mut steps);
         }
         steps
+    }
+}
+
+impl Rollout<'_> {
+    pub(crate) fn all_at_once(&self) -> Vec<StepSpec> {
+        Vec::from_iter(self.workloads.iter().flat_map(|it| it.all_at_once(None)))
+    }
+
+    pub(crate) fn update(&self) -> Vec<StepSpec> {
+        (self
+            .workloads
+            .iter()
+            .flat_map(|it| it.update(self.upgrade_to)))
+        .collect()
+    }
+
+    /// Returns the order of an update, as a phrase that follows "restarted".
+    pub(crate) fn describe_order(&self) -> String {
+        match &self.workloads[..] {
+            [only] if only.stops_together => "all at once".to_owned(),
+            [RolloutWorkload { pods, .. }] => {
+                let name = pods.last().map_or("", |pod| &pod.server.name);
+                format!("one at a time, beginning with {name}")
+            }
+            all => format!("in {} workloads at the same time", all.len()),
+        }
     }
 }

@@ -9,7 +9,9 @@ pub(crate) mod settings;
 pub(crate) mod topology;
 
 use rebound_sim::client::preset;
+use rebound_sim::scenario::{is_sentinel_setting, setting_name};
 
+use crate::catalog::is_modelled;
 use crate::files::containers::{ClusterCreation, PodSpec};
 use crate::files::{ClientList, ClusterNodesEntry, ImportedProxy, InfoOutput, InitInputs};
 use crate::notes::ImportNotes;
@@ -44,7 +46,10 @@ pub struct ImportedDeployment {
     pub cluster_nodes: Vec<ClusterNodesEntry>,
     /// The replicas per shard with which a manifest creates its cluster.
     pub cluster_replicas: Option<usize>,
+    /// The addresses by which replies know the current primary.
+    pub observed_primary: Vec<String>,
     has_sentinels: bool,
+    has_server_file: bool,
 }
 
 impl ImportedDeployment {
@@ -64,6 +69,8 @@ impl ImportedDeployment {
             deployment.add_server(ImportedSettings::read(process, notes), notes);
         }
         deployment.service = MonitoredPrimary::collect(&inputs, options, notes);
+        deployment.observed_primary = inputs.observed_primary(&deployment.service.name);
+        deployment.has_server_file = inputs.has_server_file();
         (deployment.sentinel_infos, deployment.server_infos) =
             inputs.infos.into_iter().partition(InfoOutput::is_sentinel);
         for info in &deployment.server_infos {
@@ -122,6 +129,18 @@ impl ImportedDeployment {
             .chain(&self.replicas)
             .chain(&self.cluster_members)
             .chain(&self.containers)
+    }
+
+    /// Returns the input that would show the setting `name`, if its value is only a guess.
+    pub fn missing_source(&self, name: &str) -> Option<&'static str> {
+        let shows = |settings: &ImportedSettings| settings.config.contains_key(&setting_name(name));
+        if is_sentinel_setting(name) {
+            let mut sentinels = self.service.sentinels.iter();
+            return (!sentinels.any(|it| it.has_file || shows(&it.settings)))
+                .then_some("sentinel.conf");
+        }
+        let is_read = self.has_server_file || self.servers().chain(&self.observed).any(shows);
+        (is_modelled(name) && !is_read).then_some("valkey.conf or the output of CONFIG GET *")
     }
 
     /// Returns whether a reply shows a replica that is connected.

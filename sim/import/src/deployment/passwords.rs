@@ -51,6 +51,23 @@ pub fn collect(processes: &[ProcessConfig]) -> Vec<String> {
 /// Makes a password match if only a placeholder, on either side, keeps it from matching.
 pub fn match_unknown(processes: &mut [ProcessConfig], notes: &mut ImportNotes) {
     let is_open = |password: &str| is_placeholder(password) || is_unknown(password);
+    for is_sentinel in [false, true] {
+        let peers = processes
+            .iter_mut()
+            .filter(|it| it.is_sentinel == is_sentinel);
+        let (guessed, known): (Vec<_>, Vec<_>) =
+            peers.partition(|it| it.container.iter().any(|facts| facts.is_uncertain));
+        let known = known
+            .iter()
+            .flat_map(|it| &it.directives)
+            .rfind(|it| it.is("requirepass"));
+        for own in guessed.into_iter().flat_map(|it| &mut it.directives) {
+            if let Some(known) = known.filter(|_| own.is("requirepass") && is_unknown(&own.value()))
+            {
+                own.arguments.clone_from(&known.arguments);
+            }
+        }
+    }
     let users = processes
         .iter_mut()
         .flat_map(|process| &mut process.directives)

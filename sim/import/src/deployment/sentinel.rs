@@ -40,6 +40,8 @@ pub struct ImportedSentinel {
     pub peers: BTreeSet<String>,
     /// Whether the input would show a password if it had one.
     pub shows_credentials: bool,
+    /// Whether a file shows the settings that no reply has, such as renamed commands.
+    pub has_file: bool,
 }
 
 /// Returns the names of the primaries for which `process` has the subcommand `wanted`.
@@ -73,6 +75,7 @@ impl ImportedSentinel {
         let mut sentinel = ImportedSentinel {
             settings: ImportedSettings::empty(process),
             shows_credentials: !process.is_reply,
+            has_file: !process.is_reply,
             ..ImportedSentinel::default()
         };
         let monitored: BTreeSet<&str> = services(process).collect();

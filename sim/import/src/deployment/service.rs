@@ -151,11 +151,22 @@ impl MonitoredPrimary {
                 .sentinel_count
                 .is_none_or(|count| self.sentinels.len() < count)
             {
-                self.sentinels.push(ImportedSentinel::read(
-                    &entry.to_config(),
-                    &self.name,
-                    notes,
-                ));
+                let mut observed = ImportedSentinel::read(&entry.to_config(), &self.name, notes);
+                // The first file stands for the settings that no reply shows.
+                if let Some(first) = self.sentinels.first().filter(|it| it.has_file) {
+                    let own = &mut observed.settings;
+                    own.config = first
+                        .settings
+                        .config
+                        .clone()
+                        .into_iter()
+                        .chain(own.config.clone())
+                        .collect();
+                    own.server_config.clone_from(&first.settings.server_config);
+                    (observed.has_file, observed.shows_credentials) =
+                        (true, first.shows_credentials);
+                }
+                self.sentinels.push(observed);
             }
         }
         self.sentinels
@@ -302,11 +313,12 @@ fn choose_service(
         (Some(wanted), _) => Ok(wanted.to_owned()),
         (None, None) => Ok(MONITORED.to_owned()),
         (None, Some(first)) => {
-            if names.iter().any(|name| name != first) {
-                notes.assume(format!(
-                    "The Sentinels monitor several primaries, and the drill is for {} \
-                     (--service).",
-                    quoted(first)
+            if names.len() > 1 {
+                notes.warn(format!(
+                    "The drill is for {}, and leaves out the other monitored primaries: {}. Choose \
+                     each with --service.",
+                    quoted(first),
+                    names[1..].iter().map(|it| quoted(it)).join(", ")
                 ));
             }
             Ok((*first).to_owned())

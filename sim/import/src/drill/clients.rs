@@ -13,7 +13,7 @@ use crate::deployment::ImportedDeployment;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions, MAX_CLIENTS};
 use crate::source::matches_glob;
-use crate::variation::Variation;
+use crate::variation::{AssumedRange, Variation};
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
 const DEFAULT_CLIENTS: u32 = 50;
@@ -53,7 +53,7 @@ pub fn groups(
                 };
                 let text = format!("{subject} {library} (--client).");
                 notes.assume_within(
-                    "the client library",
+                    AssumedRange::LIBRARY,
                     [library, "ioredis"].map(Variation::Library),
                     text,
                 );

@@ -42,6 +42,8 @@ const PROXY: &str = "load-balancer";
 pub struct ImportedDrill {
     pub plan: Plan,
     pub intent: FailoverIntent,
+    /// The number of ways in which it can meet the deployment, such as the pods that may be the primary.
+    pub positions: usize,
     /// The container of each server and Sentinel that has one, with its name in the scenario.
     pub containers: Vec<(String, ContainerFacts)>,
 }
@@ -54,7 +56,11 @@ pub fn build(
     notes: &mut ImportNotes,
 ) -> Result<ImportedDrill, DrillError> {
     let mode = deployment.mode(options, notes)?;
-    let servers = DrillServers::new(deployment, mode, options, notes)?;
+    let mut servers = DrillServers::new(deployment, mode, options, notes)?;
+    let positions = servers.arrange(deployment, drill, options, notes);
+    if options.position >= positions {
+        return Err(format!("--position: expected a number below {positions}").into());
+    }
     let mut document = servers.to_json(deployment, drill, options, notes)?;
     servers.check_connectivity(
         deployment,
@@ -77,28 +83,23 @@ pub fn build(
         .as_ref()
         .filter(|_| mode != DeploymentMode::Cluster && !asks_sentinel);
     if let Some(proxy) = proxy {
-        document["names"] = json!([servers.proxy_json(proxy, notes)]);
+        document["names"] = json!([servers.proxy_json(proxy, options, notes)]);
     } else if deployment.proxy.is_some() {
         notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
     }
 
     let containers = servers.containers();
-    let uncertain = Vec::from_iter(containers.iter().filter(|(_, facts)| facts.is_uncertain));
-    let is_uncertain = !uncertain.is_empty();
+    let is_uncertain = containers.iter().any(|(_, facts)| facts.is_uncertain);
     if is_uncertain {
-        doubt_problems(
-            uncertain.iter().all(|(_, facts)| facts.has_script_doubt),
-            notes,
-        );
+        doubt_problems(&containers, notes);
     }
-    add_caveats(&mut document, notes);
     mask_passwords(&mut document);
     let running = document["behaviour"]
         .as_str()
         .filter(|_| drill == FailoverKind::RollingUpgrade);
     let parameters = DrillParameters {
         upgrade_to: running
-            .map(|it| versions::upgrade_target(it, options))
+            .map(|it| versions::upgrade_target(it, deployment, options))
             .transpose()?,
         grace_periods: servers.grace_periods(),
         containers: containers.clone(),
@@ -106,6 +107,7 @@ pub fn build(
         sentinels_down: deployment.service.sentinels_down,
         has_one_host: servers.has_one_host(),
         pace: options.pace,
+        has_scripts: options.has_scripts,
     };
     let name = options
         .name
@@ -134,6 +136,9 @@ pub fn build(
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
     let mut document = Value::clone(&plan.written);
+    check_reboot_period(deployment, &plan, drill, options, notes);
+    proxy.inspect(|it| it.check_capacity(plan.clients().into(), notes));
+    add_caveats(&mut document, drill, notes);
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
         notes
@@ -149,13 +154,43 @@ pub fn build(
     Ok(ImportedDrill {
         plan: load(&document)?,
         intent,
+        positions,
         containers,
     })
 }
 
+/// No reply shows `master-reboot-down-after-period`. It fails over a primary that restarts before it
+/// is considered down, and is then still loading at the next `PING`.
+fn check_reboot_period(
+    deployment: &ImportedDeployment,
+    plan: &Plan,
+    drill: FailoverKind,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) {
+    const NAME: &str = "master-reboot-down-after-period";
+    let is_hidden = deployment.service.sentinels.iter().any(|it| !it.has_file);
+    if !is_hidden || options.overrides_key(NAME) {
+        return;
+    }
+    let text =
+        format!("No reply shows {NAME}, so the drill has 0. Pass sentinel.conf, or --set it.");
+    let config = &plan.nodes[0].config;
+    let is_quick = drill == FailoverKind::QuickRestart
+        || drill.is_rolling() && Some(config.boot) < plan.detection_time();
+    if is_quick && seconds(config.dataset_load) > 1 {
+        notes.unknown(text);
+    } else if is_quick {
+        notes.assume_within(NAME, [Variation::Set(format!("{NAME}=100"))], text);
+    }
+}
+
 /// Turns the problems into unknowns, because some settings are a guess. A run that executes the start
 /// scripts needs no guess about the topology.
-fn doubt_problems(is_about_scripts: bool, notes: &mut ImportNotes) {
+fn doubt_problems(containers: &[(String, ContainerFacts)], notes: &mut ImportNotes) {
+    let is_about_scripts = containers
+        .iter()
+        .all(|(_, it)| !it.is_uncertain || it.has_script_doubt);
     for problem in std::mem::take(&mut notes.problems) {
         let text = format!("{} This may follow from a wrong guess.", problem.warning);
         if is_about_scripts && problem.is_about_topology {
@@ -167,7 +202,7 @@ fn doubt_problems(is_about_scripts: bool, notes: &mut ImportNotes) {
 }
 
 /// Adds the known problems and the unknowns.
-fn add_caveats(document: &mut Value, notes: &mut ImportNotes) {
+fn add_caveats(document: &mut Value, drill: FailoverKind, notes: &mut ImportNotes) {
     if !notes.problems.is_empty() {
         document["known_problems"] = notes
             .problems
@@ -177,6 +212,7 @@ fn add_caveats(document: &mut Value, notes: &mut ImportNotes) {
             .collect();
     }
     let mut unknowns = notes.unknowns.clone();
+    unknowns.retain(|unknown| unknown.scope.includes(drill));
     for unknown in &mut unknowns {
         unknown.text = escape(&unknown.text);
     }

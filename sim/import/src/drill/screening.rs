@@ -9,8 +9,10 @@ fn items(list: Option<&mut Value>) -> impl Iterator<Item = &mut Value> {
     list.and_then(Value::as_array_mut).into_iter().flatten()
 }
 
-/// Lets a node or a Sentinel without a volume lose only its data, which the model can simulate.
+/// Lets a node or a Sentinel without a volume lose only its data, and drops its accounts, so that the
+/// model can simulate it.
 fn keep_identity(section: &mut Value) {
+    section.as_object_mut().map(|it| it.remove("server_config"));
     if section["config"]["persistence"] == "no-volume" {
         section["config"]["persistence"] = "none".into();
     } else if let Some(volume) = section.get_mut("volume") {

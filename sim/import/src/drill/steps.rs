@@ -29,6 +29,7 @@ pub struct DrillParameters {
     /// The number of Sentinels that are down, but that their peers still count.
     pub sentinels_down: usize,
     pub has_one_host: bool,
+    pub has_scripts: bool,
     pub pace: Option<RolloutPace>,
     /// The container of each process that has one.
     pub containers: Vec<(String, ContainerFacts)>,
@@ -59,7 +60,7 @@ pub fn timeline(
     plan: &Plan,
     parameters: &DrillParameters,
 ) -> Result<DrillTimeline, DrillError> {
-    let (primary, replica) = failover_pair(plan);
+    let (primary, replica) = (NodeId(0), successor(plan));
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
     let failover = failover_time(plan).map_or(0, seconds);
     let containers = &parameters.containers;
@@ -75,7 +76,7 @@ pub fn timeline(
     let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
     let moves_service =
         drill == FailoverKind::PlannedFailover && failover == 0 && plan.names.is_empty();
-    let (rollout, rollout_seconds) = rollout::of_deployment(plan, parameters);
+    let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
     let site = FailoverSite {
         plan,
         behaviour: plan.behaviour,
@@ -114,7 +115,10 @@ pub fn timeline(
         )
     } else if drill == FailoverKind::AllPodsRestart {
         let shutdown = seconds(config.shutdown_timeout + config.snapshot_save);
-        (shutdown + startup_seconds(node) + 2, failover)
+        (
+            shutdown + rollout_seconds + startup_seconds(node) + 2,
+            failover,
+        )
     } else {
         let lengths = steps
             .iter_mut()
@@ -139,16 +143,12 @@ pub fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
         .saturating_sub(parameters.sentinels_down)
 }
 
-/// Returns the first primary with a replica, and the replica that is preferred for promotion.
-fn failover_pair(plan: &Plan) -> (NodeId, Option<NodeId>) {
-    let pairs = (0..).map(NodeId).zip(&plan.nodes).filter_map(|(id, node)| {
-        let priority = node.config.replica_priority;
-        Some(((node.replica_of?.0, priority == 0, priority), id))
-    });
-    match pairs.min_by_key(|(rank, _)| *rank) {
-        Some(((primary, ..), replica)) => (NodeId(primary), Some(replica)),
-        None => (NodeId(0), None),
-    }
+/// Returns the first node's replica that is preferred for promotion.
+fn successor(plan: &Plan) -> Option<NodeId> {
+    let nodes = (0..).map(NodeId).zip(&plan.nodes);
+    let replicas = nodes.filter(|(_, node)| node.replica_of == Some(NodeId(0)));
+    let ranked = replicas.map(|(id, node)| (id, node.config.replica_priority));
+    Some(ranked.min_by_key(|(_, it)| (*it == 0, *it))?.0)
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.

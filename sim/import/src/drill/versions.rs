@@ -68,12 +68,31 @@ pub fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, S
 }
 
 /// Returns the version that an upgrade installs in place of `running`.
-pub fn upgrade_target(running: &str, options: &ImportOptions) -> Result<String, String> {
-    let to = modelled(options.to.as_deref().unwrap_or("latest"))
-        .map_err(|why| format!("--to: {why}"))?;
-    if to == running {
+/// Only the user can ask for another product or for a downgrade.
+pub fn upgrade_target(
+    running: &str,
+    deployment: &ImportedDeployment,
+    options: &ImportOptions,
+) -> Result<String, String> {
+    let reported = deployment
+        .server_infos
+        .iter()
+        .filter_map(InfoOutput::version);
+    let images = deployment
+        .servers()
+        .filter_map(|it| it.container.as_ref()?.version.clone());
+    let source = options.from.clone().or(reported.chain(images).next());
+    let is_redis = source.is_some_and(|it| it.contains("redis"))
+        || running.starts_with("redis")
+        || is_before(running, (7, 2));
+    let latest = if is_redis { "redis:latest" } else { "latest" };
+    let to =
+        modelled(options.to.as_deref().unwrap_or(latest)).map_err(|why| format!("--to: {why}"))?;
+    let release =
+        |name: &str| Vec::from_iter(name.split(['-', '.']).flat_map(str::parse::<u32>).take(2));
+    if to == running || options.to.is_none() && release(running) > release(&to) {
         return Err(format!(
-            "the servers already run {to}: pass another version with --to, or --drill rolling-restart"
+            "the servers already run {running}: pass another version with --to, or --drill rolling-restart"
         ));
     }
     Ok(to)

@@ -22,7 +22,7 @@ use crate::directive::{self, ConfigDirective};
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::report::InitInputFormat;
-use crate::source::{self, InputPlace, InputText, find_by_path};
+use crate::source::{self, InputLine, InputPlace, InputText, find_by_path};
 pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
 pub use concatenation::is_error_reply;
@@ -52,7 +52,7 @@ pub struct InitInputs {
 impl InitInputs {
     /// Parses the `given` files, and those that they mount.
     pub fn parse(given: Vec<InputText>, notes: &mut ImportNotes) -> InitInputs {
-        let (manifests, mut texts) = separate_manifests(given, notes);
+        let (manifests, mut texts, refusals) = separate_manifests(given, notes);
         texts.extend(containers::embedded_files(&manifests));
         let ServerPods {
             pods,
@@ -99,7 +99,13 @@ impl InitInputs {
         }
         inputs.processes.extend(files);
         inputs.apply_observations(replies, notes);
-
+        for InputLine { text, place } in refusals {
+            if manifests.is_empty() && texts.is_empty() {
+                notes.errors.push(format!("{text}: {EXPECTED}"));
+            } else {
+                inputs.report_refusal(&text, place.server.as_deref(), notes);
+            }
+        }
         inputs
     }
 
@@ -266,11 +272,11 @@ impl InitInputs {
     }
 }
 
-/// Returns the manifests of containers, and all other texts.
+/// Returns the manifests of containers, all other texts, and a message for each error reply.
 fn separate_manifests(
     given: Vec<InputText>,
     notes: &mut ImportNotes,
-) -> (Vec<Manifest>, Vec<InputText>) {
+) -> (Vec<Manifest>, Vec<InputText>, Vec<InputLine>) {
     let (mut manifests, mut texts, mut refusals) = (Vec::new(), Vec::new(), Vec::new());
     for InputText { path, lines, .. } in given {
         let file = source::display_name(&path);
@@ -293,7 +299,11 @@ fn separate_manifests(
                         .trim_end_matches([' ', '.', ':']),
                     300,
                 );
-                refusals.push(format!("{file} lacks a reply ({error})"));
+                refusals.push(
+                    lines[0]
+                        .place
+                        .with_text(format!("{file} lacks a reply ({error})")),
+                );
             } else if detect::resembles_yaml(&lines)
                 && let Ok(manifest) = Manifest::parse(&lines)
                 && let Some(format) = manifest.format()
@@ -310,16 +320,7 @@ fn separate_manifests(
             }
         }
     }
-    for refusal in refusals {
-        if manifests.is_empty() && texts.is_empty() {
-            notes.errors.push(format!("{refusal}: {EXPECTED}"));
-        } else {
-            notes.unknown(format!(
-                "{refusal}, so the drill has defaults, or the values of other inputs."
-            ));
-        }
-    }
-    (manifests, texts)
+    (manifests, texts, refusals)
 }
 
 /// Inserts the `texts` that `file` includes. `own` is the text of `file`.

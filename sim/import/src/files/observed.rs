@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_host::info::member;
 use rebound_sim::scenario::setting_name;
 
 use super::{InitInputs, SentinelReplyEntry};
@@ -9,7 +10,7 @@ use super::{InitInputs, SentinelReplyEntry};
 use crate::directive::{ConfigDirective, MASK};
 use crate::notes::ImportNotes;
 use crate::process::{ProcessConfig, SecondStart};
-use crate::source::is_listed;
+use crate::source::{is_listed, node_name};
 
 /// A reply may be from another container, or from after a failover, so these stay as a manifest has them.
 const IDENTITY: &str = "port replicaof bind dir *-announce-*";
@@ -36,16 +37,8 @@ impl ProcessConfig {
 
     /// Returns whether the prompt of `reply` has a name of this container.
     fn gave(&self, reply: &ProcessConfig) -> bool {
-        let Some((facts, server)) = self.container.as_ref().zip(reply.place.server.as_deref())
-        else {
-            return false;
-        };
-        let aliases = facts.aliases.iter().filter(|_| !facts.is_pod);
-        aliases.chain([&facts.host]).any(|name| {
-            server
-                .strip_prefix(name)
-                .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', ':']))
-        })
+        let both = self.container.as_ref().zip(reply.place.server.as_deref());
+        both.is_some_and(|(facts, server)| facts.has_address(server))
     }
 }
 
@@ -57,6 +50,10 @@ impl InitInputs {
         notes: &mut ImportNotes,
     ) {
         self.restore_passwords(&mut replies);
+        // A reply never shows the users, wherever the server keeps them. The drill states that.
+        for reply in &mut replies {
+            reply.directives.retain(|it| !it.is("aclfile"));
+        }
         let knows_servers = ESSENTIAL
             .iter()
             .all(|name| replies.iter().any(|reply| reply.sets(name)));
@@ -104,6 +101,68 @@ impl InitInputs {
         });
         self.processes.splice(..0, of_nodes);
         self.processes.extend(replies);
+    }
+
+    /// Notes a request that `server` did not answer, unless no drill depends on the reply.
+    pub(super) fn report_refusal(&self, text: &str, server: Option<&str>, notes: &mut ImportNotes) {
+        let failed = self
+            .cluster_nodes
+            .iter()
+            .filter(|it| it.has_flag("fail") && it.slots.is_empty());
+        let down = self
+            .sentinel_replies
+            .iter()
+            .filter(|it| it.has_flag("s_down") && !it.is_primary());
+        let mut left_out = (failed.filter_map(|it| node_name(&it.ip, &it.port.to_string())))
+            .chain(down.filter_map(|it| node_name(it.get("ip"), it.get("port"))));
+        let lacks_settings = text.to_ascii_lowercase().contains("(config get");
+        // A renamed command also stops Sentinels, so the files must account for it.
+        let is_explained =
+            text.contains("NOPERM") || self.processes.iter().any(|it| it.sets("rename-command"));
+        let result = format!("{text}, so the drill has defaults, or the values of other inputs.");
+        if let Some(name) = left_out.find(|name| Some(&**name) == server) {
+            notes.assume(format!("{name} is down, and stays down in the drill."));
+        } else if is_explained
+            && (lacks_settings && self.has_server_file() || text.contains("(CLIENT LIST"))
+        {
+            notes.assume(result);
+        } else if lacks_settings {
+            notes.unknown(format!("{result} Pass the servers' valkey.conf as well."));
+        } else {
+            notes.unknown(result);
+        }
+    }
+
+    /// Returns whether a file or a manifest has a server's settings, so that the others are defaults.
+    pub fn has_server_file(&self) -> bool {
+        let mut servers = self.processes.iter().filter(|it| !it.is_sentinel);
+        servers.any(|process| match &process.container {
+            Some(facts) => !facts.is_uncertain,
+            None => !process.is_reply && process.directives.iter().any(|it| !it.is("user")),
+        })
+    }
+
+    /// Returns the addresses by which the replies know the current primary.
+    pub fn observed_primary(&self, service: &str) -> Vec<String> {
+        let entries = self
+            .sentinel_replies
+            .iter()
+            .filter(|it| it.get("name") == service);
+        let listed = self
+            .infos
+            .iter()
+            .flat_map(|info| info.list("master"))
+            .filter(|it| member(it, "name") == Some(service));
+        let primaries = self
+            .infos
+            .iter()
+            .filter(|it| it.get("role") == Some("master"));
+        (entries.map(|it| it.get("ip")))
+            .chain(listed.filter_map(|it| member(it, "address")))
+            .chain(primaries.filter_map(|it| it.server()))
+            .chain(self.infos.iter().filter_map(|it| it.get("master_host")))
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Replaces each masked password with a declared one of its setting, which other files must match.

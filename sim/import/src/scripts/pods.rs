@@ -66,7 +66,7 @@ impl<'d> DrillPod<'d> {
             .map(|other| other.spec)
             .take_while(|other| other.facts.host != facts.host);
         let predecessor = earlier
-            .filter(|other| spec.starts_in_order && other.facts.workload == facts.workload)
+            .filter(|other| spec.facts.starts_in_order && other.facts.workload == facts.workload)
             .last();
         ScriptPod {
             name: spec.host_name.clone(),

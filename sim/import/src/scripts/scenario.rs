@@ -39,7 +39,8 @@ pub(super) fn adapt(plan: &Plan, pods: &[DrillPod<'_>]) -> Result<Plan, String> 
     }
     document["timeline"] = steps.into();
     let is_sequential = is_rolling
-        || (written.iter().any(terminates) && pods.iter().any(|pod| pod.spec.starts_in_order));
+        || (written.iter().any(terminates)
+            && pods.iter().any(|pod| pod.spec.facts.starts_in_order));
     let extra = if is_sequential {
         pods.len() as u64 * (SCRIPT_SECONDS + u64::from(ready))
     } else {

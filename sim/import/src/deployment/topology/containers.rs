@@ -131,10 +131,13 @@ fn check_name(servers: &[&ImportedSettings], index: usize, host: &str, notes: &m
 fn resolve_address(
     deployment: &ImportedDeployment,
     servers: &[&ImportedSettings],
+    sender: &ImportedSettings,
     (host, port): (&str, &str),
     notes: &mut ImportNotes,
 ) -> Option<usize> {
     const FIX: &str = "Check replicaof and `sentinel monitor`";
+    let mut links = sender.container.iter().flat_map(|it| &it.links);
+    let host = links.find(|it| it.1 == host).map_or(host, |it| &it.0);
     let listens = |server: &&ImportedSettings| server.network.may_listen_on(port);
     let by_name = find_by_name(servers, host_of(host)).map(|(first, is_forwarded)| {
         check_name(servers, first, host, notes);
@@ -215,16 +218,16 @@ pub fn nodes(
     let names: Vec<String> = (0..servers.len())
         .map(|index| container_name(&servers, index))
         .collect();
-    let mut resolve = |address: (&str, &str)| resolve_address(deployment, &servers, address, notes);
+    let mut resolve = |from, address| resolve_address(deployment, &servers, from, address, notes);
     // A reply has the address of a running container, which no manifest shows.
     let declared = deployment
         .service
         .sentinels
         .iter()
         .filter(|sentinel| !sentinel.settings.is_observed)
-        .flat_map(|sentinel| &sentinel.primary);
+        .filter_map(|sentinel| Some((&sentinel.settings, sentinel.primary.as_ref()?)));
     let resolved = declared
-        .filter_map(|(host, port)| resolve((host, port)))
+        .filter_map(|(sender, (host, port))| resolve(sender, (host, port)))
         .unique()
         .collect_vec();
     let shown = || {
@@ -234,7 +237,7 @@ pub fn nodes(
     let (targets, monitored) = (resolved.len(), resolved.first().copied().or_else(shown));
     let mut parents: Vec<Option<usize>> = servers
         .iter()
-        .map(|it| resolve(it.primary_address()?))
+        .map(|it| resolve(it, it.primary_address()?))
         .collect();
     let start = monitored.or(parents.iter().flatten().next().copied());
     let start = start

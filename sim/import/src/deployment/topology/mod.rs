@@ -1,6 +1,7 @@
 //! Builds the node list for `rebound init` from its inputs, and adds any missing nodes.
 
 mod cluster;
+mod consistency;
 mod containers;
 mod replicated;
 
@@ -78,5 +79,7 @@ pub fn nodes(
                 .extend(shown.server_config.clone());
         }
     }
+    let is_cluster = mode == DeploymentMode::Cluster;
+    consistency::check(&nodes, &deployment.server_infos, is_cluster, notes);
     Ok(nodes)
 }

@@ -8,7 +8,7 @@ use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::notes::ImportNotes;
 use crate::source::node_name;
-use crate::variation::Variation;
+use crate::variation::{AssumedRange, Variation};
 
 /// Returns a primary, followed by its replicas.
 pub fn nodes(
@@ -179,7 +179,7 @@ fn replica_names(
     let total = known.unwrap_or(files.len().max(2));
     if known.is_none() {
         notes.assume_within(
-            "the number of replicas",
+            AssumedRange::REPLICAS,
             [Variation::Replicas(1)],
             format!("The primary has {total} replicas (--replicas)."),
         );

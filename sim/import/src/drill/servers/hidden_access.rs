@@ -1,6 +1,6 @@
 //! Supplies the accounts and passwords that the inputs cannot show, and states each assumption.
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_sim::scenario::{quote_config_word, split_config_line};
 use serde_json::Value;
 
@@ -8,27 +8,146 @@ use super::DrillServers;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::access;
 use crate::deployment::settings::ImportedSettings;
+use crate::directive::MASK;
+use crate::drill::warnings::acl::{AclUser, SENTINEL_COMMANDS};
 use crate::notes::ImportNotes;
 
+/// Returns the user, unless it is the default one, and the password with which a process logs in.
+fn login(settings: &ImportedSettings) -> Option<(Option<String>, String)> {
+    let last_word = |keys: [&str; 2]| {
+        let line = keys.iter().find_map(|it| settings.server_config.get(*it))?;
+        split_config_line(line.as_str()?)?.pop()
+    };
+    let user = last_word(["masteruser", "sentinel auth-user"]).filter(|it| it != "default");
+    Some((user, last_word(["masterauth", "sentinel auth-pass"])?))
+}
+
+/// Returns the first word and the others of each line of the list `key`.
+fn entries(settings: &ImportedSettings, key: &str) -> Vec<(String, Vec<String>)> {
+    let lines = settings.server_config.get(key).and_then(Value::as_array);
+    let lines = lines
+        .into_iter()
+        .flatten()
+        .filter_map(|it| split_config_line(it.as_str()?));
+    Vec::from_iter(lines.filter_map(|words| Some((words.first()?.clone(), words[1..].to_vec()))))
+}
+
 impl DrillServers {
+    /// Reconciles the users and renamed commands of files with replies, which show neither.
+    pub(super) fn add_hidden_logins(
+        &mut self,
+        deployment: &ImportedDeployment,
+        notes: &mut ImportNotes,
+    ) {
+        for key in ["user", "rename-command"] {
+            let shared = deployment
+                .servers()
+                .find_map(|it| it.server_config.get(key));
+            for own in self.nodes.iter_mut().map(|it| &mut it.settings) {
+                if let Some(lines) = shared.filter(|_| own.is_observed && own.container.is_none()) {
+                    own.server_config.entry(key).or_insert(lines.clone());
+                }
+            }
+        }
+        let (has_replies, first) = (
+            deployment.servers().any(|it| it.is_observed),
+            &self.nodes[0].settings,
+        );
+        if has_replies && !first.server_config.contains_key("user") {
+            notes.assume(
+                "No ACL rule or renamed command hinders a failover. Replies show neither, so pass \
+                 valkey.conf and the output of ACL LIST for yours.",
+            );
+        }
+        // A mask matches no hash, but a connected replica has logged in with its password.
+        let replicas = self.nodes.iter().filter(|it| it.replica_of.is_some());
+        let logins = replicas
+            .filter_map(|it| login(&it.settings))
+            .unique()
+            .collect_vec();
+        for (user, password) in logins {
+            if password.starts_with(MASK) && deployment.shows_replication() {
+                self.accept(user.as_deref().unwrap_or("default"), &password);
+            }
+        }
+        if self
+            .sentinels
+            .iter()
+            .any(|it| it.settings.is_observed && !it.has_file)
+        {
+            let service = quote_config_word(&deployment.service.name);
+            self.choose_sentinel_user(&service, notes);
+            self.share_command_names(&service, notes);
+        }
+    }
+
+    /// Adds a password to the ACL user `name`, wherever that needs one.
+    fn accept(&mut self, name: &str, password: &str) {
+        for own in self.nodes.iter_mut().map(|it| &mut it.settings) {
+            let user = entries(own, "user").into_iter().find(|it| it.0 == name);
+            if let Some(AclUser(rules)) =
+                user.map(|it| AclUser(it.1)).filter(AclUser::needs_password)
+            {
+                let words = chain!([name.to_owned()], rules, [format!(">{password}")]);
+                let line = words.map(|it| quote_config_word(&it)).join(" ");
+                access::add_line(&mut own.server_config, "user", &line);
+            }
+        }
+    }
+
+    /// The Sentinels monitor the primary, so their user is one of those that may.
+    fn choose_sentinel_user(&mut self, service: &str, notes: &mut ImportNotes) {
+        let users = entries(&self.nodes[0].settings, "user").into_iter();
+        let (able, unable): (Vec<_>, Vec<_>) = (users.map(|(name, rules)| (name, AclUser(rules))))
+            .filter(|(_, user)| user.may_monitor())
+            .partition(|(_, user)| SENTINEL_COMMANDS.iter().all(|it| user.may_run(*it)));
+        if let Some((name, _)) = unable.first() {
+            notes.unknown(format!("No reply shows the Sentinels' auth-user, and {name} may monitor the servers but not \
+                 fail over. Pass sentinel.conf as well."));
+        }
+        let Some((name, _)) = able.first() else {
+            return;
+        };
+        notes.assume(format!(
+            "The Sentinels log in as {name}. Pass sentinel.conf to check that."
+        ));
+        self.accept(name, MASK);
+        for sentinel in &mut self.sentinels {
+            sentinel.shows_credentials = true;
+            for (key, word) in [
+                ("sentinel auth-user", &**name),
+                ("sentinel auth-pass", MASK),
+            ] {
+                let line = format!("{service} {}", quote_config_word(word));
+                sentinel
+                    .settings
+                    .server_config
+                    .insert(key.into(), line.into());
+            }
+        }
+    }
+
+    fn share_command_names(&mut self, service: &str, notes: &mut ImportNotes) {
+        for (old, new) in entries(&self.nodes[0].settings, "rename-command") {
+            let mut needed = SENTINEL_COMMANDS.iter().flat_map(|it| it.0.split('|'));
+            if new == [""] || !needed.any(|it| it.eq_ignore_ascii_case(&old)) {
+                continue;
+            }
+            notes.unknown(format!("No reply shows whether the Sentinels know the new name of {old}. Pass sentinel.conf \
+                 as well."));
+            let line = format!("{service} {old} {}", new.concat());
+            for own in self.sentinels.iter_mut().map(|it| &mut it.settings) {
+                access::add_line(&mut own.server_config, "sentinel rename-command", &line);
+            }
+        }
+    }
+
     /// Lets others log in to the nodes whose accounts the inputs cannot show.
     pub(super) fn add_hidden_accounts(
         &mut self,
         deployment: &ImportedDeployment,
         notes: &mut ImportNotes,
     ) {
-        let login = |settings: &ImportedSettings| {
-            let last_word = |keys: [&str; 2]| {
-                split_config_line(
-                    keys.iter()
-                        .find_map(|it| settings.server_config.get(*it))?
-                        .as_str()?,
-                )?
-                .pop()
-            };
-            let user = last_word(["masteruser", "sentinel auth-user"]).filter(|it| it != "default");
-            Some((user, last_word(["masterauth", "sentinel auth-pass"])?))
-        };
         let logins: Vec<_> = self
             .settings()
             .filter_map(login)

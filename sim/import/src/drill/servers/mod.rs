@@ -3,6 +3,7 @@
 mod connectivity;
 mod hidden_access;
 mod machines;
+mod position;
 mod proxy;
 mod restarts;
 
@@ -84,6 +85,7 @@ impl DrillServers {
         if mode == DeploymentMode::Sentinel {
             servers.sentinels = all_sentinels(deployment, options, notes);
         }
+        servers.add_hidden_logins(deployment, notes);
         servers.add_hidden_accounts(deployment, notes);
         servers.add_hidden_passwords(deployment, options.shares_password, notes);
         Ok(servers)

@@ -44,11 +44,15 @@ impl DrillServers {
                 check_stop(facts, index < self.nodes.len(), notes);
             }
             let (place, name) = (&facts.place, &facts.workload);
+            let waits_for_probe = drill.is_rolling()
+                || drill == FailoverKind::AllPodsRestart
+                    && facts.starts_in_order
+                    && !options.has_scripts;
             if let Some(probe) = facts
                 .readiness
                 .opaque_probe
                 .as_ref()
-                .filter(|_| drill.is_rolling() && index < self.nodes.len())
+                .filter(|_| waits_for_probe && index < self.nodes.len())
             {
                 notes.unread(UnreadKind::Field, probe, "readinessProbe");
             }

@@ -136,7 +136,15 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
                 .iter()
                 .cartesian_product(senders)
                 .filter(|(to, from)| to.name != from.name);
-            let mistake = pairs.find_map(|(to, from)| check(&login, from, to));
+            let mut mistake = pairs.find_map(|(to, from)| check(&login, from, to));
+            // One password cannot match several, so changing it would only move the mistake.
+            let mut passwords = targets.iter().map(|it| &it.access.required_password);
+            let setting = login.password_setting;
+            if let Some((_, fix)) = mistake.as_mut().filter(|it| it.1.contains(setting))
+                && !passwords.all_equal()
+            {
+                *fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
+            }
             warnings.extend(
                 mistake
                     .map(|(problem, fix)| format!("{problem}, so {}. {fix}.", login.consequence)),

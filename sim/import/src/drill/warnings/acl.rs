@@ -75,6 +75,12 @@ impl AclUser {
         self.decide(|rule| matches!(rule, "on" | "off").then_some(rule == "on"))
     }
 
+    /// Returns whether a Sentinel with this user would find its peers and see a healthy primary.
+    pub fn may_monitor(&self) -> bool {
+        let mut commands = SENTINEL_COMMANDS.iter().take_while(|it| it.0 != "multi");
+        self.is_enabled() && commands.all(|it| self.may_run(*it))
+    }
+
     pub fn needs_password(&self) -> bool {
         !self.decide(|rule| {
             (rule.starts_with('>') || matches!(rule, "nopass" | "resetpass"))

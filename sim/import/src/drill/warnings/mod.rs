@@ -1,7 +1,7 @@
 //! Finds the mistakes that will break a failover, before any run.
 
 mod access;
-mod acl;
+pub mod acl;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{NodePlan, Plan};

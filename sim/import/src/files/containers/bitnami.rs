@@ -9,6 +9,7 @@ use crate::notes::{ImportNotes, UnreadKind};
 use crate::source::{InputLine, is_listed};
 
 /// The variables that cannot matter, without the product's prefix. The drill forms a cluster itself.
+/// They form the cluster, which Rebound does itself, or name addresses and certificates.
 const HARMLESS: &str = "CLUSTER_CREATOR CLUSTER_REPLICAS CLUSTER_DYNAMIC_IPS \
     CLUSTER_ANNOUNCE_*PORT *DNS_LOOKUP* DNS_RETRIES NODES DATABASE PORT *TLS_*_FILE \
     *TLS_AUTH_CLIENTS";

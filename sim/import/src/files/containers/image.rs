@@ -10,6 +10,7 @@ const OFFICIAL_OWNERS: &str = "library valkey valkey-io redis amd64 arm* *.* *:*
 /// Images without an entry point or a configuration file of their own.
 const BASE_IMAGES: &str = "alpine bash bitnami-shell busybox debian minideb os-shell ubuntu";
 /// Monitoring tools, browsers and other databases, which take no part in a failover.
+/// They only read from a server, or are other products that never manage one.
 const HARMLESS_IMAGES: &str = "*exporter* *insight* *commander* *redis-ui redis-stat *redisadmin \
     adminer alertmanager elasticsearch grafana *kafka* kibana mailhog mariadb memcached minio \
     mongo* mysql* pgadmin* phpmyadmin postgres* prometheus rabbitmq *zookeeper";

@@ -31,7 +31,7 @@ impl PodReadiness {
         for probe in spec
             .probes
             .iter()
-            .filter(|probe| !probe.is_fatal && !probe.command.is_empty())
+            .filter(|probe| probe.field != "livenessProbe" && !probe.command.is_empty())
         {
             let mut lines = probe.command.clone();
             // Charts have a script that calls the others in its directory.

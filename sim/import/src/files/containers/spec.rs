@@ -18,7 +18,6 @@ pub struct PodSpec {
     pub dns_name: Option<String>,
     /// The other names that lead to it, each with whether the pod must be ready.
     pub service_names: Vec<(String, bool)>,
-    pub starts_in_order: bool,
     /// The init containers come first.
     pub containers: Vec<ContainerSpec>,
     /// The contents of its mounts before the first start.

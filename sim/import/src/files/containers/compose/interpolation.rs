@@ -34,14 +34,16 @@ impl ComposeEnvironment {
         value.cloned().unwrap_or_else(|| unknown_value(name))
     }
 
-    /// Returns the `NAME=VALUE` lines of an environment file.
+    /// Returns the `NAME=VALUE` and `NAME: VALUE` lines of an environment file. A name alone has the
+    /// value that the user's shell gives it.
     pub fn parse_file(&self, text: &FileText) -> Vec<(String, String)> {
         let (mut scope, mut entries) = (self.clone(), Vec::new());
-        for (name, value) in text
-            .iter()
-            .filter(|line| line.has_content())
-            .filter_map(|line| line.text.split_once('='))
-        {
+        for line in text.iter().filter(|line| line.has_content()) {
+            let inherited = self.get(line.text.trim());
+            let (name, value) = line
+                .text
+                .split_once(['=', ':'])
+                .unwrap_or((&line.text, &inherited));
             let (name, value) = (name.trim().trim_start_matches("export "), value.trim());
             let quoted = |quote| Some(value.strip_prefix(quote)?.split_once(quote)?.0);
             let plain = quoted('"').or(value.split(" #").next()).unwrap_or_default();

@@ -18,15 +18,19 @@ use crate::source::{InputLine, InputPlace, is_listed};
 
 /// The default of `stop_grace_period`, in seconds.
 const DEFAULT_GRACE: u64 = 10;
-/// The fields of a service that cannot change a drill.
+/// The fields of a service that cannot change a drill. They describe, publish or fetch it, or grant
+/// the rights and resources with which it already runs. A drill crashes a server only once, so no
+/// limit on restarts applies. `depends_on`, `healthcheck` and `ulimits` are also read below.
 const HARMLESS_FIELDS: &str = "annotations build.network cap_add cap_drop cpu_shares cpus \
     depends_on deploy.endpoint_mode deploy.labels deploy.mode=replicated \
     deploy.placement.max_replicas_per_node=1 deploy.resources deploy.restart_policy.max_attempts \
     deploy.restart_policy.window expose healthcheck init labels logging mem_limit \
     mem_reservation platform ports privileged pull_policy security_opt shm_size stdin_open \
     stop_signal=SIGTERM tty ulimits";
+/// None of these separates the containers of one network.
 const HARMLESS_NETWORK_FIELDS: &str =
     "attachable driver enable_ipv6 external internal ipam labels name";
+/// These locate a volume. Only `driver_opts.type` can make it volatile.
 const HARMLESS_VOLUME_FIELDS: &str =
     "driver=local driver_opts.device driver_opts.o external labels name";
 
@@ -224,6 +228,11 @@ impl<'m> ComposeService<'m> {
             extra_hosts: links
                 .flat_map(|(entry, _)| entry.split(':').map(str::to_owned).collect_vec())
                 .collect(),
+            links: self
+                .texts("links")
+                .iter()
+                .filter_map(|it| it.split(':').map(str::to_owned).collect_tuple())
+                .collect(),
             restart: self.restart_policy(notes),
             placement: self.project.has_one_host.then_some(HostPlacement::OneHost),
             pre_stop_hook: container.pre_stop.first().map(|word| word.place.clone()),
@@ -389,7 +398,8 @@ impl<'m> ComposeService<'m> {
         ContainerProbe {
             field: "healthcheck",
             command,
-            is_fatal: false,
+            // Swarm replaces an unhealthy container, whereas Compose only reports it.
+            is_fatal: !self.project.has_one_host,
         }
     }
 
@@ -460,6 +470,18 @@ impl<'m> ComposeService<'m> {
                  out, run {RESOLVE}.",
                 self.name
             ));
+        }
+        for (_, dependency) in self.fields("depends_on") {
+            if dependency.text_at("restart") == "true" {
+                notes.unread(UnreadKind::Field, dependency.place(), "depends_on");
+            }
+        }
+        // With fewer descriptors, a server lowers the default of `maxclients`.
+        let files = self
+            .scalar("ulimits.nofile")
+            .or(self.scalar("ulimits.nofile.hard"));
+        if files.is_some_and(|it| it.parse::<u32>().is_ok_and(|it| it < 10_032)) {
+            notes.unread(UnreadKind::Field, self.place(), "ulimits");
         }
         // The default bridge resolves no names, and `none` connects nothing.
         if self

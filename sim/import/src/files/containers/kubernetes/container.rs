@@ -15,9 +15,11 @@ use crate::process::DataStorage;
 use crate::source::{InputLine, is_listed};
 use crate::template::{address_of, unknown_value};
 
-/// The fields of a container that cannot change a drill.
+/// The fields of a container that cannot change a drill. Pulls and resources are stated assumptions,
+/// the probe and the security context are read below, and the others only inform or attach a terminal.
 const HARMLESS_FIELDS: &str = "imagePullPolicy ports readinessProbe resizePolicy resources \
     securityContext stdin terminationMessagePath terminationMessagePolicy tty";
+/// These decide when a failing probe acts, and a drill assumes that a running server passes.
 const HARMLESS_PROBE_FIELDS: &str =
     "failureThreshold periodSeconds successThreshold tcpSocket.port timeoutSeconds";
 /// The bytes that references to variables may add to one value.
@@ -88,7 +90,7 @@ impl<'m> ContainerReader<'_, 'm> {
             spec.probes.push(ContainerProbe {
                 field,
                 command: words(probe.at("exec.command")),
-                is_fatal: field == "livenessProbe",
+                is_fatal: field != "readinessProbe",
             });
         }
         if spec.image.is_harmless() {

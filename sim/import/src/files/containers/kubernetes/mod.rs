@@ -23,7 +23,8 @@ use workload::KubernetesWorkload;
 pub const DEFAULT_GRACE: u64 = 30;
 /// The kinds that a workload reads if it refers to them, or that refer to a workload.
 const REFERENCED_KINDS: &str = "ConfigMap Secret Service NetworkPolicy HorizontalPodAutoscaler";
-/// The kinds that cannot change a drill.
+/// The kinds that cannot change a drill. They observe, route HTTP, or provide the rights, secrets and
+/// storage with which the pods already run. A disruption budget limits evictions, but no rollout.
 const HARMLESS_KINDS: &str = "*List *Monitor *Role *RoleBinding Certificate ControllerRevision \
     ExternalSecret Ingress Issuer LimitRange Namespace PersistentVolume* PodDisruptionBudget \
     PodSecurityPolicy PriorityClass PrometheusRule ResourceQuota Route SealedSecret \

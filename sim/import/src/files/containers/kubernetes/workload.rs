@@ -11,22 +11,24 @@ use crate::files::containers::image::ContainerImage;
 use crate::files::containers::spec::PodSpec;
 use crate::notes::{ImportNotes, UnreadKind};
 use crate::options::HostPlacement;
-use crate::process::{ContainerFacts, DataStorage, PodReadiness, RestartPolicy};
+use crate::process::{ContainerFacts, DataStorage, PodReadiness, RestartPolicy, UpdateStrategy};
 use crate::source::is_listed;
 
-/// The fields that cannot change a drill.
+/// The fields that cannot change a drill. The retention policy applies only to scaling and deletion,
+/// a missed deadline only sets a status, and the history serves rollbacks. The others name or label
+/// objects, which are read where a mount or a Service refers to them.
 const HARMLESS_WORKLOAD_FIELDS: &str = "persistentVolumeClaimRetentionPolicy \
-    progressDeadlineSeconds revisionHistoryLimit selector strategy template.metadata \
-    updateStrategy.type updateStrategy.rollingUpdate.partition=0 \
-    updateStrategy.rollingUpdate.maxUnavailable=1 volumeClaimTemplates";
-/// The same for a pod. A drill gives each pod its own machine.
-const HARMLESS_POD_FIELDS: &str = "affinity.nodeAffinity affinity.podAntiAffinity \
+    progressDeadlineSeconds revisionHistoryLimit selector template.metadata volumeClaimTemplates";
+/// The same for a pod. These spread the pods, as a drill does; affect the time to schedule one, which
+/// is part of the assumed boot time; or grant access that only an unknown program would use.
+const HARMLESS_POD_FIELDS: &str = "affinity.podAntiAffinity \
     automountServiceAccountToken dnsPolicy=ClusterFirst enableServiceLinks hostIPC \
     hostNetwork=false hostPID hostUsers imagePullSecrets preemptionPolicy priority \
     priorityClassName schedulerName serviceAccount serviceAccountName shareProcessNamespace \
     tolerations topologySpreadConstraints";
+/// These give a Service its addresses, or choose among several pods, which is an unknown in itself.
 const HARMLESS_SERVICE_FIELDS: &str = "clusterIP* external*Policy externalIPs \
-    internalTrafficPolicy ipFamil* *oadBalancer* ports selector sessionAffinity* type";
+    ipFamil* *oadBalancer* ports selector sessionAffinity* type";
 
 pub struct KubernetesWorkload<'m> {
     pub object: ManifestField<'m>,
@@ -125,14 +127,39 @@ impl<'m> KubernetesWorkload<'m> {
         let first = number(self.object, "ordinals.start").unwrap_or(0);
         let count = number(self.object, "replicas").unwrap_or(1);
         let grace = number(self.template, "terminationGracePeriodSeconds").unwrap_or(DEFAULT_GRACE);
-        let mut has_servers = false;
+        let (mut has_servers, earlier) = (false, found.processes.len());
         for ordinal in first..first + count {
             has_servers |= found.add(self.pod(ordinal, grace), external, notes);
+        }
+        let has_nodes = found.processes[earlier..].iter().any(|it| !it.is_sentinel);
+        if let (true, Err(key)) = (has_nodes, self.update_strategy()) {
+            notes.unread(UnreadKind::Field, self.object.at("spec").place(), key);
         }
         if has_servers {
             notes.errors.extend(errors);
         }
         has_servers
+    }
+
+    /// Returns the way in which its pods are replaced, or the field whose value is not simulated.
+    fn update_strategy(&self) -> Result<UpdateStrategy, &'static str> {
+        let key = match self.object.text_at("kind") {
+            "StatefulSet" => "updateStrategy",
+            "Deployment" | "DeploymentConfig" => "strategy",
+            _ => return Ok(UpdateStrategy::Manual),
+        };
+        let field = self.object.at("spec").at(key);
+        let limits = ["partition", "maxSurge", "maxUnavailable"]
+            .map(|name| field.at("rollingUpdate").text_at(name));
+        match (key, field.text_at("type"), limits) {
+            ("strategy", "Recreate", _) => Ok(UpdateStrategy::Recreate),
+            // By default a Deployment starts the new pod beside the old one.
+            ("strategy", "" | "RollingUpdate", ["", "0" | "0%", "1"])
+            | ("updateStrategy", "" | "RollingUpdate", ["" | "0", "", "" | "1"]) => {
+                Ok(UpdateStrategy::Rolling)
+            }
+            _ => Err(key),
+        }
     }
 
     fn pod(&self, ordinal: u64, grace: u64) -> PodSpec {
@@ -157,6 +184,8 @@ impl<'m> KubernetesWorkload<'m> {
             .at("spec.serviceName")
             .text()
             .filter(|service| !service.is_empty());
+        let is_parallel = self.object.text_at("spec.podManagementPolicy") == "Parallel";
+        let min_ready = self.object.text_at("spec.minReadySeconds").parse().ok();
         let mut pod = PodSpec {
             host_name: name.clone(),
             dns_name: governing.map(|service| format!("{name}.{}", domain(service))),
@@ -169,9 +198,9 @@ impl<'m> KubernetesWorkload<'m> {
                     )
                 })
                 .collect(),
-            starts_in_order: kind == "StatefulSet"
-                && self.object.text_at("spec.podManagementPolicy") != "Parallel",
             facts: ContainerFacts {
+                starts_in_order: kind == "StatefulSet" && !is_parallel,
+                update: self.update_strategy().unwrap_or(UpdateStrategy::Rolling),
                 host: name,
                 is_pod: true,
                 subdomain: governing
@@ -187,11 +216,8 @@ impl<'m> KubernetesWorkload<'m> {
                 workload: self.name().to_owned(),
                 storage: DataStorage::Container,
                 readiness: PodReadiness {
-                    min_ready: self
-                        .object
-                        .text_at("spec.minReadySeconds")
-                        .parse()
-                        .unwrap_or(0),
+                    // The controller ignores it for parallel pods (Kubernetes issue 119234).
+                    min_ready: min_ready.filter(|_| !is_parallel).unwrap_or(0),
                     ..PodReadiness::default()
                 },
                 placement: spec
@@ -237,11 +263,15 @@ impl<'m> KubernetesWorkload<'m> {
         // A volume matters only through a mount, which treats the files of an unknown type as missing.
         spec.ignore("volumes");
         self.object.at("spec").report_unread(notes);
-        for (key, field) in ["labels", "annotations"]
-            .into_iter()
-            .flat_map(|section| self.template.at("metadata").at(section).fields())
+        let namespaces = self.find(["Namespace", "", self.namespace().unwrap_or_default()]);
+        for (key, field) in namespaces
+            .chain([self.template])
+            .cartesian_product(["metadata.labels", "metadata.annotations"])
+            .flat_map(|(object, section)| object.at(section).fields())
         {
-            if key.ends_with("inject") && !matches!(field.text(), Some("false" | "disabled")) {
+            if is_listed(key, "*inject *injection")
+                && !matches!(field.text(), Some("false" | "disabled"))
+            {
                 notes.unread(UnreadKind::Field, field.place(), key);
             }
         }
@@ -250,6 +280,7 @@ impl<'m> KubernetesWorkload<'m> {
                 .fields()
                 .filter(|(key, _)| is_listed(key, HARMLESS_SERVICE_FIELDS))
                 .for_each(|(_, field)| field.mark_read());
+            service.ignore("internalTrafficPolicy=Cluster");
             service.report_unread(notes);
         }
         for scaler in self
@@ -266,7 +297,8 @@ impl<'m> KubernetesWorkload<'m> {
             );
         }
         notes.assume(
-            "Each pod keeps its address, and passes its liveness probe while its server runs.",
+            "Each pod keeps its address, stays within its resources, and passes its liveness and \
+             startup probes while its server runs.",
         );
     }
 }

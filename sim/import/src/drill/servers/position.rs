@@ -1,0 +1,150 @@
+//! The positions in which a drill can meet a deployment: which shard fails, or which pod is the primary.
+
+use std::cmp::Reverse;
+use std::mem::swap;
+
+use itertools::Itertools;
+
+use super::DrillServers;
+use crate::deployment::ImportedDeployment;
+use crate::deployment::topology::ImportedNode;
+use crate::notes::{ImportNotes, UnknownScope};
+use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
+use crate::process::{ContainerFacts, DataStorage};
+
+/// Makes the node at `index` the primary of `shard`, and puts it first.
+fn promote(shard: &mut [ImportedNode], index: usize) {
+    shard[index].slots = shard[0].slots.take();
+    shard[..=index].rotate_right(1);
+    for index in 0..shard.len() {
+        shard[index].replica_of = (index > 0).then(|| shard[0].name.clone());
+    }
+}
+
+fn is_promotable(node: &ImportedNode) -> bool {
+    let setting = |name| node.settings.config.get(name);
+    setting("replica-priority").is_none_or(|it| it != "0")
+        && setting("cluster-replica-no-failover").is_none_or(|it| it == "no")
+}
+
+/// Returns whether the file in which a server notes its new role outlives its container.
+fn keeps_role(facts: &ContainerFacts) -> bool {
+    facts.storage == DataStorage::Persistent
+        && (facts.config_file.iter()).any(|path| path.starts_with(&facts.directory))
+}
+
+impl DrillServers {
+    /// Puts the nodes in the position that the options select, and returns the number of positions.
+    /// The first node is then the primary that a fault strikes.
+    pub fn arrange(
+        &mut self,
+        deployment: &ImportedDeployment,
+        drill: FailoverKind,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) -> usize {
+        let (is_cluster, stops_all) = (
+            self.mode == DeploymentMode::Cluster,
+            UnknownScope::Shutdown.includes(drill),
+        );
+        if is_cluster && !stops_all {
+            return self.choose_shard(drill, options.position);
+        }
+        let is_observed = !is_cluster && self.follow_replies(deployment, options, notes);
+        let has_pods = self.containers().iter().any(|(_, facts)| facts.is_pod);
+        // Start scripts choose the first primary themselves.
+        let is_fixed =
+            is_observed || options.has_scripts || self.mode == DeploymentMode::Standalone;
+        if is_fixed || !has_pods || !stops_all {
+            return 1;
+        }
+        let mut positions = 1;
+        for shard in self.nodes.chunk_by_mut(|_, next| next.replica_of.is_some()) {
+            let eligible = (0..shard.len()).filter(|it| *it == 0 || is_promotable(&shard[*it]));
+            let eligible = eligible.collect_vec();
+            positions = positions.max(eligible.len());
+            let index = eligible[options.position % eligible.len()];
+            match shard.get_disjoint_mut([0, index]) {
+                Ok(_) if deployment.cluster_nodes.is_empty() => promote(shard, index),
+                // `CLUSTER NODES` shows the roles, but not the pod of each address.
+                Ok([one, other]) => {
+                    swap(&mut one.settings.container, &mut other.settings.container)
+                }
+                Err(_) => {}
+            }
+        }
+        if positions > 1 {
+            notes.assume("No reply names the primary's pod, so a table has the worst of all choices. A restarted \
+                 pod keeps that role.");
+        }
+        positions
+    }
+
+    /// Makes the container that the replies name the primary. Returns whether they name one.
+    fn follow_replies(
+        &mut self,
+        deployment: &ImportedDeployment,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) -> bool {
+        let containers = self.nodes.iter().flat_map(|it| &it.settings.container);
+        let mut names = deployment.observed_primary.iter();
+        let find = |name| {
+            containers
+                .clone()
+                .positions(|it| it.has_address(name))
+                .exactly_one()
+                .ok()
+        };
+        let Some(index) = names.find_map(|name| find(name)) else {
+            return false;
+        };
+        if index > 0 && (options.has_scripts || !containers.clone().all(keeps_role)) {
+            let text = format!(
+                "{} is now the primary, but a restarted container may return to the role that its \
+                 manifest gives it. Keep each server's configuration file in its data volume.",
+                self.nodes[index].name
+            );
+            notes.unknown_within(UnknownScope::Restart, text);
+        }
+        if index > 0 && !options.has_scripts {
+            promote(&mut self.nodes, index);
+        }
+        true
+    }
+
+    /// Each kind of shard is a position. The one with the fewest successors comes first.
+    fn choose_shard(&mut self, drill: FailoverKind, position: usize) -> usize {
+        use FailoverKind::{LaggingReplica, PlannedFailover, SplitBrain};
+        let needs_replica = matches!(drill, LaggingReplica | PlannedFailover | SplitBrain);
+        let (machines, nodes) = (self.shared_machines(), &self.nodes);
+        let all = (0..nodes.len()).collect_vec();
+        let exposure = |shard: &&[usize]| {
+            let is_beside =
+                |it: usize| machines[it].is_some() && machines[it] == machines[shard[0]];
+            let successors = shard[1..]
+                .iter()
+                .filter(|it| is_promotable(&nodes[**it]) && !is_beside(**it));
+            let neighbours = all
+                .iter()
+                .filter(|it| is_beside(**it) && nodes[**it].replica_of.is_none());
+            (successors.count(), Reverse(neighbours.count()))
+        };
+        let kinds = (all.chunk_by(|_, next| nodes[*next].replica_of.is_some()))
+            .filter(|shard| nodes[shard[0]].slots != Some(Vec::new()))
+            .filter(|shard| shard.len() > 1 || !needs_replica)
+            .sorted_by_cached_key(exposure)
+            .unique_by(|shard| {
+                let settings = shard.iter().map(|it| &nodes[*it].settings);
+                let settings = settings.map(|it| {
+                    let storage = it.container.as_ref().map(|facts| facts.storage);
+                    (&it.config, &it.server_config, storage)
+                });
+                (exposure(shard), settings.collect_vec())
+            })
+            .collect_vec();
+        self.nodes
+            .rotate_left(kinds.get(position).map_or(0, |shard| shard[0]));
+        kinds.len().max(1)
+    }
+}

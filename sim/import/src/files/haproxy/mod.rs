@@ -1,0 +1,255 @@
+//! Reads the backend through which HAProxy sends clients to the primary.
+
+mod settings;
+
+use std::cmp::Reverse;
+
+use itertools::Itertools;
+use rebound_sim::scenario::ProxyHealthCheck;
+
+use crate::directive::is_name;
+use crate::notes::{ImportNotes, UnknownScope, UnreadKind};
+use crate::report::InitInputFormat;
+use crate::source::{InputLine, InputPlace, is_listed};
+use settings::ProxySettings;
+
+const SECTIONS: &str =
+    "global defaults listen frontend backend resolvers peers userlist mailers cache program ring";
+/// These set up the process, its logs and its ciphers. `hard-stop-after` applies only to a reload.
+const HARMLESS_GLOBALS: &str = "ca-base chroot cpu-map crt-base daemon description gid group \
+    hard-stop-after log* master-worker nbthread node pidfile quiet ssl-default-* stats tune.ssl.* uid user";
+
+/// A TCP proxy in front of the servers.
+#[derive(Clone)]
+pub struct ImportedProxy {
+    pub place: InputPlace,
+    /// The host and port of each server. The host is empty for those of a `server-template`.
+    pub servers: Vec<(String, String)>,
+    pub check: Option<ProxyHealthCheck>,
+    /// Whether the check sends a command without `AUTH`.
+    pub lacks_login: bool,
+    /// The password that the check sends for the default user.
+    pub password: Option<String>,
+    /// The lowest `maxconn`.
+    max_connections: Option<u64>,
+}
+
+/// Returns the words of a line, without quotes, escapes and its comment (`parse_line`, tools.c).
+fn words(line: &InputLine) -> Vec<String> {
+    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let mut letters = line.text.chars();
+    while let Some(letter) = letters.next() {
+        match (letter, quote) {
+            ('#', None) => break,
+            (' ' | '\t', None) => words.push(std::mem::take(&mut word)),
+            ('"' | '\'', None) => quote = Some(letter),
+            _ if quote == Some(letter) => quote = None,
+            ('\\', None | Some('"')) => word.extend(match letters.next() {
+                Some('r') => Some('\r'),
+                Some('n') => Some('\n'),
+                other => other,
+            }),
+            _ => word.push(letter),
+        }
+    }
+    words.push(word);
+    words.retain(|word| !word.is_empty());
+    words
+}
+
+fn starts_with(line: &InputLine, keywords: &str) -> bool {
+    line.text
+        .split_whitespace()
+        .next()
+        .is_some_and(|word| is_listed(word, keywords))
+}
+
+/// Returns whether a line with one of the `keywords` has `text`, which is in lower case.
+fn mentions(lines: &[InputLine], keywords: &str, text: &str) -> bool {
+    lines.iter().any(|line| {
+        starts_with(line, keywords) && words(line).join(" ").to_ascii_lowercase().contains(text)
+    })
+}
+
+/// Returns how likely a section is to carry the writes, or `None` if it has no servers of ours.
+fn rank(section: &[InputLine]) -> Option<u8> {
+    let checks = |text| mentions(section, "tcp-check option", text);
+    let wants_primary = checks("role:master") || checks("! string role:slave");
+    let is_ours = checks("pong")
+        || checks("role:")
+        || checks("redis-check")
+        || ["redis", "valkey", ":6379"]
+            .iter()
+            .any(|text| mentions(section, "listen backend server*", text));
+    let is_other = checks("sentinel")
+        || checks("role:slave")
+        || mentions(section, "server*", ":26379")
+        || mentions(section, "mode", "http");
+    (mentions(section, "server*", "") && (wants_primary || is_ours && !is_other))
+        .then(|| u8::from(wants_primary))
+}
+
+/// Returns the lines of the section at `index`, after those that it inherits from `defaults`.
+fn with_defaults<'l>(sections: &[&'l [InputLine]], index: usize) -> Vec<&'l InputLine> {
+    let parent_of = |index: &usize| {
+        let header = words(&sections[*index][0]);
+        let from = header.iter().skip_while(|word| *word != "from").nth(1);
+        sections[..*index].iter().rposition(|it| {
+            starts_with(&it[0], "defaults")
+                && from.map_or(header[0] != "defaults", |_| words(&it[0]).get(1) == from)
+        })
+    };
+    let chain = std::iter::successors(Some(index), parent_of).collect_vec();
+    Vec::from_iter(chain.iter().rev().flat_map(|it| &sections[*it][1..]))
+}
+
+/// Applies the `lines` of a section that leads to `backend`, and reports the others.
+fn read(lines: Vec<&InputLine>, backend: &str, notes: &mut ImportNotes) -> ProxySettings {
+    let mut settings = ProxySettings::default();
+    let last_mode = lines.iter().rposition(|line| starts_with(line, "mode"));
+    for (index, line) in lines.into_iter().enumerate() {
+        let words = words(line);
+        let result = match words.iter().map(String::as_str).collect_vec()[..] {
+            [] => continue,
+            ["mode", _] if Some(index) != last_mode => continue,
+            ["default_backend" | "use_backend", name] if name == backend => continue,
+            ref words => settings.apply(words),
+        };
+        if let Err(word) = result {
+            // Any other word may be part of a password.
+            let name = if is_name(word) { word } else { "haproxy" };
+            notes.unread(UnreadKind::Directive, &line.place, name);
+        }
+    }
+    settings
+}
+
+impl ImportedProxy {
+    /// Reports a `maxconn` that is too low. A client may dial before its old connection is closed.
+    pub fn check_capacity(&self, clients: u64, notes: &mut ImportNotes) {
+        if self.max_connections.is_some_and(|it| it < 2 * clients) {
+            notes.unread(UnreadKind::Directive, &self.place, "maxconn");
+        }
+    }
+
+    /// Parses `haproxy.cfg`. Returns `None` if the text is something else, or serves other programs.
+    pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<ImportedProxy> {
+        let sections = Vec::from_iter(lines.chunk_by(|_, next| !starts_with(next, SECTIONS)));
+        let of_kind = |kinds| {
+            sections
+                .iter()
+                .positions(move |it| starts_with(&it[0], kinds))
+        };
+        let name_of = |index: usize| {
+            words(&sections[index][0])
+                .get(1)
+                .cloned()
+                .unwrap_or_default()
+        };
+        let mut backends = of_kind("listen backend")
+            .filter(|it| rank(sections[*it]).is_some())
+            .collect_vec();
+        backends.sort_by_key(|it| {
+            (
+                notes.is_ignored(&name_of(*it)),
+                Reverse(rank(sections[*it])),
+            )
+        });
+        let (&index, others) = backends.split_first()?;
+        let (name, place) = (name_of(index), &sections[index][0].place);
+        notes.input(&place.file, InitInputFormat::Haproxy);
+        // The clients may write through any of them.
+        for &other in others {
+            notes.unread(
+                UnreadKind::Backend,
+                &sections[other][0].place,
+                &name_of(other),
+            );
+        }
+        // A condition can hide whole sections, and a backend's own rules replace inherited ones.
+        let defaults = of_kind("defaults").flat_map(|it| sections[it]);
+        let conditions = lines.iter().filter(|it| starts_with(it, ".if"));
+        for line in conditions.chain(defaults.filter(|it| starts_with(it, "tcp-check"))) {
+            notes.unread(UnreadKind::Directive, &line.place, &words(line)[0]);
+        }
+        let leads_here =
+            |line: &&InputLine| starts_with(line, "*_backend") && words(line).get(1) == Some(&name);
+        let frontends = of_kind("listen frontend")
+            .map(|it| (it, with_defaults(&sections, it)))
+            .filter(|(it, lines)| *it == index || lines.iter().any(leads_here))
+            .map(|(_, lines)| read(lines, &name, notes))
+            .collect_vec();
+        if frontends.is_empty() && of_kind("frontend").next().is_some() {
+            notes.unknown(format!(
+                "{place}: no frontend leads here. Add default_backend."
+            ));
+        }
+        let global = of_kind("global").flat_map(|it| &sections[it][1..]);
+        let global = global.filter(|it| !starts_with(it, HARMLESS_GLOBALS));
+        let global = read(global.collect(), &name, notes);
+        let backend = read(with_defaults(&sections, index), &name, notes);
+        let limits = frontends
+            .iter()
+            .chain([&global, &backend])
+            .flat_map(|it| &it.connection_limits);
+        let first = backend.requests.first().filter(|_| backend.uses_rules);
+        let login = first
+            .and_then(|it| it.split_once(' '))
+            .filter(|it| it.0.eq_ignore_ascii_case("auth"));
+        Some(ImportedProxy {
+            place: place.clone(),
+            servers: backend.servers.iter().map(|it| it.0.clone()).collect(),
+            check: health_check(&backend, &frontends, place, notes),
+            lacks_login: backend.sends_ping || first.is_some() && login.is_none(),
+            password: login
+                .map(|it| it.1.to_owned())
+                .filter(|it| !it.contains(' ')),
+            max_connections: limits.copied().filter(|limit| *limit > 0).min(),
+        })
+    }
+}
+
+/// Returns the one check that a scenario has for all servers, and reports what it cannot express.
+fn health_check(
+    backend: &ProxySettings,
+    frontends: &[ProxySettings],
+    place: &InputPlace,
+    notes: &mut ImportNotes,
+) -> Option<ProxyHealthCheck> {
+    let servers = || backend.servers.iter().map(|it| it.1);
+    if !servers().map(|it| (it.is_checked, it.check)).all_equal() {
+        notes.unknown(format!(
+            "{place}: the servers differ in their health checks, but the drill has one for all. Give \
+             each the same check, inter, rise, fall and on-marked-down."
+        ));
+    }
+    let has_backup = servers().any(|it| it.is_backup);
+    if has_backup && !servers().skip(1).all(|it| it.is_backup && it.is_checked) {
+        notes.unread(UnreadKind::Directive, place, "backup");
+    }
+    let mut check = servers().find(|it| it.is_checked)?.check;
+    let of_clients = frontends.iter().map(|it| it.client_timeout);
+    let of_clients = of_clients.reduce(|one, other| Some(one?.max(other?)));
+    let limits = backend
+        .server_timeout
+        .into_iter()
+        .chain(of_clients.flatten());
+    check.idle_timeout = backend.tunnel_timeout.or(limits.min());
+    check.timeout = backend.check_timeout;
+    check.only_primary = backend.uses_rules && backend.rejects_replicas;
+    check.only_first = backend.prefers_first || has_backup;
+    // A client that reconnects before a silent server is marked down waits for all attempts to
+    // reach it. The drill has no such wait, which matters if it far outlasts the detection.
+    let detection = check.every.0.saturating_mul(2 * u64::from(check.fall));
+    let attempts = u64::from(backend.retries.unwrap_or(3)) + 1;
+    let waits_long = (backend.connect_timeout).is_none_or(|it| it.0 / 2 > detection / attempts);
+    let reconnects_early = check.idle_timeout.is_some_and(|it| it.0 < detection);
+    if waits_long && reconnects_early && !check.closes_connections {
+        let text = format!(
+            "{place}: a new connection can wait for a silent server long after it is marked down, \
+             which is not simulated. Lower `timeout connect` or retries."
+        );
+        notes.unknown_within(UnknownScope::HostLoss, text);
+    }
+    Some(check)
+}

@@ -1,0 +1,175 @@
+//! The directives of one HAProxy frontend or backend. `.ci/haproxy` compares them with HAProxy.
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::ProxyHealthCheck;
+
+use crate::source::is_listed;
+
+/// These only log, report or listen. An `acl` acts through other rules, and error pages need HTTP.
+const HARMLESS_KEYWORDS: &str = "acl bind description errorfile id log log-format log-tag stats";
+/// These concern logs or HTTP. Keepalives begin after two hours, and `redispatch` only saves a
+/// connection that the drill lets fail.
+const HARMLESS_OPTIONS: &str = "*tcpka contstats dontlog* forwardfor http-keep-alive \
+    http-server-close httpclose httplog log* redispatch socket-stats tcplog";
+/// These concern HTTP, a connection that one side has closed, or the queue above `maxconn`.
+const HARMLESS_TIMEOUTS: &str = "client-fin http-keep-alive http-request queue server-fin tarpit";
+/// A server keeps its address in a drill, and certificates matter only with `ssl`, an unknown.
+const HARMLESS_SERVER_OPTIONS: &str =
+    "ca-file crt id init-addr resolve-prefer resolvers sni verify";
+
+/// The options of `server` or `default-server`.
+#[derive(Copy, Clone, Default)]
+pub struct ProxyServerOptions {
+    pub check: ProxyHealthCheck,
+    pub is_checked: bool,
+    pub is_backup: bool,
+}
+
+/// The state of a section after some of its lines.
+#[derive(Default)]
+pub struct ProxySettings {
+    pub servers: Vec<((String, String), ProxyServerOptions)>,
+    /// `default-server` applies only to the servers that follow it.
+    server_defaults: ProxyServerOptions,
+    pub check_timeout: Option<Duration>,
+    pub client_timeout: Option<Duration>,
+    pub connect_timeout: Option<Duration>,
+    pub server_timeout: Option<Duration>,
+    pub tunnel_timeout: Option<Duration>,
+    pub retries: Option<u8>,
+    pub connection_limits: Vec<u64>,
+    pub prefers_first: bool,
+    /// `option tcp-check`, without which HAProxy ignores the rules.
+    pub uses_rules: bool,
+    /// `option redis-check`
+    pub sends_ping: bool,
+    /// The commands that the rules send.
+    pub requests: Vec<String>,
+    pub rejects_replicas: bool,
+}
+
+/// Parses a time, whose default unit is the millisecond.
+fn time(text: &str) -> Option<Duration> {
+    let days = text.strip_suffix('d').and_then(|it| it.parse::<u16>().ok());
+    let plain = Duration::parse(&format!("{text}ms")).or(Duration::parse(text));
+    (days.map(|days| Duration::secs(86_400 * u64::from(days)))).or(plain.ok())
+}
+
+/// Returns the constant part of the replies of a primary and of a replica.
+fn replies_to(request: &str) -> Option<[&'static str; 2]> {
+    match &*request.to_ascii_lowercase() {
+        "ping" => Some(["+PONG\r\n"; 2]),
+        "info" | "info replication" => Some(["role:master\r\n", "role:slave\r\nmaster_host:"]),
+        "role" => Some(["master\r\n", "slave\r\n"]),
+        other => (other == "quit" || other.starts_with("auth ")).then_some(["+OK\r\n"; 2]),
+    }
+}
+
+impl ProxySettings {
+    /// Applies a line, or returns the keyword that is not understood.
+    pub fn apply<'w>(&mut self, words: &[&'w str]) -> Result<(), &'w str> {
+        let keyword = words[0];
+        match *words {
+            ["server", _, address, ref options @ ..] => {
+                let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
+                let address = (host.trim_matches(['[', ']']).to_owned(), port.to_owned());
+                let (options, result) = self.read_options(options);
+                self.servers.push((address, options));
+                result?;
+            }
+            ["server-template", _, range, _, ref options @ ..] => {
+                let (first, last) = range.split_once('-').unwrap_or(("1", range));
+                let [first, last] = [first, last].map(|it| it.parse::<u8>().or(Err(keyword)));
+                let (options, result) = self.read_options(options);
+                (self.servers).extend((first?..=last?).map(|_| (Default::default(), options)));
+                result?;
+            }
+            ["default-server", ref options @ ..] => {
+                let (options, result) = self.read_options(options);
+                self.server_defaults = options;
+                result?;
+            }
+            ["timeout", kind, _] if is_listed(kind, HARMLESS_TIMEOUTS) => {}
+            ["timeout", kind, value] => {
+                let limit = Some(time(value).ok_or(keyword)?).filter(|it| *it > Duration::ZERO);
+                match kind {
+                    "check" => self.check_timeout = limit,
+                    "client" => self.client_timeout = limit,
+                    "connect" => self.connect_timeout = limit,
+                    "server" => self.server_timeout = limit,
+                    "tunnel" => self.tunnel_timeout = limit,
+                    _ => return Err(keyword),
+                }
+            }
+            ["retries", count] => self.retries = Some(count.parse().or(Err(keyword))?),
+            ["maxconn", count] => self.connection_limits.push(count.parse().or(Err(keyword))?),
+            ["balance", method] if is_listed(method, "first leastconn roundrobin static-rr") => {
+                self.prefers_first = method == "first"
+            }
+            ["option", "tcp-check"] if !self.sends_ping => self.uses_rules = true,
+            ["option", "redis-check"] if !self.uses_rules => self.sends_ping = true,
+            ["option", name, ..] | ["no", "option", name] if !is_listed(name, HARMLESS_OPTIONS) => {
+                return Err(name);
+            }
+            ["tcp-check", ref rule @ ..] => self.add_rule(rule).ok_or(keyword)?,
+            ["option", ..] | ["no", "option" | "log", ..] | ["mode", "tcp"] => {}
+            _ if is_listed(keyword, HARMLESS_KEYWORDS) => {}
+            _ => return Err(keyword),
+        }
+        Ok(())
+    }
+
+    /// Adds a rule of `tcp-check`, if a healthy primary is certain to pass it.
+    fn add_rule(&mut self, rule: &[&str]) -> Option<()> {
+        let last = self.requests.last();
+        match *rule {
+            [ref rest @ .., "comment", _] => self.add_rule(rest),
+            [] => Some(()),
+            ["connect"] => last.is_none().then_some(()),
+            ["send", text] if !last.is_some_and(|it| it.eq_ignore_ascii_case("quit")) => {
+                let request = text.strip_suffix('\n')?.trim_end();
+                self.requests.push(request.to_owned());
+                replies_to(request)
+                    .filter(|_| !request.contains('\n'))
+                    .map(drop)
+            }
+            ["expect", "string", text] | ["expect", "rstring", text @ "role:master"] => {
+                let [primary, replica] = replies_to(last?)?.map(|reply| reply.contains(text));
+                self.rejects_replicas |= !replica;
+                primary.then_some(())
+            }
+            // An error reply passes a negated rule too, so this is only the best guess.
+            _ => {
+                self.rejects_replicas |= rule.iter().any(|word| word.contains("role:"));
+                None
+            }
+        }
+    }
+
+    /// Returns the options of a server, and the first that is not understood.
+    fn read_options<'w>(&mut self, words: &[&'w str]) -> (ProxyServerOptions, Result<(), &'w str>) {
+        let (mut server, mut words, mut result) = (self.server_defaults, words.iter(), Ok(()));
+        while let Some(&option) = words.next() {
+            let mut apply = || {
+                match option {
+                    "check" | "no-check" => server.is_checked = option == "check",
+                    "backup" | "no-backup" => server.is_backup = option == "backup",
+                    "inter" => server.check.every = time(words.next()?)?,
+                    "rise" => server.check.rise = words.next()?.parse().ok()?,
+                    "fall" => server.check.fall = words.next()?.parse().ok()?,
+                    "maxconn" => self.connection_limits.push(words.next()?.parse().ok()?),
+                    "on-marked-down" if *words.next()? == "shutdown-sessions" => {
+                        server.check.closes_connections = true
+                    }
+                    // Any other weight only divides the connections among the healthy servers.
+                    "weight" if words.next()?.parse::<u16>().ok()? > 0 => {}
+                    _ if is_listed(option, HARMLESS_SERVER_OPTIONS) => _ = words.next()?,
+                    _ => return None,
+                }
+                Some(())
+            };
+            result = result.and(apply().ok_or(option));
+        }
+        (server, result)
+    }
+}
