@@ -5,6 +5,7 @@ use rebound_batch::trials::{TrialBatch, TrialOutline};
 use rebound_batch::{Error, Seeds};
 use rebound_import::drill::DrillError;
 use rebound_import::variation::AssumedRange;
+use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::measure::Trial;
@@ -45,6 +46,38 @@ impl TrialOutline for DrillOutline {
     }
 }
 
+/// Runs a drill, and says so if it used the `installed` server.
+fn measure(
+    drill: FailoverKind,
+    positions: &[(usize, Trial)],
+    installed: Option<&Behaviour>,
+    arguments: &Arguments,
+) -> Result<DrillOutcome, Error> {
+    let outcome = DrillOutcome::measure(drill, positions, arguments.seeds, arguments.limits());
+    let is_real = positions
+        .iter()
+        .any(|it| it.1.behaviour.binaries().is_some());
+    match (outcome, installed.filter(|_| is_real)) {
+        (Ok(mut outcome), Some(server)) if outcome.figures.is_some() => {
+            outcome.notes.push(format!(
+                "It needs real servers, and ran on {} from PATH. If yours differ, pass --server.",
+                server.name
+            ));
+            Ok(outcome)
+        }
+        // The user has not chosen this server, which may lack one of the settings.
+        (Err(Error::Input(why)), Some(_)) => {
+            let why = format!("It needs --server, and the one in PATH failed: {why}");
+            Ok(DrillOutcome::not_run(
+                drill,
+                Some(TrialResult::Inconclusive),
+                &why,
+            ))
+        }
+        (outcome, _) => outcome,
+    }
+}
+
 /// Returns a row for each drill, even after Ctrl-C, and any error that ended the batch.
 pub fn run(
     rehearsal: &Rehearsal<'_>,
@@ -69,7 +102,18 @@ pub fn run(
         .clone()
         .fold(0, |hash, (trial, _)| hash ^ trial.plan.hash);
     let subjects = fitting.flat_map(|(_, ranges)| ranges).map(|it| it.subject);
+    let positions = Vec::from_iter(
+        drills
+            .iter()
+            .filter(|_| has_table)
+            .map(|it| rehearsal.positions(it.0, &[])),
+    );
+    let installed = rehearsal.installed.get().copied().flatten();
     let inputs = [
+        (
+            "--seeds and --position",
+            serde_json::json!((arguments.seeds, arguments.position)).to_string(),
+        ),
         (
             "--drill",
             drills.iter().map(|it| it.0.drill_name()).join(","),
@@ -80,6 +124,7 @@ pub fn run(
             "servers",
             rehearsal
                 .servers
+                .or(installed)
                 .map_or("of the model", |it| it.name)
                 .into(),
         ),
@@ -102,12 +147,15 @@ pub fn run(
         Ok(match prepared {
             Err(DrillError::DoesNotFit(_, why)) => skip(drill, None, why),
             Err(DrillError::Input(why)) => skip(drill, None, why),
-            Ok((trial, _)) if trial.lacks_binary() && is_upgrade_optional => {
+            Ok(_)
+                if is_upgrade_optional && positions[index].iter().any(|it| it.1.lacks_binary()) =>
+            {
                 skip(drill, None, "needs --server once for each version")
             }
-            Ok((trial, ranges)) => DrillRow {
+            Ok((_, ranges)) => DrillRow {
                 varied: sensitivity::vary(rehearsal, drill, ranges)?,
-                outcome: (has_table.then(|| DrillOutcome::measure(drill, trial, limits)))
+                outcome: has_table
+                    .then(|| measure(drill, &positions[index], installed, arguments))
                     .transpose()?,
             },
         })

@@ -8,21 +8,23 @@ use crate::render::text::format::count;
 
 pub const SECOND: u64 = 1_000_000_000;
 
-/// The answer of a drill.
+/// The answer of a drill. Only `measured` tells an unknown figure from zero.
 #[derive(Copy, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillHarm {
     /// The worst client's outage of writes.
-    pub write_outage: OutageLength,
+    write_outage: OutageLength,
     /// The worst client's outage of reads.
-    pub read_outage: OutageLength,
+    read_outage: OutageLength,
     /// The longest part of an outage in which a node could have served the client, in nanoseconds.
-    pub client_outage_ns: u64,
+    client_outage_ns: u64,
     /// The acknowledged writes of the application that were lost.
-    pub lost_writes: u64,
+    lost_writes: u64,
     /// Whether any write was lost, even if only one of a probe.
-    pub can_lose_writes: bool,
+    can_lose_writes: bool,
     /// Whether writes from long before the drill are among them.
-    pub loses_old_data: bool,
+    loses_old_data: bool,
+    /// The same figures, with null for those that are unknown.
+    pub measured: FailoverFigures,
 }
 
 impl From<FailoverFigures> for DrillHarm {
@@ -35,18 +37,28 @@ impl From<FailoverFigures> for DrillHarm {
             lost_writes: figures.lost_writes.unwrap_or(0),
             can_lose_writes: figures.probe_lost_writes || figures.lost_writes > Some(0),
             loses_old_data: figures.loses_old_data,
+            measured: figures,
         }
     }
 }
 
 impl DrillHarm {
     pub fn outage(self) -> OutageLength {
-        self.write_outage.worst(self.read_outage)
+        self.measured.outage()
     }
 
-    /// Returns the lost writes for a ranking, in which a possible loss counts as one.
-    pub fn loss(self) -> u64 {
-        self.lost_writes.max(self.can_lose_writes.into())
+    /// Returns the lost writes for a ranking, unless they are unknown. A probe's loss counts as one.
+    pub fn loss(self) -> Option<u64> {
+        (self.measured.lost_writes).max(self.measured.probe_lost_writes.then_some(1))
+    }
+
+    /// Returns whether it is known to keep old data that `other` loses, or to lose under half as much.
+    pub fn loses_clearly_less_than(self, other: DrillHarm) -> bool {
+        let rank =
+            |harm: DrillHarm, factor| Some((harm.measured.loses_old_data, factor * harm.loss()?));
+        rank(self, 2)
+            .zip(rank(other, 1))
+            .is_some_and(|(own, other)| own < other)
     }
 
     /// Returns whether its outage is shorter by more than a fifth, and by more than a second.
@@ -58,7 +70,8 @@ impl DrillHarm {
     }
 
     pub fn agrees_on_loss(self, other: DrillHarm) -> bool {
-        (self.can_lose_writes, self.loses_old_data) == (other.can_lose_writes, other.loses_old_data)
+        let kind = |it: DrillHarm| (it.loss().map(|lost| lost > 0), it.measured.loses_old_data);
+        kind(self) == kind(other)
     }
 
     pub fn differs_from(self, other: DrillHarm) -> bool {
@@ -69,14 +82,16 @@ impl DrillHarm {
 
     /// Returns the predicate of a sentence whose subject is the drill.
     pub fn describe(self) -> String {
-        let loss = match self.lost_writes {
-            0 if self.can_lose_writes => "can lose writes".to_owned(),
-            0 => "loses no writes".to_owned(),
-            lost => format!("loses {}", count(lost, "write")),
+        let loss = match self.measured.lost_writes {
+            Some(lost @ 1..) => format!("loses {}", count(lost, "write")),
+            _ if self.measured.probe_lost_writes => "can lose writes".to_owned(),
+            Some(0) => "loses no writes".to_owned(),
+            None => "may or may not lose writes".to_owned(),
         };
-        let old = String::from_iter(self.loses_old_data.then_some(", old ones too,"));
+        let old = String::from_iter(self.measured.loses_old_data.then_some(", old ones too,"));
         let outage = match self.outage() {
             OutageLength::Ns(0) => "has no outage",
+            OutageLength::AtLeastNs(0) => "may or may not have an outage",
             length @ (OutageLength::Ns(_) | OutageLength::AtLeastNs(_)) => {
                 &format!("has an outage of {length}")
             }
@@ -85,5 +100,27 @@ impl DrillHarm {
             OutageLength::NeverEnds => "leaves the service down to the end",
         };
         format!("{loss}{old} and {outage}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_figure_is_neither_zero_nor_an_improvement() {
+        let [unknown, none, many] = [None, Some(0), Some(9)].map(|lost_writes| {
+            DrillHarm::from(FailoverFigures {
+                lost_writes,
+                ..FailoverFigures::default()
+            })
+        });
+        assert_eq!(
+            unknown.describe(),
+            "may or may not lose writes and may or may not have an outage"
+        );
+        assert!(none.loses_clearly_less_than(many));
+        assert!(!unknown.loses_clearly_less_than(many));
+        assert!(!unknown.agrees_on_loss(none));
     }
 }

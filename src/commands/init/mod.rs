@@ -4,14 +4,18 @@
 
 mod advice;
 mod batch;
+mod changes;
 mod harm;
 mod inputs;
 mod options;
 mod outcome;
 mod rehearsal;
 mod report;
+mod sample;
 mod scripts;
 mod sensitivity;
+
+use std::sync::OnceLock;
 
 use itertools::Itertools;
 use rebound_batch::{Error, files};
@@ -118,6 +122,9 @@ fn build(
         options: &options,
         notes: &notes.clone(),
         servers,
+        installed: OnceLock::new(),
+        pinned: FailoverKind::all_of(Init)
+            .find(|it| arguments.position.is_some() && selection == Some(DrillSelection::One(*it))),
     };
     let (mut script_files, mut fixed_assumptions) = (None, Vec::new());
     let mut prepare = |drill: FailoverKind| -> Result<_, DrillError> {
@@ -155,13 +162,11 @@ fn build(
     let (rows, ended) = batch::run(&rehearsal, &prepared, arguments, out)?;
     let drills = Vec::from_iter(rows.iter().filter_map(|row| row.outcome.clone()));
     let varied = sensitivity::merge(rows.into_iter().flat_map(|row| row.varied));
-    let harms = Vec::from_iter(
-        drills
-            .iter()
-            .filter_map(|it| Some((it.failover, it.whole_harm()?))),
-    );
-    let advice = ended
-        .and_then(|()| out.with_spinner("trying changes", || advice::conclude(&rehearsal, &harms)));
+    let advice = ended.and_then(|()| {
+        out.with_spinner("trying changes", || {
+            advice::conclude(&rehearsal, &drills, arguments)
+        })
+    });
     notes.remove_repetitions();
     if arguments.servers.scripts.folder.is_some() {
         // The scripts have run, so the table has the answers.

@@ -45,7 +45,7 @@ pub struct Arguments {
     /// The version that the servers run [default: that of INFO or the image, or the latest]
     #[arg(long, value_name = "VERSION", aliases = ["behaviour", "behavior"])]
     pub(super) from: Option<String>,
-    /// The version that rolling-upgrade installs [default: the latest]
+    /// The version that rolling-upgrade installs [default: the latest of the same product]
     #[arg(long, value_name = "VERSION")]
     pub(super) to: Option<String>,
     /// The kind of deployment, if the files do not show it
@@ -83,6 +83,15 @@ pub struct Arguments {
     pub(super) resume: Option<PathBuf>,
     #[command(flatten)]
     pub(super) jobs: JobsArgument,
+    /// Run each drill with this many seeds [default: 3, or 20 for a rollout or if they differ, within a limit on work]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000))]
+    pub(super) seeds: Option<u64>,
+    /// The failing shard or the primary's pod, as the notes below a table number them [default: 0 for a scenario, and all for a table]
+    #[arg(long, value_name = "N", requires = "drill")]
+    pub(super) position: Option<usize>,
+    /// Do not search for remedies
+    #[arg(long)]
+    pub(super) no_advice: bool,
     /// Do not test whether the answers depend on the assumptions
     #[arg(long)]
     pub(super) no_variations: bool,
@@ -159,6 +168,9 @@ impl Arguments {
                 "--drill all prints a table and writes no scenario: remove --out, or name \
                     one drill",
             ),
+            Some(DrillSelection::All) if self.position.is_some() => {
+                Err("--position applies to one drill: name it with --drill")
+            }
             all @ Some(DrillSelection::All) => Ok(all),
             _ if self.servers.is_given() && !self.wants_results() => Err(
                 "--server applies only to --drill all: pass it to `rebound run` with the \
@@ -186,6 +198,7 @@ impl Arguments {
             has_scripts: self.export_scripts.is_some() || self.servers.scripts.folder.is_some(),
             overrides: self.overrides.parse()?,
             placement: self.placement,
+            position: self.position.unwrap_or(0),
             ..ImportOptions::default()
         })
     }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::{Error, trials};
+use rebound_batch::Error;
 use rebound_import::drill::START;
-use rebound_sim::results::{CheckId, Verdict};
+use rebound_sim::results::{Cause, CheckId, Verdict};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::OutageLength;
 use rebound_trial::judge::{MISSED, NO_FAILOVER, TrialCriteria, TrialResult};
@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::harm::{DrillHarm, SECOND};
-use crate::arguments::RunArguments;
+use super::sample::DrillSample;
 use crate::exit::Exit;
 use crate::render::text::format::grouped;
 use crate::render::text::summary::SummaryOpening;
@@ -61,6 +61,10 @@ pub struct DrillOutcome {
     pub reason: Option<String>,
     /// Null if it did not run.
     pub figures: Option<DrillFigures>,
+    /// The runs, of which the other fields describe the worst.
+    pub sample: DrillSample,
+    /// The frequency of that worst case, and the choice of servers, as sentences.
+    pub notes: Vec<String>,
 }
 
 /// The effect of a drill on the application.
@@ -80,6 +84,8 @@ pub struct DrillFigures {
     is_complete: bool,
     /// False if a count of zero lost writes would only mean that they were not judged.
     knows_lost_writes: bool,
+    /// False if its scenario has unknowns.
+    is_understood: bool,
     /// False if the drill has unknowns, or did not finish.
     is_conclusive: bool,
     /// The limits that it exceeds, as options.
@@ -118,6 +124,11 @@ impl DrillFigures {
             findings: run.report.found().map(str::to_owned).collect(),
             owners,
             is_complete: run.is_complete(),
+            is_understood: !run
+                .report
+                .causes
+                .values()
+                .any(|it| it.contains_key(Cause::UnknownInput.name())),
             knows_lost_writes: figures.lost_writes.is_some(),
             is_conclusive,
             exceeds: Vec::from_iter(exceeded.map(|it| format!("{} {}", it.option, it.limit))),
@@ -137,19 +148,62 @@ impl DrillOutcome {
             summary: result.map_or("does not fit", TrialResult::word).to_owned(),
             reason: Some(reason.to_owned()),
             figures: None,
+            sample: DrillSample::default(),
+            notes: Vec::new(),
         }
     }
 
+    /// Runs a drill. Its row has the worst result, and the worst value of each figure.
     pub fn measure(
         drill: FailoverKind,
-        trial: &Trial,
+        positions: &[(usize, Trial)],
+        seeds: Option<u64>,
         limits: HarmLimits,
     ) -> Result<DrillOutcome, Error> {
-        let inconclusive = |why: &str| Self::not_run(drill, Some(TrialResult::Inconclusive), why);
-        if let Some(why) = trial.obstacle() {
-            return Ok(inconclusive(&why));
+        if let Some(why) = positions.iter().find_map(|(_, trial)| trial.obstacle()) {
+            return Ok(Self::not_run(drill, Some(TrialResult::Inconclusive), &why));
         }
-        let measured = trials::measure(trial, RunArguments::DEFAULT_SEED)?;
+        let mut runs = Vec::new();
+        let sample = DrillSample::take(drill, positions, seeds, |measured| {
+            runs.push((Self::of_run(drill, &measured, limits), measured));
+            true
+        })?;
+        let worst = runs.iter_mut().rev().max_by_key(|(row, run)| {
+            (
+                row.result,
+                DrillHarm::from(run.figures).loss(),
+                run.figures.outage().severity(),
+            )
+        });
+        let ((_, worst), harm) = worst
+            .zip(sample.worst())
+            .expect("a drill that fits has a position");
+        worst.figures = harm.measured;
+        let mut row = Self::of_run(drill, worst, limits);
+        for (other, _) in runs {
+            row.verdict = other
+                .verdict
+                .filter(|it| *it == Verdict::Flagged)
+                .or(row.verdict);
+            row.reason = row.reason.or(other.reason);
+            if let Some((all, own)) = row.figures.as_mut().zip(other.figures) {
+                all.is_complete &= own.is_complete;
+                all.is_conclusive &= own.is_conclusive;
+                if own.outage_ns == all.outage_ns {
+                    all.recovery_ns = all.recovery_ns.and(own.recovery_ns);
+                }
+            }
+        }
+        (row.notes, row.sample) = (sample.describe(), sample);
+        Ok(row)
+    }
+
+    pub fn of_run(
+        drill: FailoverKind,
+        measured: &MeasuredTrial,
+        limits: HarmLimits,
+    ) -> DrillOutcome {
+        let inconclusive = |why: &str| Self::not_run(drill, Some(TrialResult::Inconclusive), why);
         let report = &measured.runs[0].report;
         let caveat = SummaryOpening::of_run(report).caveats.into_iter().next();
         if report.stopped.is_some() && report.virtual_ns < START * SECOND {
@@ -157,10 +211,10 @@ impl DrillOutcome {
                 "The drill never began. {}",
                 caveat.unwrap_or_default()
             ));
-            return Ok(DrillOutcome {
+            return DrillOutcome {
                 verdict: Some(report.verdict),
                 ..row
-            });
+            };
         }
         // The clients are models of the user's, so a user who sets limits asks only about those.
         let remarks = measured.judge(TrialCriteria {
@@ -190,21 +244,23 @@ impl DrillOutcome {
         });
         let mut harm = measured.figures.harms();
         harm.extend(harms.iter().filter_map(|it| it.summary.clone()).unique());
-        Ok(DrillOutcome {
-            description: trial.plan.written["description"].as_str().map(Into::into),
+        DrillOutcome {
+            description: measured.runs[0].plan.written["description"]
+                .as_str()
+                .map(Into::into),
             verdict: Some(report.verdict),
             summary: result_cell(result, &checks.unique().join(", "), &harm),
             reason: caveat.or(doubts.next().map(|it| it.why.clone())),
-            figures: Some(DrillFigures::new(&measured, limits, is_conclusive)),
+            figures: Some(DrillFigures::new(measured, limits, is_conclusive)),
             ..Self::not_run(drill, Some(result), "")
-        })
+        }
     }
 
-    /// Returns the harm of a drill that ran to its end. A part of the harm is no basis for advice.
+    /// Returns the harm of a drill that ran to its end without unknowns, as a basis for advice.
     pub fn whole_harm(&self) -> Option<DrillHarm> {
         self.figures
             .as_ref()
-            .filter(|figures| figures.is_complete)
+            .filter(|figures| figures.is_complete && figures.is_understood)
             .map(|figures| figures.harm)
     }
 
@@ -218,25 +274,26 @@ impl DrillOutcome {
         let Some(figures) = &self.figures else {
             return [&self.drill, "-", "-", "-", &self.summary].map(str::to_owned);
         };
-        let harm = figures.harm;
+        let harm = figures.harm.measured;
+        let [writes, reads] = harm.outages();
         let cell = |outage: OutageLength| match outage.known_ns() {
             Some(0) if outage.ends() => "0".to_owned(),
             Some(0) => "unknown".to_owned(),
             Some(_) | None => outage.to_string(),
         };
-        let is_same = harm.read_outage == harm.write_outage && harm.read_outage.needs_repair();
+        let is_same = reads == writes && reads.needs_repair();
         [
             self.drill.clone(),
-            cell(harm.write_outage),
+            cell(writes),
             if is_same {
                 "the same".to_owned()
             } else {
-                cell(harm.read_outage)
+                cell(reads)
             },
             match harm.lost_writes {
-                lost if figures.is_complete && figures.knows_lost_writes => grouped(lost),
-                0 => "unknown".to_owned(),
-                lost => format!("at least {}", grouped(lost)),
+                Some(lost) if figures.is_complete => grouped(lost),
+                Some(0) | None => "unknown".to_owned(),
+                Some(lost) => format!("at least {}", grouped(lost)),
             },
             self.summary.clone(),
         ]
@@ -274,7 +331,8 @@ mod tests {
             outage: Some(Duration::secs(60)),
             ..HarmLimits::default()
         };
-        let outcome = DrillOutcome::measure(FailoverKind::Crash, &run, limits).unwrap();
+        let outcome =
+            DrillOutcome::measure(FailoverKind::Crash, &[(0, run)], Some(1), limits).unwrap();
         (outcome.clone(), exit_code(&[outcome], limits))
     }
 

@@ -1,18 +1,19 @@
 //! Builds the drills of one deployment, and their variations.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use rebound_batch::{Error, trials};
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::drill::{self, DrillError, ImportedDrill};
 use rebound_import::notes::ImportNotes;
 use rebound_import::options::{FailoverKind, ImportOptions};
+use rebound_import::scripts;
 use rebound_import::variation::Variation;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::measure::Trial;
+use rebound_trial::measure::{Trial, why_real_servers};
 
 use super::harm::DrillHarm;
-use crate::arguments::RunArguments;
+use crate::arguments::{RealServerArguments, RunArguments};
 use crate::interrupts::interrupted;
 
 pub struct Rehearsal<'a> {
@@ -22,6 +23,10 @@ pub struct Rehearsal<'a> {
     pub notes: &'a ImportNotes,
     /// The value of `--server`.
     pub servers: Option<&'static Behaviour>,
+    /// The server in `PATH`, once a drill has needed one.
+    pub installed: OnceLock<Option<&'static Behaviour>>,
+    /// The drill to which `--position` applies.
+    pub pinned: Option<FailoverKind>,
 }
 
 impl Rehearsal<'_> {
@@ -32,6 +37,9 @@ impl Rehearsal<'_> {
         variations: &[Variation],
     ) -> Result<(ImportedDrill, ImportNotes), DrillError> {
         let (mut options, mut notes) = (self.options.clone(), self.notes.clone());
+        if self.pinned != Some(drill) {
+            options.position = 0;
+        }
         variations
             .iter()
             .for_each(|variation| variation.apply(&mut options));
@@ -47,6 +55,44 @@ impl Rehearsal<'_> {
             intent: drill.intent,
             plan: Arc::new(drill.plan),
         }
+    }
+
+    /// Returns a varied drill in each of its positions, on real servers if it needs them.
+    pub fn positions(&self, drill: FailoverKind, variations: &[Variation]) -> Vec<(usize, Trial)> {
+        let total = self.build(drill, variations).map_or(0, |it| it.0.positions);
+        let wanted =
+            (0..total).filter(|it| self.pinned != Some(drill) || *it == self.options.position);
+        Vec::from_iter(wanted.filter_map(|position| {
+            let variations = [variations, &[Variation::Position(position)]].concat();
+            let (mut built, _) = self.build(drill, &variations).ok()?;
+            if self.options.has_scripts {
+                built.plan = scripts::export(self.deployment, &built).ok()?.plan;
+            }
+            let mut trial = self.prepare(built);
+            if self.servers.is_none() && why_real_servers(&trial.plan).is_some() {
+                // A server that cannot be hosted leaves the drill inconclusive.
+                let find = |name| RealServerArguments::installed(name).ok().flatten();
+                let server = self
+                    .installed
+                    .get_or_init(|| find("valkey-server").or_else(|| find("redis-server")));
+                trial.behaviour = server.unwrap_or(trial.behaviour);
+            }
+            Some((position, trial))
+        }))
+    }
+
+    /// Returns whether the `variations` give `init` something new to warn about.
+    pub fn warns_about(&self, drill: FailoverKind, variations: &[Variation]) -> bool {
+        let [before, after] = [&[], variations].map(|variations| {
+            let mut notes = self
+                .build(drill, variations)
+                .map(|it| it.1)
+                .unwrap_or_default();
+            (notes.warnings).extend(notes.problems.into_iter().map(|it| it.text));
+            (notes.warnings).extend(notes.unknowns.into_iter().map(|it| it.text));
+            notes.warnings
+        });
+        after.iter().any(|warning| !before.contains(warning))
     }
 
     /// Returns a varied drill, if it fits. A deployment's own scripts would override a variation.

@@ -54,7 +54,7 @@ pub struct InitReport {
     /// The assumptions that were varied between plausible extremes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) varied: Vec<VariedAssumption>,
-    /// The worst harms of the drills, the more serious first, each with its best remedy.
+    /// Each loss and the worst outage, the most serious first, each with its best remedy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) advice: Vec<DrillAdvice>,
     /// The reason why the model cannot judge the scenario.
@@ -151,7 +151,13 @@ impl InitReport {
             let subject = CiAssertionKind::Survives(drill.failover.drill_name());
             ci_report.cases.push(CiCase {
                 status: (drill.result).map_or(CiCaseStatus::NotJudged, |it| it.verdict().into()),
-                details: Vec::from_iter(drill.reason.clone().map(|it| ("why", it))),
+                details: Vec::from_iter(
+                    drill
+                        .reason
+                        .iter()
+                        .chain(&drill.notes)
+                        .map(|it| ("why", it.clone())),
+                ),
                 ..CiCase::broken(
                     subject,
                     ci_report.default_location.clone(),
@@ -206,6 +212,7 @@ impl InitReport {
     fn caveats(&self) -> Vec<String> {
         let reasons = self
             .by_drills(|drill| drill.reason.as_slice())
+            .chain(self.by_drills(|drill| &drill.notes))
             .map(|(names, reason)| format!("{names}: {reason}"));
         reasons
             .chain(self.varied.iter().filter_map(VariedAssumption::describe))
@@ -342,7 +349,7 @@ impl InitReport {
         } else {
             (
                 "All drills".to_owned(),
-                "Each runs once, with seed 1.".to_owned(),
+                "Each row has the worst figures of its runs.".to_owned(),
             )
         };
         format!(

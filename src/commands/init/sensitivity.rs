@@ -55,7 +55,7 @@ impl VariedAssumption {
         let worst = self.changes.iter().rev().max_by_key(|change| {
             (
                 !change.varied.agrees_on_loss(change.assumed),
-                change.varied.loses_old_data,
+                change.varied.measured.loses_old_data,
                 change
                     .varied
                     .outage()

@@ -2,18 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::{LIGHT_LOAD, init, lab, warnings};
+use super::{LIGHT_LOAD, init, lab, table, warnings};
 use crate::cases::one_in;
 use crate::program::Lab;
 
 fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
-    let ended = lab.shell(&format!(
-        "rebound init {LIGHT_LOAD} --no-variations --format json {arguments}"
-    ));
-    (
-        ended.code,
-        serde_json::from_str(&ended.stdout).expect(&ended.stderr),
-    )
+    table(lab, &format!("{LIGHT_LOAD} --seeds 1 {arguments}"))
 }
 
 #[test]
@@ -58,7 +52,7 @@ fn limits_set_the_exit_code_unless_something_is_unknown() {
         (code, &remedy["with"], &remedy["harm"]["lost_writes"]),
         (1, &json!("`appendonly yes`"), &json!(0))
     );
-    assert_eq!(restart("--set appendonly=yes").0, 0);
+    assert_eq!(restart("--set appendonly=yes --no-advice").0, 0);
     lab.write(
         "script",
         "sentinel notification-script shop /opt/repoint.sh",

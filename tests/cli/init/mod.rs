@@ -1,5 +1,6 @@
 //! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
 
+mod advice;
 mod answers;
 mod commands;
 mod connectivity;
@@ -9,6 +10,8 @@ mod formats;
 mod mistakes;
 mod observed;
 mod platforms;
+mod proxies;
+mod rollouts;
 mod trials;
 mod unknowns;
 
@@ -90,6 +93,17 @@ fn init(lab: &Lab, arguments: &str) -> Value {
     assert_eq!(ended.code, 0, "{arguments}: {}", ended.stderr);
     assert!(!ended.stdout.contains("canary"), "{}", ended.stdout);
     serde_json::from_str(&ended.stdout).expect("a report")
+}
+
+/// Returns the exit code and the report of a command that runs its drills.
+fn table(lab: &Lab, arguments: &str) -> (i32, Value) {
+    let ended = lab.shell(&format!(
+        "rebound init --no-variations --format json {arguments}"
+    ));
+    (
+        ended.code,
+        serde_json::from_str(&ended.stdout).expect(&ended.stderr),
+    )
 }
 
 /// Returns the messages with which `init` refuses its arguments.

@@ -92,3 +92,69 @@ fn observed_values_outrank_declared_ones_and_resolve_their_unknowns() {
         "7s"
     );
 }
+
+#[test]
+fn the_files_that_init_asks_for_cause_no_false_alarm() {
+    let lab = lab();
+    assert_eq!(warnings(&init(&lab, "acl-state.txt acl-list.txt")), "");
+    assert!(warnings(&init(&lab, "no-config.txt")).contains("valkey.conf"));
+    assert_eq!(warnings(&init(&lab, "no-config.txt extra.conf")), "");
+    lab.write(
+        "users",
+        &lab.read("acl-list.txt").replace("+@all", "+@all -config"),
+    );
+    lab.write("renames", "rename-command CONFIG canary");
+    for files in ["acl-state.txt users", "observed-pair.txt renames"] {
+        assert!(
+            init(&lab, files)["scenario"]["unknowns"]
+                .to_string()
+                .contains("Pass sentinel.conf"),
+            "{files}"
+        );
+    }
+}
+
+#[test]
+fn a_setting_that_no_reply_shows_is_unknown_where_it_matters() {
+    let lab = lab();
+    lab.write("masters", &MASTERS.repeat(3));
+    lab.write(
+        "file",
+        "sentinel monitor shop 10.0.0.9 6379 2\nsentinel master-reboot-down-after-period shop 5000",
+    );
+    let scenario = |more| {
+        init(
+            &lab,
+            &format!("masters --set dataset-load=9s --drill {more}"),
+        )["scenario"]
+            .take()
+    };
+    assert!(scenario("quick-restart")["unknowns"].is_array());
+    assert!(scenario("host-loss")["unknowns"].is_null());
+    let known = scenario("quick-restart file");
+    assert!(
+        known["unknowns"].is_null() && known["sentinel"]["instances"].is_null(),
+        "{known}"
+    );
+}
+
+#[test]
+fn an_unrelated_server_is_not_taken_for_a_replica() {
+    let lab = lab();
+    let primary = "a:1> INFO\nrole:master\nmaster_replid:x\nslave0:ip=b,port=1";
+    for (role, id, is_related) in [
+        ("slave", "x", true),
+        ("slave", "y", false),
+        ("master", "y", false),
+    ] {
+        lab.write(
+            "state",
+            &format!("{primary}\nb:1> INFO\nrole:{role}\nmaster_replid:{id}"),
+        );
+        assert_eq!(
+            init(&lab, "state")["scenario"]["unknowns"].is_null(),
+            is_related
+        );
+    }
+    assert!(warnings(&init(&lab, "sentinel")).contains("cache"));
+}

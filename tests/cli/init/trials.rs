@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{LIGHT_LOAD, lab};
 
 fn figures(arguments: &str) -> (i32, Value) {
-    let line = format!("init --no-variations {arguments}");
+    let line = format!("init --no-variations --no-advice --seeds 1 {arguments}");
     let (code, mut report) = lab().json(&Vec::from_iter(line.split(' ')));
     (code, report["drills"][0]["figures"].take())
 }
@@ -47,7 +47,7 @@ fn think_time_is_no_outage() {
 fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
     let lab = lab();
     let init = |more| {
-        lab.shell(&format!("rebound init --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --resume state.json {more}"))
+        lab.shell(&format!("rebound init --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --no-advice --seeds 1 --resume state.json {more}"))
     };
     let first = init("--max-outage 30s -j 2 --junit j.xml --summary s.md");
     assert_eq!(first.code, 1, "{}", first.stderr);

@@ -12,12 +12,21 @@ fn unknowns(lab: &Lab, arguments: &str) -> String {
 /// Asserts that `name` is the only unknown of `text`, and that it has a place.
 fn assert_only_unknown(lab: &Lab, text: &str, name: &str) {
     lab.write("input", text);
-    let found = unknowns(lab, "input");
+    let drill = match name {
+        "stop_signal" => "rolling-restart",
+        "podAffinity" => "host-loss",
+        _ => "primary-crash",
+    };
+    assert_eq!(unknowns(lab, "input") == "null", drill != "primary-crash");
+    let found = unknowns(lab, &format!("input --drill {drill}"));
     assert!(
         found.contains("input:") && found.contains(&format!("--ignore {name}")),
         "{name}: {found}"
     );
-    assert_eq!(unknowns(lab, &format!("input --ignore {name}")), "null");
+    assert_eq!(
+        unknowns(lab, &format!("input --drill {drill} --ignore {name}")),
+        "null"
+    );
 }
 
 #[test]
@@ -177,4 +186,14 @@ fn a_guess_is_not_reported_as_a_mistake() {
         report["scenario"]["sentinel"]["server_config"]["sentinel auth-pass"],
         "mymaster password-1"
     );
+}
+
+#[test]
+fn links_startup_probes_and_env_files_do_not_vanish() {
+    let lab = lab();
+    assert_eq!(unknowns(&lab, "link-alias.yaml"), "null");
+    assert!(unknowns(&lab, "startup-probe.yaml").contains("startupProbe"));
+    lab.write("flags", "VALKEY_EXTRA_FLAGS: --hz 20");
+    lab.write("input", &format!("{COMPOSE}    env_file: [flags]"));
+    assert_eq!(init(&lab, "input")["scenario"]["config"]["hz"], 20);
 }

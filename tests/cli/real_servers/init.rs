@@ -59,7 +59,7 @@ fn pods_without_volumes_lose_their_data_when_all_restart() {
             .replace("metadata: {name: data}", "{}"),
     );
     let report = workspace.json(
-        &format!("init chart.yaml {LOAD} --drill all"),
+        &format!("init chart.yaml {LOAD} --drill all --seeds 1 --no-advice"),
         &server("9.1.0"),
     );
     let restart = &report["drills"][6];

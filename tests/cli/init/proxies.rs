@@ -1,0 +1,93 @@
+//! The reader of `haproxy.cfg`. `.ci/haproxy` compares it with HAProxy itself.
+
+use serde_json::{Value, json};
+
+use super::{init, lab};
+
+fn scenario(old: &str, new: &str) -> Value {
+    let lab = lab();
+    lab.write("proxy", &lab.read("balancer.cfg").replacen(old, new, 1));
+    init(&lab, "proxy --drill host-loss")["scenario"].take()
+}
+
+#[test]
+fn a_directive_applies_where_haproxy_applies_it() {
+    for (old, new, field, expected) in [
+        (
+            "mode tcp",
+            "timeout tunnel 50s\ntimeout server 5s",
+            "idle_timeout",
+            json!("50s"),
+        ),
+        (
+            "mode tcp",
+            "timeout client 20s\ntimeout server 50s",
+            "idle_timeout",
+            json!("20s"),
+        ),
+        (
+            "mode tcp",
+            "balance first\nbalance roundrobin",
+            "only_first",
+            json!(false),
+        ),
+        (
+            "11:6379 check",
+            "11:6379 check\ndefault-server fall 1",
+            "fall",
+            json!(3),
+        ),
+        (
+            "listen shop",
+            "defaults a\ndefault-server fall 9\ndefaults b\nlisten shop from a",
+            "fall",
+            json!(9),
+        ),
+        (
+            "string role:master",
+            "string master",
+            "only_primary",
+            json!(false),
+        ),
+    ] {
+        let scenario = scenario(old, new);
+        assert_eq!(
+            scenario["names"][0]["health_check"][field], expected,
+            "{new}"
+        );
+        assert!(scenario["unknowns"].is_null(), "{new}");
+    }
+}
+
+#[test]
+fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
+    for (old, new, line) in [
+        (" check inter 2s", "", 1),
+        ("inter 2s", "inter 9s", 1),
+        ("inter 2s", "weight 0", 7),
+        ("mode tcp", "mode http", 3),
+        ("mode tcp", "maxconn 10", 1),
+        ("mode tcp", "timeout server 5s", 1),
+        ("mode tcp", "no option tcp-check", 3),
+        ("mode tcp", "tcp-check connect port 80", 3),
+        ("INFO replication", "PING", 6),
+        ("\\r\\n", "", 5),
+        ("string role:master", "! string role:slave", 6),
+        (
+            "listen shop",
+            "frontend in\ntcp-request connection reject\ndefault_backend shop\nbackend shop",
+            2,
+        ),
+        (
+            "listen shop",
+            "listen other\nserver c db:6379\nlisten shop",
+            1,
+        ),
+    ] {
+        let unknowns = scenario(old, new)["unknowns"].to_string();
+        assert!(
+            unknowns.contains(&format!("proxy:{line}:")),
+            "{new}: {unknowns}"
+        );
+    }
+}

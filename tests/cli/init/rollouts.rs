@@ -1,0 +1,144 @@
+//! Pods are replaced as Kubernetes replaces them, and a row has the worst of its runs.
+
+use serde_json::{Value, json};
+
+use super::{LIGHT_LOAD, init, lab, names, table};
+
+/// Returns the servers of an action in their order, each with whether it begins a sequence.
+fn order(scenario: &Value, action: &str) -> Value {
+    let steps = scenario["timeline"].as_array().unwrap().iter();
+    let nodes =
+        steps.filter_map(|it| Some((it["do"][action]["node"].as_str()?, it["at"].is_string())));
+    json!(Vec::from_iter(nodes.filter(|it| !it.0.contains('/'))))
+}
+
+#[test]
+fn the_highest_ordinal_goes_first_even_if_it_is_the_primary() {
+    for more in ["after-failover.txt", "--position 2"] {
+        let scenario = &init(
+            &lab(),
+            &format!("after-failover.yaml {more} --drill rolling-restart"),
+        )["scenario"];
+        assert_eq!(names(scenario), ["db-2", "db-0", "db-1"]);
+        assert_eq!(
+            order(scenario, "terminate"),
+            json!([["db-2", true], ["db-1", false], ["db-0", false]])
+        );
+        assert!(scenario["unknowns"].is_null());
+    }
+}
+
+#[test]
+fn workloads_and_their_policies_decide_what_happens_together() {
+    let lab = lab();
+    let both = &init(&lab, "two-sets.yaml --drill rolling-restart")["scenario"];
+    assert_eq!(
+        order(both, "terminate"),
+        json!([["copy-0", true], ["db-0", true]])
+    );
+    let scenario = |kind, field: &str, drill: &str| {
+        let text = lab
+            .read("no-readiness.yaml")
+            .replacen("StatefulSet", kind, 1);
+        lab.write(
+            "pods",
+            &text.replace(
+                "replicas: 2",
+                &format!("replicas: 2\n  minReadySeconds: 41\n  {field}"),
+            ),
+        );
+        init(&lab, &format!("pods --drill {drill}"))["scenario"].take()
+    };
+    let recreated = scenario(
+        "Deployment",
+        "strategy: {type: Recreate}",
+        "rolling-restart",
+    );
+    assert_eq!(
+        order(&recreated, "terminate"),
+        json!([["db-0", true], ["db-1", true]])
+    );
+    for drill in ["rolling-restart", "all-pods-restart"] {
+        for (policy, waits) in [("", true), ("podManagementPolicy: Parallel", false)] {
+            assert_eq!(
+                scenario("StatefulSet", policy, drill)["timeline"]
+                    .to_string()
+                    .contains("41s"),
+                waits
+            );
+        }
+    }
+    for (kind, field) in [
+        ("Deployment", ""),
+        ("StatefulSet", "updateStrategy: {type: OnDelete}"),
+        (
+            "StatefulSet",
+            "updateStrategy: {rollingUpdate: {partition: 1}}",
+        ),
+    ] {
+        assert!(
+            scenario(kind, field, "rolling-restart")["unknowns"]
+                .to_string()
+                .contains("trategy")
+        );
+        assert!(scenario(kind, field, "primary-crash")["unknowns"].is_null());
+    }
+}
+
+#[test]
+#[ignore = "slow: runs sixty rollouts"]
+fn a_rare_loss_is_found_and_has_the_frequency_that_single_runs_give() {
+    let lab = lab();
+    let drill = "after-failover.yaml --drill rolling-restart --clients 1";
+    let (code, report) = table(&lab, &format!("{drill} --max-lost-writes 0 --no-advice"));
+    assert_eq!(code, 1);
+    let runs = report["drills"][0]["sample"]["runs"].as_array().unwrap();
+    let losing = runs.iter().filter(|run| {
+        init(
+            &lab,
+            &format!("{drill} --position {} -o s.json --force", run["position"]),
+        );
+        lab.json(&["run", "s.json", "--seed", &run["seed"].to_string()])
+            .1["writes"]["lost"]
+            != 0
+    });
+    let expected = format!("lost in {} of {} runs", losing.count(), runs.len());
+    assert!(
+        report["drills"][0]["notes"].to_string().contains(&expected),
+        "{report}"
+    );
+}
+
+#[test]
+fn a_failed_replica_is_no_unknown_and_its_shard_is_the_worst() {
+    let (code, report) = table(
+        &lab(),
+        &format!(
+            "failed-node.txt {LIGHT_LOAD} --drill primary-crash --max-outage 1m --seeds 1 --no-advice"
+        ),
+    );
+    let row = &report["drills"][0];
+    assert_eq!((code, &row["figures"]["is_conclusive"]), (1, &json!(true)));
+    assert_eq!(row["figures"]["write_outage"], "until-restarted");
+    assert_eq!(names(&report["scenario"])[0], "10.0.0.3:6379");
+    assert_eq!(row["sample"]["runs"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn an_upgrade_keeps_the_product_unless_the_user_names_another() {
+    let lab = lab();
+    for (options, expected) in [
+        ("redis:8.8", "already run"),
+        ("9.2", "already run"),
+        ("redis:7.2", "upgraded to redis-8"),
+        ("7.2", "upgraded to 9"),
+        ("redis:7.2 --to 8.1", "upgraded to 8.1"),
+    ] {
+        let text = lab
+            .shell(&format!(
+                "rebound init --no-variations --drill rolling-upgrade --from {options} 2>&1"
+            ))
+            .stdout;
+        assert!(text.contains(expected), "{options}: {text}");
+    }
+}
