@@ -17,7 +17,7 @@ use serde::Serialize;
 
 use super::Arguments;
 use super::changes::{DrillChange, candidates};
-use super::harm::DrillHarm;
+use super::harm::{DrillHarm, SECOND};
 use super::outcome::DrillOutcome;
 use super::rehearsal::{Rehearsal, answer};
 use super::sample::DrillSample;
@@ -189,7 +189,7 @@ pub fn conclude(
     let losses = harms.clone().filter(|(_, harm)| harm.loss() > Some(0));
     // Of equal outages, that of the earlier drill counts, whose fault is the more common one.
     let outage = (harms.clone().rev())
-        .filter(|(_, harm)| harm.outage().known_ns() != Some(0))
+        .filter(|(_, harm)| harm.outage().known_ns().is_none_or(|it| it > 2 * SECOND))
         .max_by_key(|(_, harm)| harm.outage().severity());
     let cases =
         (losses.map(|it| (HarmKind::Loss, it))).chain(outage.map(|it| (HarmKind::Outage, it)));
@@ -432,7 +432,6 @@ mod tests {
 
     use super::HarmKind::{Loss, Outage};
     use super::*;
-    use crate::commands::init::harm::SECOND;
 
     fn harm(lost: u64, seconds: Option<u64>) -> DrillHarm {
         let outage = Some(seconds.map_or(OutageLength::UntilRestarted, |it| {

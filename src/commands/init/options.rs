@@ -83,7 +83,7 @@ pub struct Arguments {
     pub(super) resume: Option<PathBuf>,
     #[command(flatten)]
     pub(super) jobs: JobsArgument,
-    /// Run each drill with this many seeds [default: 3, or 20 for a rollout or if they differ, within a limit on work]
+    /// Run each drill with this many seeds [default: 3, 8 if those differ, or 20 for a rollout, within a limit on work]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000))]
     pub(super) seeds: Option<u64>,
     /// The failing shard or the primary's pod, as the notes below a table number them [default: 0 for a scenario, and all for a table]

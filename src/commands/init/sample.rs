@@ -15,12 +15,13 @@ use crate::render::text::format::count;
 /// The seeds after which a drill ends if they agree. The pods of a rollout race with the failover,
 /// which a few seeds can all miss, so it never ends early.
 const FEW_SEEDS: u64 = 3;
-const MANY_SEEDS: u64 = 20;
+const MORE_SEEDS: u64 = 8;
+const ROLLOUT_SEEDS: u64 = 20;
 /// The events after which a drill starts no further seed. A limit in seconds would make the result
 /// depend on the machine.
 const MAX_EVENTS: u64 = 6_000_000;
 /// The events that take as long as one virtual second of one real process.
-const EVENTS_PER_REAL_SECOND: u64 = 1_500;
+const EVENTS_PER_REAL_SECOND: u64 = 4_000;
 
 /// One run of a drill.
 #[derive(Copy, Clone, Serialize, Deserialize, JsonSchema)]
@@ -51,7 +52,12 @@ impl DrillSample {
         mut visit: impl FnMut(MeasuredTrial) -> bool,
     ) -> Result<DrillSample, Error> {
         let (mut sample, mut events) = (DrillSample::default(), 0);
-        for done in 0..seeds.unwrap_or(MANY_SEEDS) {
+        let most = if drill.is_rolling() {
+            ROLLOUT_SEEDS
+        } else {
+            MORE_SEEDS
+        };
+        for done in 0..seeds.unwrap_or(most) {
             let is_settled = done >= FEW_SEEDS && !drill.is_rolling() && !sample.depends_on_seed();
             if seeds.is_none() && (is_settled || events >= MAX_EVENTS) {
                 sample.is_limited = !is_settled;

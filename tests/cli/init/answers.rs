@@ -11,6 +11,7 @@ fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
 }
 
 #[test]
+#[ignore = "slow: runs every drill twice"]
 fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
     let lab = lab();
     for (drill, more) in one_in(

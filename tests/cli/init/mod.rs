@@ -95,10 +95,10 @@ fn init(lab: &Lab, arguments: &str) -> Value {
     serde_json::from_str(&ended.stdout).expect("a report")
 }
 
-/// Returns the exit code and the report of a command that runs its drills.
+/// Returns the exit code and the report of a command that runs its drills, without a real server.
 fn table(lab: &Lab, arguments: &str) -> (i32, Value) {
     let ended = lab.shell(&format!(
-        "rebound init --no-variations --format json {arguments}"
+        "PATH=${{PATH%%:*}} rebound init --no-variations --format json {arguments}"
     ));
     (
         ended.code,

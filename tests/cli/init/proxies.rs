@@ -21,7 +21,7 @@ fn a_directive_applies_where_haproxy_applies_it() {
         ),
         (
             "mode tcp",
-            "timeout client 20s\ntimeout server 50s",
+            "timeout client 50s\ntimeout server 20s",
             "idle_timeout",
             json!("20s"),
         ),
@@ -67,6 +67,7 @@ fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
         ("inter 2s", "weight 0", 7),
         ("mode tcp", "mode http", 3),
         ("mode tcp", "maxconn 10", 1),
+        ("mode tcp", "timeout client 5s", 1),
         ("mode tcp", "timeout server 5s", 1),
         ("mode tcp", "no option tcp-check", 3),
         ("mode tcp", "tcp-check connect port 80", 3),

@@ -94,3 +94,28 @@ fn a_replica_that_keeps_reconnecting_stops_the_run() {
         "budget.max_reconnects"
     );
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_drill_with_accounts_uses_the_server_in_the_path() {
+    let arguments = format!(
+        "init acl-state.txt acl-list.txt {LOAD} --drill primary-crash --max-outage 15s --seeds 1 --no-advice"
+    );
+    let ended = Command::new(env!("CARGO_BIN_EXE_rebound"))
+        .current_dir(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/cli/init/inputs"
+        ))
+        .env(
+            "PATH",
+            std::path::Path::new(&server("9.1.0")).with_file_name(""),
+        )
+        .args(arguments.split(' '))
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&ended.stdout);
+    assert!(
+        ended.status.success() && text.contains("from PATH"),
+        "{text}"
+    );
+}

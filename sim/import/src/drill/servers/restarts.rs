@@ -127,9 +127,11 @@ pub(super) fn loses_data(
         return false;
     }
     if !facts.is_uncertain {
+        let consequence =
+            String::from_iter(settings.is_cluster().then_some(", outside the cluster"));
         notes.warn(format!(
             "{} has no persistent volume for its data, so a replacement starts afresh, with a \
-             new ID. Mount one at {}.",
+             new ID{consequence}. Mount one at {}.",
             facts.workload, facts.directory
         ));
     }

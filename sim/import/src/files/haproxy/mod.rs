@@ -74,7 +74,8 @@ fn mentions(lines: &[InputLine], keywords: &str, text: &str) -> bool {
 /// Returns how likely a section is to carry the writes, or `None` if it has no servers of ours.
 fn rank(section: &[InputLine]) -> Option<u8> {
     let checks = |text| mentions(section, "tcp-check option", text);
-    let wants_primary = checks("role:master") || checks("! string role:slave");
+    let wants_primary =
+        checks("role:master") || checks("string master") || checks("! string role:slave");
     let is_ours = checks("pong")
         || checks("role:")
         || checks("redis-check")
@@ -228,19 +229,32 @@ fn health_check(
         notes.unread(UnreadKind::Directive, place, "backup");
     }
     let mut check = servers().find(|it| it.is_checked)?.check;
-    let of_clients = frontends.iter().map(|it| it.client_timeout);
-    let of_clients = of_clients.reduce(|one, other| Some(one?.max(other?)));
-    let limits = backend
-        .server_timeout
-        .into_iter()
-        .chain(of_clients.flatten());
-    check.idle_timeout = backend.tunnel_timeout.or(limits.min());
+    check.idle_timeout = backend.tunnel_timeout.or(backend.server_timeout);
     check.timeout = backend.check_timeout;
     check.only_primary = backend.uses_rules && backend.rejects_replicas;
     check.only_first = backend.prefers_first || has_backup;
+    let period = check
+        .every
+        .0
+        .saturating_add(check.timeout.unwrap_or(check.every).0);
+    let detection = period.saturating_mul(check.fall.into());
+    // `timeout client` only half-closes a waiting connection, which `shutdown-sessions` then skips.
+    let closings = [
+        check.idle_timeout.map(|it| it.0),
+        check.closes_connections.then_some(detection),
+    ];
+    let mut of_clients = frontends.iter().filter_map(|it| it.client_timeout);
+    if backend.tunnel_timeout.is_none()
+        && of_clients.any(|own| closings.iter().flatten().all(|it| own.0 < *it))
+    {
+        let text = format!(
+            "{place}: `timeout client` expires first and leaves a connection half-closed, which is \
+             not simulated. Give `timeout server` the same value."
+        );
+        notes.unknown_within(UnknownScope::HostLoss, text);
+    }
     // A client that reconnects before a silent server is marked down waits for all attempts to
     // reach it. The drill has no such wait, which matters if it far outlasts the detection.
-    let detection = check.every.0.saturating_mul(2 * u64::from(check.fall));
     let attempts = u64::from(backend.retries.unwrap_or(3)) + 1;
     let waits_long = (backend.connect_timeout).is_none_or(|it| it.0 / 2 > detection / attempts);
     let reconnects_early = check.idle_timeout.is_some_and(|it| it.0 < detection);
