@@ -279,9 +279,14 @@ impl RemedySearch<'_> {
         }
         let mut screened = self.screen(row, &mut advice)?;
         for _ in 0..FINALISTS.min(screened.len()) {
-            // A later candidate is a larger change, so it must be clearly better.
+            // A later candidate is a larger change, so it must halve the harm again.
+            let halves = |new: DrillHarm, old: DrillHarm| {
+                kind.improves(new, old)
+                    && (kind == HarmKind::Loss
+                        || new.outage().severity().0 < old.outage().severity().0 / 2)
+            };
             let best = (1..screened.len()).fold(0, |best, next| {
-                if kind.improves(screened[next].1, screened[best].1) {
+                if halves(screened[next].1, screened[best].1) {
                     next
                 } else {
                     best

@@ -18,7 +18,9 @@ fn advice(arguments: &str) -> Value {
 #[test]
 #[ignore = "slow: runs every drill twice"]
 fn a_pair_gets_min_replicas_only_with_a_second_replica() {
-    let found = advice("observed-pair.txt extra.conf --drill partition");
+    let found = advice(
+        "observed-pair.txt --set min-replicas-to-write=0 --set min-replicas-max-lag=10 --drill partition",
+    );
     assert_eq!(
         found["remedy"]["with"],
         "`min-replicas-to-write 1` and `min-replicas-max-lag 3` and a second replica"

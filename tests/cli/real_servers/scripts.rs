@@ -347,3 +347,16 @@ fn pods_that_choose_themselves_are_explained_without_a_guess() {
     assert_has(&report, &["No Sentinel answered the start scripts"]);
     assert!(!report.contains("wrong guess"), "{report}");
 }
+
+#[test]
+#[ignore = "slow: runs a cluster with scripts"]
+fn a_pod_that_loses_its_host_returns_without_its_empty_dir() {
+    let workspace = Workspace::new();
+    workspace.write("pods.yaml", include_str!("../init/inputs/lost-volume.yaml"));
+    export(&workspace, "pods.yaml --drill host-loss --no-variations");
+    let log = workspace.text(
+        "replay s.json --scripts pods --kind log --node db-0 --from 10s",
+        &server("9.1.0"),
+    );
+    assert_has(&log, &["No cluster configuration found"]);
+}
