@@ -12,6 +12,8 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 PYTHON = "target/python/bin/python python"
 MODES = ["dns", "sentinel", "cluster"]
+# phpredis can query a Sentinel, but leaves the failover to the application.
+NO_SENTINEL = ["valkey-glide", "phpredis"]
 PYTHON_TIMEOUTS = {"socket_timeout": 1, "socket_connect_timeout": 1}
 IOREDIS_SETTINGS = {"socketTimeout": 1000, "connectTimeout": 1000, "reconnectOnError": "READONLY"}
 
@@ -39,6 +41,9 @@ LIBRARIES: dict[str, tuple[str, dict[str, Any]]] = {
         "target/debug/fred",
         {"unresponsive.max_timeout": 1, "connection_timeout": 1, "internal_command_timeout": 1},
     ),
+    "go-redis": ("target/go-redis-9.17", {"DialTimeout": 1, "ReadTimeout": 1}),
+    "phpredis": ("php php/phpredis.php", {"timeout": 1, "read_timeout": 1}),
+    "redis-rb": ("ruby ruby/redis_rb.rb", {"timeout": 1}),
 }
 
 
@@ -82,8 +87,7 @@ def main() -> None:
     options = parser.parse_args()
     words = [str(options.rebound.resolve()), "test", f"--server={options.server.resolve()}"]
     for mode in MODES:
-        # GLIDE has no Sentinel client.
-        names = [name for name in LIBRARIES if (name, mode) != ("valkey-glide", "sentinel")]
+        names = [name for name in LIBRARIES if mode != "sentinel" or name not in NO_SENTINEL]
         columns = [column([*words, f"--mode={mode}"], *LIBRARIES[name]) for name in names]
         rows = [[failover, *(cells[failover] for cells in columns)] for failover in columns[0]]
         print_table(f"`--mode {mode}`", [["Failover", *names], *rows])
