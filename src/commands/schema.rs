@@ -4,7 +4,7 @@ use clap::{Args, ValueEnum};
 use rebound_batch::audit::AuditReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
-use rebound_batch::suite::TestReport;
+use rebound_batch::suite::{OnRequestReport, TestReport};
 use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
@@ -88,6 +88,8 @@ enum SchemaName {
     Audit,
     /// The output of `test --format json`
     Test,
+    /// The output of `test --on-request --format json`
+    OnRequest,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -116,6 +118,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),
         SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
         SchemaName::Session => out.json(&schema_for!(ClientRecordingFile)),
+        SchemaName::OnRequest => out.json(&schema_for!(OnRequestReport)),
         SchemaName::Test => out.json(&schema_for!(TestReport)),
         SchemaName::Audit => out.json(&schema_for!(AuditReport)),
         SchemaName::Init => out.json(&schema_for!(InitReport)),

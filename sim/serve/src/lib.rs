@@ -38,6 +38,7 @@ mod classify;
 mod commands;
 mod compat;
 mod config;
+mod control;
 mod judge;
 mod live;
 mod observer;

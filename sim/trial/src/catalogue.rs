@@ -7,7 +7,7 @@ use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Accepted, Primary, Ready, Replica, Stopped};
 use rebound_scenario::scenario::programs::requests::RequestStage;
 use rebound_scenario::scenario::steps::{
-    self, ActionSpec, FailoverStateName, RawCommandSpec, RoleName, StepSpec, TriggerSpec,
+    self, ActionSpec, FailoverStateName, RoleName, StepSpec, TriggerSpec,
 };
 use rebound_scenario::scenario::{ActionKind, ActionTarget, NodePlan, Plan, TimelineAction};
 use rebound_server::sentinel::{FailoverMode, InstanceId};
@@ -18,9 +18,11 @@ use strum::{IntoStaticStr, VariantArray};
 
 use crate::site::{FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, failover_time};
 use crate::steps::{
-    after, command, cut, first, hosts, once, optional, path, point, restart, terminate, then,
+    after, command, cut, first, once, optional, path, point, reset, restart, send, terminate, then,
 };
 use FailoverKind::*;
+
+pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
 
 /// Moves the keys of a slot to the node with an ID. Further arguments are options of `MIGRATE`.
 const MIGRATE_KEYS: &str = "local host, port = redis.call('CLUSTER', 'NODES'):match(ARGV[2] .. ' (%S+):(%d+)@') \
@@ -170,7 +172,7 @@ pub struct FailoverIntent {
 }
 
 impl FailoverScript {
-    fn new(description: impl Into<String>, steps: Vec<StepSpec>) -> FailoverScript {
+    pub(crate) fn new(description: impl Into<String>, steps: Vec<StepSpec>) -> FailoverScript {
         FailoverScript {
             description: description.into(),
             steps,
@@ -190,6 +192,7 @@ impl FailoverScript {
             if !step.then && step.at.is_none() && step.when.is_none() {
                 *step = StepSpec {
                     action: step.action.take(),
+                    may_fail: step.may_fail,
                     ..start.clone()
                 };
             }
@@ -288,7 +291,7 @@ impl FailoverSite<'_> {
             LostReply => lost_reply(),
             Restart => graceful_restart(primary),
             SlotMigration | RetiredNode if plan.cluster.is_none() => return Err("needs a cluster"),
-            SlotMigration => self.slot_migration(),
+            SlotMigration => self.slot_migration(primary, OTHER_PRIMARY),
             RetiredNode => self.retired_node()?,
             RollingRestart | RollingUpgrade => self.rolling_restart(),
             AllPodsRestart => FailoverScript::new(
@@ -447,8 +450,7 @@ impl FailoverSite<'_> {
         Ok(script)
     }
 
-    fn slot_migration(&self) -> FailoverScript {
-        let (source, target) = (self.primary, "request/other-primary");
+    pub(crate) fn slot_migration(&self, source: &str, target: &str) -> FailoverScript {
         let set_slot = |node, state, peer| {
             command(node, format!("CLUSTER SETSLOT request/slot {state} {peer}"))
         };
@@ -464,15 +466,8 @@ impl FailoverSite<'_> {
             let words = ["EVAL", MIGRATE_KEYS, "0", "request/slot", &id]
                 .into_iter()
                 .chain(login);
-            let migrate = ActionSpec::Send {
-                node: source.to_owned(),
-                run: vec![RawCommandSpec::Arguments(
-                    words.map(str::to_owned).collect(),
-                )],
-                connection: 0,
-            };
             steps.extend([
-                after(Duration::millis(200), migrate),
+                after(Duration::millis(200), send(source, words)),
                 after(Duration::secs(3), set_slot(target, "NODE", target)),
                 once(None, Accepted, set_slot(source, "NODE", target)),
             ]);
@@ -538,14 +533,9 @@ fn disables_a_primary(plan: &Plan, action: &TimelineAction, length: Duration) ->
 }
 
 fn lost_reply() -> FailoverScript {
-    let reset = ActionSpec::Reset {
-        from: hosts(&["clients"]),
-        to: hosts(&["request/node"]),
-        both_ways: false,
-    };
     FailoverScript::new(
         "The connection breaks after the node has executed the request.",
-        vec![first(reset)],
+        vec![first(reset("clients", "request/node"))],
     )
 }
 

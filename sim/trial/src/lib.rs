@@ -21,6 +21,8 @@ pub mod limits;
 pub mod measure;
 #[doc(hidden)]
 pub mod observation;
+#[doc(hidden)]
+pub mod on_request;
 mod prolong;
 #[doc(hidden)]
 pub mod rhythm;
@@ -29,3 +31,4 @@ pub mod rollout;
 #[doc(hidden)]
 pub mod site;
 mod steps;
+mod undo;

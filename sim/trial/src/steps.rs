@@ -3,7 +3,8 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState;
 use rebound_scenario::scenario::steps::{
-    ActionSpec, BehaviourName, NameList, PathEndHosts, PathOutageSpec, StepSpec, WaitSpec,
+    ActionSpec, BehaviourName, NameList, PathEndHosts, PathOutageSpec, RawCommandSpec, StepSpec,
+    WaitSpec,
 };
 
 /// Returns a step without a time. It happens when the failover begins.
@@ -52,6 +53,16 @@ pub fn command(node: &str, text: impl Into<String>) -> ActionSpec {
     ActionSpec::Command { node, run }
 }
 
+/// Returns a command that only real servers have.
+pub fn send<'a>(node: &str, words: impl IntoIterator<Item = &'a str>) -> ActionSpec {
+    let words = words.into_iter().map(str::to_owned).collect();
+    ActionSpec::Send {
+        node: node.to_owned(),
+        run: vec![RawCommandSpec::Arguments(words)],
+        connection: 0,
+    }
+}
+
 pub fn point(name: &str, node: &str) -> ActionSpec {
     let (name, to) = (name.to_owned(), NameList::One(node.to_owned()));
     ActionSpec::Point { name, to }
@@ -83,6 +94,15 @@ pub fn path(from: &str, to: &[&str], lasts: Duration) -> PathOutageSpec {
         both_ways: false,
         direction: None,
         lasts: Some(lasts),
+    }
+}
+
+/// Resets the connections that `from` has opened to `to`.
+pub fn reset(from: &str, to: &str) -> ActionSpec {
+    ActionSpec::Reset {
+        from: hosts(&[from]),
+        to: hosts(&[to]),
+        both_ways: false,
     }
 }
 

@@ -11,6 +11,7 @@ mod compare;
 mod document;
 pub mod index;
 pub mod metadata;
+pub mod on_request;
 pub mod run;
 mod suite;
 mod sweep;

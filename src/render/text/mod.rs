@@ -7,6 +7,7 @@ pub mod comparison;
 pub mod executions;
 pub mod format;
 pub mod latency;
+pub mod on_request;
 pub mod programs;
 pub mod suite;
 pub mod summary;

@@ -7,6 +7,7 @@ mod files;
 mod judging;
 pub mod network;
 pub mod observing;
+pub mod on_request;
 mod owners;
 pub mod secrets;
 mod suite;

@@ -120,3 +120,11 @@ fn keys_and_flags_come_from_the_servers_command_table() {
         );
     }
 }
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn failovers_on_request_can_be_repeated_and_their_losses_are_counted() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    crate::programs::on_request::check_losses(&servers);
+    crate::programs::on_request::check_every_failover(&servers);
+}

@@ -139,7 +139,9 @@ impl Check for LostWriteCheck {
                 Some(visit) => visit.stored(write),
                 None => Some(write),
             });
-            let mut all_lost = writes.filter(is_lost);
+            let mut all_lost = writes
+                .filter(is_lost)
+                .filter(|it| !self.was_flushed(*it, acknowledged.at, ending));
             if let Some(write) = all_lost.next() {
                 let lost = 1 + all_lost.count();
                 let provenance = LostWriteAnalysis {
@@ -211,6 +213,21 @@ impl Check for LostWriteCheck {
 }
 
 impl LostWriteCheck {
+    /// Returns whether a write survived until `RESET` deleted it, so that no later test has lost it.
+    /// All nodes were in sync then, so any node that has had it since proves that.
+    fn was_flushed(&self, write: WriteId, at: Time, ending: &RunEnd<'_>) -> bool {
+        let mut flushes = self
+            .plan
+            .extensions()
+            .control
+            .iter()
+            .flat_map(|it| &it.flushes);
+        flushes.find(|flush| at <= **flush).is_some_and(|flush| {
+            let mut dropped = ending.nodes.iter().flat_map(|node| node.dropped);
+            dropped.any(|it| it.at > *flush && it.has(write))
+        })
+    }
+
     #[cold]
     fn pack(&mut self) {
         for acknowledged in self.recent.drain(..) {

@@ -646,6 +646,10 @@ checks! {
 }
 
 impl Checks {
+    pub(crate) fn service(&self) -> &ServiceHistory {
+        &self.state.service
+    }
+
     /// Passes an event to the checks that subscribe to it.
     #[inline]
     pub fn observe(&mut self, now: Time, event: &Event) {

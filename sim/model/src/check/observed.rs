@@ -140,7 +140,7 @@ pub struct ObservedRun {
 
 impl ObservedRun {
     /// Returns the run that `plan` stands for, if it has been executed already.
-    pub(crate) fn of(plan: &Plan) -> Option<&ObservedRun> {
+    pub fn of(plan: &Plan) -> Option<&ObservedRun> {
         plan.visit.as_ref()?.observed_run()?.downcast_ref()
     }
 }

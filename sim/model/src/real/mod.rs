@@ -171,6 +171,10 @@ pub trait RealServerProcesses: Send {
         None
     }
 
+    /// Replaces the plan with one that has further steps.
+    #[doc(hidden)]
+    fn extend_plan(&mut self, _plan: &Arc<Plan>) {}
+
     /// Kills a process without giving it a chance to react.
     fn kill(&mut self, process: InstanceId);
 

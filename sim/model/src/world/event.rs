@@ -41,6 +41,8 @@ pub(super) enum ScheduledEvent {
     GraceOver(u16),
     /// A proxy checks the backend at this index.
     HealthCheck(u32),
+    /// The run's controller checks the states that it waits for.
+    ControlTick,
 }
 
 /// A [`ScheduledEvent`] in two words.
@@ -75,6 +77,7 @@ enum EventTag {
     Probe,
     GraceOver,
     HealthCheck,
+    ControlTick,
 }
 
 impl From<NetEvent> for PackedEvent {
@@ -125,6 +128,7 @@ impl From<ScheduledEvent> for PackedEvent {
             ScheduledEvent::Probe(item) => (EventTag::Probe, u64::from(item)),
             ScheduledEvent::GraceOver(index) => (EventTag::GraceOver, u64::from(index)),
             ScheduledEvent::HealthCheck(index) => (EventTag::HealthCheck, u64::from(index)),
+            ScheduledEvent::ControlTick => (EventTag::ControlTick, 0),
             ScheduledEvent::Fault(fault) => (EventTag::Fault, u64::from(fault)),
             ScheduledEvent::FaultOver(fault) => (EventTag::FaultOver, u64::from(fault)),
             ScheduledEvent::RealWake(host) => (EventTag::RealWake, u64::from(host.0)),
@@ -169,6 +173,7 @@ impl PackedEvent {
             EventTag::Timeline => ScheduledEvent::Timeline(small),
             EventTag::Probe => ScheduledEvent::Probe(small),
             EventTag::GraceOver => ScheduledEvent::GraceOver(small),
+            EventTag::ControlTick => ScheduledEvent::ControlTick,
             EventTag::HealthCheck => ScheduledEvent::HealthCheck(self.payload as u32),
             EventTag::Fault => ScheduledEvent::Fault(small),
             EventTag::FaultOver => ScheduledEvent::FaultOver(small),

@@ -1,5 +1,6 @@
 //! Connects real client programs, live or recorded, to the simulated network.
 
+use super::control::RunController;
 use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
@@ -15,6 +16,7 @@ use rebound_server::valkey::{Addr, ExternalCommandHandler, Message, WriteId};
 /// The external clients of a run, with their connections.
 pub(super) struct ExternalClientConnections<'a> {
     pub(super) external: &'a mut dyn ExternalClients,
+    pub(super) controller: Option<&'a mut dyn RunController>,
     /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
     /// Indexed by the number in a [`ProgramEndpoint`].
@@ -43,6 +45,7 @@ impl<'a> ExternalClientConnections<'a> {
     pub(super) fn new(external: &'a mut dyn ExternalClients) -> ExternalClientConnections<'a> {
         ExternalClientConnections {
             external,
+            controller: None,
             slots: Vec::new(),
             between_programs: Vec::new(),
             half_closed: Vec::new(),

@@ -18,6 +18,8 @@ mod bus;
 mod client_metrics;
 mod clients;
 mod conclusion;
+#[doc(hidden)]
+pub mod control;
 mod counters;
 mod dispatch;
 mod event;
@@ -256,6 +258,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             ScheduledEvent::Probe(item) => self.probe_step(item, sched),
             ScheduledEvent::GraceOver(index) => self.end_grace_period(index, sched),
             ScheduledEvent::HealthCheck(index) => self.check_health(index, sched),
+            ScheduledEvent::ControlTick => self.tick_controller(sched),
             ScheduledEvent::Boot(node) => self.boot(node, true, sched),
         }
     }

@@ -7,6 +7,7 @@ use rebound_scenario::results::{Cause, Owner};
 use rebound_scenario::scenario::programs::{NO_SCENARIO, OPERATOR, ProgramEvent, ProgramInput};
 use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
 
+use super::control::ControlInput;
 use super::faults::FaultUndo;
 use super::process_faults::{AnyProcessId, ProcessLife};
 use super::steps::TimelineStepProblem;
@@ -56,6 +57,9 @@ impl ActiveRun<'_> {
             let (from, to) = plan.groups[plan.group_of(client.0).0].arrive;
             let at = sched.chooser.time(host.stream, "arrival", from, to);
             sched.schedule(at, ScheduledEvent::ClientStart(client).into());
+        }
+        if self.has_controller() {
+            sched.schedule(sched.now(), ScheduledEvent::ControlTick.into());
         }
     }
 
@@ -109,7 +113,9 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let now = sched.now();
+        self.notify_controller(ControlInput::Program(program, &event), sched);
         match event {
+            ProgramEvent::Control { .. } => {}
             ProgramEvent::Log(text) => self.log_program(program, &text, sched),
             ProgramEvent::DialPeer(peer) => self.dial_peer(program, peer, sched),
             ProgramEvent::Socket(endpoint, action) => {

@@ -78,7 +78,7 @@ impl RealServerDriver {
     }
 
     /// Returns the processes, unless an error has left them in an unknown state.
-    fn servers(&mut self) -> Option<&mut dyn RealServerProcesses> {
+    pub(super) fn servers(&mut self) -> Option<&mut dyn RealServerProcesses> {
         let servers = self
             .servers
             .get_mut()

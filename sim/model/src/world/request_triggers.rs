@@ -5,18 +5,20 @@ use rebound_net::{ConnId, ConnectionSide};
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestNames, RequestStage};
 use rebound_server::valkey::{ExternalRequestId, Message, NodeId, Reply};
 
+use super::control::ControlInput;
 use super::{ActiveRun, Scheduler};
 
 impl ActiveRun<'_> {
     #[cold]
     pub(super) fn awaits_request(&self) -> bool {
         let mut triggers = self.state.plan.request_triggers();
-        triggers.any(|(trigger, _)| {
-            self.state
-                .pending_steps
-                .iter()
-                .any(|step| step.trigger == trigger)
-        })
+        self.has_controller()
+            || triggers.any(|(trigger, _)| {
+                self.state
+                    .pending_steps
+                    .iter()
+                    .any(|step| step.trigger == trigger)
+            })
     }
 
     /// Describes the request that a message completes or serves, if a step may be waiting for it.
@@ -57,6 +59,7 @@ impl ActiveRun<'_> {
         let Some((request, node)) = request else {
             return;
         };
+        self.notify_controller(ControlInput::Request(&request, node, stage), sched);
         let plan = self.state.plan.clone();
         for (index, (trigger, wanted)) in plan.request_triggers().enumerate() {
             let is_due = self

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::control::RunController;
 use super::external_clients::ExternalClientConnections;
 use super::inspection::nodes_at_end;
 use super::{ActiveRun, RunProgress, Scheduler, WorldState, playback};
@@ -263,13 +264,15 @@ impl ScenarioRunner {
         mut self,
         choices: RunChoices<'_>,
         external: &mut dyn ExternalClients,
+        controller: Option<&mut dyn RunController>,
     ) -> Result<UnjudgedRun, ServerError> {
         self.state.recorder.checks = Checks::new(&self.plan, |_| false);
         self.prepare(choices)?;
-        let (clients, mut tape) = (
+        let (mut clients, mut tape) = (
             ExternalClientConnections::new(external),
             TraceTape::new(self.plan.program_hosts().collect()),
         );
+        clients.controller = controller.map(|it| it as _);
         let stop = self.simulate(choices.seed, Some(clients), &mut tape)?;
         let state = &mut self.state;
         let conclusion = state.conclude(&self.sched, stop);

@@ -22,25 +22,28 @@ impl ActiveRun<'_> {
     /// Schedules the timeline. Call this after the nodes have started, so that their initial roles
     /// fire no trigger.
     pub(super) fn plan_timeline(&mut self, sched: &mut Scheduler) {
-        let plan = self.state.plan.clone();
-        for (index, item) in plan.timeline.iter().enumerate() {
-            let index = index as u16;
-            match item.occasion {
-                StepTiming::At(at) => {
-                    sched.schedule(at + item.after, ScheduledEvent::Timeline(index).into())
-                }
-                StepTiming::Then(_) if index == 0 => self.schedule_sequence_step(index, sched),
-                StepTiming::Then(_) => {}
-                StepTiming::When {
+        for index in 0..self.state.plan.timeline.len() as u16 {
+            self.plan_step(index, sched);
+        }
+    }
+
+    pub(super) fn plan_step(&mut self, index: u16, sched: &mut Scheduler) {
+        let item = &self.state.plan.timeline[usize::from(index)];
+        match item.occasion {
+            StepTiming::At(at) => {
+                sched.schedule(at + item.after, ScheduledEvent::Timeline(index).into())
+            }
+            StepTiming::Then(_) if index == 0 => self.schedule_sequence_step(index, sched),
+            StepTiming::Then(_) => {}
+            StepTiming::When {
+                trigger,
+                not_before,
+            } => {
+                self.state.pending_steps.push(PendingTimelineStep {
+                    item: index,
                     trigger,
                     not_before,
-                } => {
-                    self.state.pending_steps.push(PendingTimelineStep {
-                        item: index,
-                        trigger,
-                        not_before,
-                    });
-                }
+                });
             }
         }
     }

@@ -106,6 +106,10 @@ pub struct ScenarioFile {
     /// The steps of every run.
     #[serde(default)]
     pub timeline: Vec<StepSpec>,
+    /// Lets a program ask for failovers at `REBOUND_CONTROL`, and ends the run when it exits.
+    /// `rebound test --on-request` sets this.
+    #[serde(default)]
+    pub on_request: bool,
     /// Random faults. Each seed selects its own subset.
     #[serde(default)]
     pub faults: RandomFaultsSection,

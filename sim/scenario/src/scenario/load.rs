@@ -17,6 +17,7 @@ use super::normalize::normalize;
 use super::plan::Plan;
 use super::programs::requests::RequestNames;
 use super::recovery::{ValidationError, independent_errors};
+use super::steps::{self, StepSpec};
 use super::syntax::{self, FORMATS, decode_text, line_and_column};
 use super::{json_path, resolve};
 
@@ -198,6 +199,27 @@ pub(super) fn validate_for(
         .map_err(ValidationError::Meaning)?;
     plan.extensions_mut().request_names = names.clone();
     Ok(plan)
+}
+
+impl Plan {
+    /// Returns the plan with further steps, in which the names of a request have these values.
+    ///
+    /// # Errors
+    /// If a step does not fit the deployment or the phases.
+    #[doc(hidden)]
+    pub fn with_more_steps(
+        &self,
+        more: &[StepSpec],
+        names: &RequestNames,
+    ) -> Result<Plan, ScenarioError> {
+        let (mut plan, mut document) = (self.clone(), Value::clone(&self.written));
+        document["timeline"] = steps::write(more);
+        names.substitute(&mut document["timeline"]);
+        read(&document)
+            .and_then(|scenario| resolve::append_timeline(&mut plan, &scenario))
+            .map_err(|error| file_error(&self.name, error.message))?;
+        Ok(plan)
+    }
 }
 
 fn check_size(bytes: usize) -> Result<(), String> {

@@ -45,6 +45,7 @@ use self::relay::RealServerConnectionState;
 use self::requests::{OpenRequest, ReplyMode};
 use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState};
 use crate::config::SessionConfig;
+use crate::control::FailoverController;
 use crate::observer::{ConnectionCloseCause, ObservedConnection, TrafficObserver};
 use crate::resp::{Arg, RequestReader, RespFrame};
 use crate::step::{BridgeStep, ClientAction, ProgramConnection};
@@ -146,6 +147,7 @@ pub(crate) struct RealClientBridge<'a, O> {
     pub may_start_over: bool,
     /// The names with which the run has to start over.
     pub request_names: Option<RequestNames>,
+    pub controller: Option<FailoverController>,
     pub observer: TrafficObserver,
     pub model: ModelledRequestState,
     connections: Vec<BridgedConnection>,
@@ -171,6 +173,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         RealClientBridge {
             config,
             frontend,
+            controller: None,
             observer: TrafficObserver::new(config),
             model: ModelledRequestState::default(),
             connections: Vec::new(),
@@ -205,8 +208,13 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         choices: RunChoices<'_>,
     ) -> Result<UnjudgedRun, ServerError> {
         let plan = execution_plan(self.config);
-        let run = ScenarioRunner::try_new(Arc::clone(&plan), self.config.behaviour)?
-            .execute(choices, self)?;
+        let mut controller = self.controller.take();
+        let run = ScenarioRunner::try_new(Arc::clone(&plan), self.config.behaviour)?.execute(
+            choices,
+            self,
+            controller.as_mut().map(|it| it as _),
+        )?;
+        self.controller = controller;
         self.observer.finish(&plan, &run);
         Ok(run)
     }
@@ -400,6 +408,15 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     fn control_program(&mut self, now: Time, program: usize, input: ProgramInput) {
         if input == ProgramInput::Kill {
             self.observer.program_exits.push((program, now));
+        } else if input == ProgramInput::ScriptsFlushed {
+            self.observer
+                .test_starts
+                .insert(self.observer.attempts.len() as u32);
+            self.model
+                .store
+                .scripts
+                .values_mut()
+                .for_each(|(_, holders)| holders.clear());
         }
         if let ProgramInput::Peer(_, PeerArrival::Accepted | PeerArrival::Connected(Ok(()))) = input
         {

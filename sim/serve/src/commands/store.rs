@@ -53,7 +53,7 @@ pub(crate) struct KeyspaceForRealClients {
     /// The subscriptions of each connection, as its node currently sees them.
     pub subscribers: BTreeMap<(NodeId, ConnSlot), ProtocolAndSubscriptions>,
     /// Scripts by SHA1, with the processes that have cached them.
-    pub(super) scripts: BTreeMap<String, (Arg, BTreeSet<(NodeId, u32)>)>,
+    pub scripts: BTreeMap<String, (Arg, BTreeSet<(NodeId, u32)>)>,
 }
 
 impl KeyspaceForRealClients {

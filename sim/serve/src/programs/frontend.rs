@@ -255,7 +255,10 @@ impl RealClientIo for ProgramClientIo<'_> {
                 }
             }
             (ProgramInput::Kill, _) => self.kill(program),
-            (_, None) => {}
+            (_, None) | (ProgramInput::ScriptsFlushed, _) => {}
+            (ProgramInput::ControlReply { socket, bytes }, Some(instance)) => {
+                instance.receive_control_reply(ProgramSocket(socket), &bytes)
+            }
             (
                 ProgramInput::Peer(ProgramEndpoint::FromPeer(number), PeerArrival::Accepted),
                 Some(instance),

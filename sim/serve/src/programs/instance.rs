@@ -1,5 +1,6 @@
 //! One execution of a program, from its start to its exit.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddrV4;
 
 use rebound_engine::{Duration, Time};
@@ -19,6 +20,7 @@ use super::routes::{ProgramRoute, ProgramRoutes};
 use super::{ListedProgram, advice};
 use crate::addresses::{ServerAddresses, host_name_variables};
 use crate::config::SessionConfig;
+use crate::control::CONTROL_ADDRESS;
 use crate::observer::InvalidCallLine;
 
 const SIGTERM: i32 = 15;
@@ -53,6 +55,8 @@ pub(super) struct ProgramInstance<'a> {
     kill_at: Option<Time>,
     /// The resolver's answers that are on their way, each with its arrival time.
     dns_answers: Vec<(Time, ProgramSocket, Vec<u8>)>,
+    /// Its open connections to the control address.
+    control_sockets: BTreeSet<ProgramSocket>,
 }
 
 impl<'a> ProgramInstance<'a> {
@@ -82,6 +86,11 @@ impl<'a> ProgramInstance<'a> {
         if config.plan.dns().is_configured {
             options.variables.extend(host_name_variables(&own));
         }
+        if config.plan.extensions().control.is_some() {
+            options
+                .variables
+                .push(("REBOUND_CONTROL".to_owned(), CONTROL_ADDRESS.to_string()));
+        }
         options.wall_clock = wall_clock.unwrap_or(Duration::millis(config.unix_ms.unsigned_abs()));
         Ok(ProgramInstance {
             machine: ProgramMachine::start(&program.command, options)?,
@@ -93,6 +102,7 @@ impl<'a> ProgramInstance<'a> {
             starts_at: Some(starts_at),
             kill_at: None,
             dns_answers: Vec::new(),
+            control_sockets: BTreeSet::new(),
         })
     }
 
@@ -174,6 +184,9 @@ impl<'a> ProgramInstance<'a> {
         let (index, is_stopping, mut thread) = (self.index, self.kill_at.is_some(), 0);
         for activity in activities {
             let output = match activity {
+                ProgramActivity::Output(output) if self.divert_to_control(&output, table) => {
+                    continue;
+                }
                 ProgramActivity::Output(output) => output,
                 ProgramActivity::CallLine { .. } => continue,
                 ProgramActivity::Thread { thread: next, .. } => {
@@ -225,6 +238,45 @@ impl<'a> ProgramInstance<'a> {
             }
         }
         ProgramStatus::Running
+    }
+
+    /// Handles an output if it concerns the control address, and returns whether it does.
+    fn divert_to_control(
+        &mut self,
+        output: &ProgramOutput,
+        table: &mut ProgramConnectionTable,
+    ) -> bool {
+        let own = &mut self.control_sockets;
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "the caller handles all others"
+        )]
+        let (ProgramSocket(socket), bytes) = match *output {
+            ProgramOutput::Connect { socket, to, .. }
+                if to == CONTROL_ADDRESS && self.config.plan.extensions().control.is_some() =>
+            {
+                self.machine.complete_connect(socket);
+                return own.insert(socket);
+            }
+            ProgramOutput::Wrote { socket, ref bytes }
+                if own.contains(&socket) && !bytes.is_empty() =>
+            {
+                (socket, bytes.clone())
+            }
+            ProgramOutput::HalfClosed(socket) if own.contains(&socket) => (socket, Vec::new()),
+            ProgramOutput::Closed { socket, .. } if own.remove(&socket) => (socket, Vec::new()),
+            _ => return false,
+        };
+        table.push_event(self.index, ProgramEvent::Control { socket, bytes });
+        true
+    }
+
+    pub(super) fn receive_control_reply(&mut self, socket: ProgramSocket, bytes: &[u8]) {
+        if bytes.is_empty() && self.control_sockets.remove(&socket) {
+            self.machine.end_input(socket);
+        } else if self.control_sockets.contains(&socket) {
+            self.machine.receive(socket, bytes);
+        }
     }
 
     fn log(&self, text: impl Into<String>, table: &mut ProgramConnectionTable) {

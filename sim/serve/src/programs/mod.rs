@@ -26,6 +26,7 @@ use self::ending::EndedExecutions;
 use self::frontend::ProgramClientIo;
 use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
+use crate::control::FailoverController;
 use crate::judge::JudgedRecording;
 use crate::observer::CallerLog;
 
@@ -109,6 +110,7 @@ impl ProgramSet {
         let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, frontend);
         bridge.may_start_over = may_start_over;
+        bridge.controller = FailoverController::of(&config);
         let mut run = bridge
             .execute_run(choices)
             .map_err(|error| error.to_string())?;
@@ -139,12 +141,19 @@ impl ProgramSet {
             }
             bridge.observer.callers.push(caller);
         }
+        let printed = bridge.observer.callers.iter().flat_map(|it| &it.printed);
+        let control = bridge
+            .controller
+            .map(|it| (it, printed.map(|(_, line)| line.clone()).collect()));
         let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
         recording.program_digest = Some(format!("{digest:032x}"));
         recording.cut_short = overdue.or(recording.cut_short);
         let clients = recording.commands.clients.by_program.clone();
         let mut recorded = plan.with_program_recording(clients, Arc::new(recording));
         recorded.set_program_executions(ending::executions_of(&programs));
+        if let Some((controller, output)) = control {
+            controller.finish(&mut recorded, output);
+        }
         Ok(recorded)
     }
 }

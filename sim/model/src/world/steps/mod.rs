@@ -128,6 +128,15 @@ impl TimelineStepTracker {
         }
     }
 
+    /// Adds the steps by which `plan` exceeds the current one.
+    pub(super) fn extend(&mut self, plan: &Arc<Plan>) {
+        let added = self.actions.len()..plan.timeline.len();
+        self.statuses.resize(added.end, NOT_REACHED);
+        self.actions
+            .extend(added.map(|index| text::describe_step(plan, index).into()));
+        self.plan = Arc::clone(plan);
+    }
+
     pub(super) fn reset(&mut self) {
         self.statuses.fill(NOT_REACHED);
         self.requests.clear();
@@ -487,16 +496,19 @@ impl TimelineStepTracker {
     }
 
     pub(super) fn report(&self) -> Vec<StepReport> {
-        let report = |(index, (outcome, problem)): (usize, &TimelineStepStatus)| {
-            let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
-            report.lacks_reply = self.unanswered_steps.contains(&index);
-            report.may_fail = self.plan.timeline[index].may_fail;
-            report.reason = problem.map(|problem| {
-                text::describe_problem(&self.plan, index, problem, &self.error_replies)
-            });
-            report
-        };
-        self.statuses.iter().enumerate().map(report).collect()
+        (0..self.statuses.len())
+            .map(|index| self.report_of(index))
+            .collect()
+    }
+
+    pub(super) fn report_of(&self, index: usize) -> StepReport {
+        let (outcome, problem) = &self.statuses[index];
+        let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
+        report.lacks_reply = self.unanswered_steps.contains(&index) || self.awaits_reply(index);
+        report.may_fail = self.plan.timeline[index].may_fail;
+        report.reason = problem
+            .map(|problem| text::describe_problem(&self.plan, index, problem, &self.error_replies));
+        report
     }
 }
 

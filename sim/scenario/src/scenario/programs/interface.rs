@@ -81,6 +81,10 @@ pub enum ProgramInput {
     Terminate(Duration),
     /// It is killed.
     Kill,
+    /// The control address answers a [`ProgramEvent::Control`]. No bytes close the connection.
+    ControlReply { socket: u32, bytes: Vec<u8> },
+    /// The modelled servers forget the scripts of all programs.
+    ScriptsFlushed,
     /// It has looked up a name that the scenario does not have.
     UnknownName(String),
     /// Something arrives from another program.
@@ -105,6 +109,8 @@ pub enum ProgramEvent {
     Socket(ProgramEndpoint, EndpointAction),
     /// It sends a datagram to the resolver.
     DnsQuery { socket: u32, bytes: Vec<u8> },
+    /// It writes to the control address. No bytes are the end of its input.
+    Control { socket: u32, bytes: Vec<u8> },
     /// It has ended, other than by [`ProgramInput::Kill`].
     Exited,
     /// Its exit is a finding, with this explanation and this `FindingDetail::Site`.

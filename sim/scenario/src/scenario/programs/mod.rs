@@ -6,6 +6,8 @@
 //! [`Plan::with_program_recording`].
 
 mod address_map;
+#[doc(hidden)]
+pub mod control;
 mod execution;
 mod interface;
 mod report;

@@ -79,6 +79,16 @@ impl ProgramRequest {
 }
 
 impl RequestTrigger {
+    /// Creates a trigger whose command may be in any case.
+    pub fn new(text: &str, stage: RequestStage, node: Option<NodeId>) -> RequestTrigger {
+        let (command, rest) = text.split_at(text.find(' ').unwrap_or(text.len()));
+        RequestTrigger {
+            pattern: command.to_ascii_uppercase() + rest,
+            stage,
+            node,
+        }
+    }
+
     pub fn matches(&self, request: &ProgramRequest, node: NodeId) -> bool {
         // The spaces make the pattern end at the end of a word.
         let (label, pattern) = (
@@ -103,38 +113,50 @@ pub struct RequestNames(Vec<(&'static str, String)>);
 impl RequestNames {
     /// Returns the values for a request to `node`. The roles are those at the start of the run.
     pub fn of(plan: &Plan, node: NodeId, slot: Option<HashSlot>) -> RequestNames {
+        let replica_of = |primary| {
+            Some(NodeId(
+                plan.nodes
+                    .iter()
+                    .position(|it| it.replica_of == Some(primary))? as u16,
+            ))
+        };
+        let mut names = RequestNames::with_roles(plan, node, slot, |first| first, replica_of);
+        let timeline = plan.written["timeline"].to_string();
+        names.0.retain(|(name, _)| timeline.contains(name));
+        names
+    }
+
+    /// Returns all values. The functions map a shard's first primary to its current one, and to a replica.
+    pub fn with_roles(
+        plan: &Plan,
+        node: NodeId,
+        slot: Option<HashSlot>,
+        current: impl Fn(NodeId) -> NodeId,
+        replica_of: impl Fn(NodeId) -> Option<NodeId>,
+    ) -> RequestNames {
         let cluster = plan.cluster.as_ref();
         let first_slot = |node: NodeId| Some(cluster?.slots[usize::from(node.0)].first()?.0);
         let primary = slot
             .and_then(|slot| cluster?.initial_owner(slot))
             .unwrap_or(plan.root_of(node));
-        let replica = plan
-            .nodes
-            .iter()
-            .find(|other| other.replica_of == Some(primary));
         let other = plan
             .buses()
             .find(|other| *other != primary && first_slot(*other).is_some());
         let name = |node| plan.node_name(node).to_owned();
         let values = [
             ("request/node", Some(name(node))),
-            ("request/primary", Some(name(primary))),
-            (
-                "request/replica",
-                replica.map(|replica| replica.name.clone()),
-            ),
-            ("request/other-primary", other.map(name)),
+            ("request/primary", Some(name(current(primary)))),
+            ("request/replica", replica_of(primary).map(name)),
+            ("request/other-primary", other.map(current).map(name)),
             (
                 "request/slot",
                 slot.or(first_slot(primary)).map(|slot| slot.0.to_string()),
             ),
         ];
-        let timeline = plan.written["timeline"].to_string();
-        let used = values
-            .into_iter()
-            .filter(|(name, _)| timeline.contains(name));
         RequestNames(
-            used.filter_map(|(name, value)| Some((name, value?)))
+            values
+                .into_iter()
+                .filter_map(|(name, value)| Some((name, value?)))
                 .collect(),
         )
     }

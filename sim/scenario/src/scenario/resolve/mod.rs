@@ -103,6 +103,7 @@ fn plan_with_phases(
     let mut real = real::plan(scenario)?;
     real.extensions.proxies = nodes::proxies(scenario)?;
     real.extensions.max_reconnects = scenario.budget.max_reconnects;
+    real.extensions.control = scenario.on_request.then(Arc::default);
     if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
         real.extensions.sentinel_instances = sentinel::instances(written, all, service)?;
     }
@@ -168,6 +169,21 @@ fn plan_with_phases(
         return Err(FieldError::new(step.place, message));
     }
     Ok(plan)
+}
+
+/// Appends the timeline of `scenario` to a plan of the same deployment.
+pub fn append_timeline(plan: &mut Plan, scenario: &ScenarioFile) -> Result<()> {
+    let mut context = timeline::ActionResolveContext {
+        real: &mut plan.real,
+        names: &ScenarioNameTable::new(scenario)?,
+        addresses: &mut plan.addresses,
+        sentinel: plan.sentinel.as_ref(),
+        limits: &plan.limits,
+        service: sentinel::service_name(scenario)?,
+    };
+    plan.timeline
+        .extend(timeline::timeline(&scenario.timeline, &mut context)?);
+    check::between("timeline", plan.timeline.len() as u64, 0, u16::MAX.into())
 }
 
 fn validate_checks(checks: &ChecksSection) -> Result<()> {

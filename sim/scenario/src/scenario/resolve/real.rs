@@ -281,12 +281,11 @@ pub(super) fn resolve_trigger(
         .then(|| names.node(format!("{path}.node"), &when.node))
         .transpose()?;
     let request = |text: String| {
-        let (command, rest) = text.split_at(text.find(' ').unwrap_or(text.len()));
-        RealServerTrigger::Request(RequestTrigger {
-            pattern: command.to_ascii_uppercase() + rest,
-            stage: when.stage.unwrap_or_default(),
+        RealServerTrigger::Request(RequestTrigger::new(
+            &text,
+            when.stage.unwrap_or_default(),
             node,
-        })
+        ))
     };
     let kinds = [
         (

@@ -1,0 +1,135 @@
+//! `rebound test --on-request`: one run, in which the program asks for its failovers.
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::client::ClientEvent;
+use rebound_sim::observed::ObservedRun;
+use rebound_sim::results::{MODEL, Verdict};
+use rebound_sim::scenario::programs::ProgramReport;
+use rebound_sim::trace::{Event, Record, Sink};
+use rebound_trial::judge::TrialResult;
+use rebound_trial::observation::TrialObserver;
+use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{DiscoveryMode, TestOptions};
+use crate::Error;
+
+/// With one second to settle, this is the longest run that a scenario can have.
+const LONGEST_LOAD: Duration = Duration::secs(3599);
+
+/// The result of `rebound test --on-request --format json`.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct OnRequestReport {
+    /// Always `rebound.on-request/1`.
+    pub schema: &'static str,
+    pub model: &'static str,
+    pub verdict: Verdict,
+    pub mode: DiscoveryMode,
+    /// The build of the real servers, or the modelled version.
+    pub behaviour: &'static str,
+    pub real_servers: bool,
+    /// The seed, as a decimal string.
+    pub seed: String,
+    pub trace_hash: String,
+    pub program: ProgramReport,
+    /// The lines that the program printed.
+    pub output: Vec<String>,
+    /// The arguments of `ATTACH`.
+    pub attachments: Vec<String>,
+    pub failovers: Vec<RequestResult>,
+    /// The remarks that concern no single failover.
+    pub remarks: Vec<RequestRemark>,
+    pub scenario: Value,
+    /// The file in which `replay` expects the scenario.
+    pub file: String,
+    pub replay: String,
+}
+
+/// A sink that has every finding kept, and notes the bounces of each command at its end.
+struct FullTally(Vec<(Time, u32)>);
+
+impl Sink for FullTally {
+    fn findings(&self) -> u64 {
+        u64::MAX
+    }
+
+    fn record(&mut self, record: &Record) {
+        if let Event::Client(
+            _,
+            ClientEvent::Ended {
+                bounces: count @ 1..,
+                ..
+            },
+        ) = record.event
+        {
+            self.0.push((record.at, count));
+        }
+    }
+}
+
+/// Executes the first program once.
+///
+/// # Errors
+/// If the program or a real server cannot continue.
+pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> {
+    let mut scenario = options.deployment.control();
+    scenario["on_request"] = true.into();
+    scenario["phases"] =
+        json!({"faults_until": LONGEST_LOAD, "load_until": LONGEST_LOAD, "settle_within": "1s"});
+    let name = format!(
+        "on-request-{:08x}.json",
+        xxh3_64(scenario.to_string().as_bytes()) as u32
+    );
+    let file = options.folder.join(name).to_string_lossy().into_owned();
+    let case = options.case(0, &scenario, &file)?.recorded()?;
+    let plan = &case.plan;
+    let recording = ObservedRun::of(plan).zip(plan.extensions().control.as_ref());
+    let (observed, log) = recording.expect("the run has been recorded");
+
+    let (mut observer, mut tally) = (TrialObserver::new(plan), FullTally(Vec::new()));
+    let results = case.run_extended(&mut observer)?;
+    observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
+    let mut run = observer.finish(results, |_, sink| case.run(sink).map(drop))?;
+    let controlled = ControlledRun {
+        run: &run,
+        log,
+        findings: case.run(&mut tally)?.findings,
+        requests: plan
+            .visit
+            .iter()
+            .flat_map(|it| it.program_requests())
+            .collect(),
+        failed_calls: observed
+            .failed_calls
+            .iter()
+            .map(|it| it.request.period.end)
+            .collect(),
+        bounces: tally.0,
+    };
+    let (failovers, remarks) = (controlled.results(options.limits), controlled.remarks());
+    let results = failovers
+        .iter()
+        .map(|it| it.result)
+        .chain(remarks.iter().map(|it| it.result));
+    Ok(OnRequestReport {
+        schema: "rebound.on-request/1",
+        model: MODEL,
+        verdict: results.fold(TrialResult::Ok, Ord::max).verdict(),
+        mode: options.deployment.mode(),
+        behaviour: case.behaviour.name,
+        real_servers: case.behaviour.binaries().is_some(),
+        seed: run.report.seed,
+        trace_hash: run.report.trace_hash,
+        program: run.extensions.programs.swap_remove(0),
+        output: log.output.clone(),
+        attachments: log.attachments.clone(),
+        failovers,
+        remarks,
+        scenario,
+        file,
+        replay: case.replay(),
+    })
+}

@@ -1,0 +1,268 @@
+//! Starts a failover of the catalogue at the current primary, and follows the servers' recovery.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::task::Poll;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::results::StepOutcome;
+use rebound_sim::scenario::programs::control::{FailoverTarget, RequestedFailover};
+use rebound_sim::scenario::programs::requests::RequestNames;
+use rebound_sim::scenario::steps::StepSpec;
+use rebound_sim::valkey::{HashSlot, NodeId};
+use rebound_sim::world::control::{ControlEffect, ControlView};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript, TrialCommand};
+use rebound_trial::site::{FailoverSite, failover_time, first_replica};
+
+use super::{ControlError, ControlResult, FailoverController};
+
+/// A state must hold for this long, so that gossip and replication have spread it.
+const SETTLING_TIME: Duration = Duration::millis(100);
+
+pub(super) const NO_WRITES: &str = "no client can write to the newest primary";
+
+/// A wait for some steps to complete, and for a state to hold.
+pub(super) struct SettlingWait {
+    steps: Range<usize>,
+    deadline: Time,
+    holds_since: Time,
+    settles_in: Duration,
+}
+
+impl SettlingWait {
+    /// `obstacle` is the reason why the state does not hold now. It is the error after the deadline.
+    pub(super) fn poll(
+        &mut self,
+        run: &ControlView<'_>,
+        obstacle: Option<String>,
+    ) -> Poll<Result<(), String>> {
+        let mut steps = self.steps.clone().map(run.step);
+        let open =
+            steps.find(|it| it.failed() || it.lacks_reply || it.outcome == StepOutcome::NotReached);
+        let obstacle = match open {
+            Some(step) if step.failed() && step.outcome != StepOutcome::NotReached => {
+                let reason = step.reason.unwrap_or_default();
+                return Poll::Ready(Err(format!(
+                    "the step \"{}\" failed: {}",
+                    step.action,
+                    reason.trim_end_matches('.')
+                )));
+            }
+            open => {
+                obstacle.or(open.map(|it| format!("the step \"{}\" did not complete", it.action)))
+            }
+        };
+        self.holds_since = obstacle
+            .as_ref()
+            .map_or(self.holds_since.min(run.now), |_| Time::NEVER);
+        match obstacle {
+            Some(why) if run.now >= self.deadline => Poll::Ready(Err(why)),
+            None if run.now >= self.holds_since + self.settles_in => Poll::Ready(Ok(())),
+            Some(_) | None => Poll::Pending,
+        }
+    }
+}
+
+/// A failover whose effects have not been repaired.
+pub(super) struct ActiveFailover {
+    pub kind: FailoverKind,
+    /// Its index among the failovers of the test.
+    pub index: usize,
+    pub names: RequestNames,
+    pub undo: FailoverScript,
+    recovery: SettlingWait,
+}
+
+impl FailoverController {
+    fn site(&self, kind: FailoverKind, replica: Option<NodeId>) -> FailoverSite<'_> {
+        FailoverSite::of_request(&self.plan, self.behaviour, kind, replica)
+    }
+
+    fn misfit(&self, name: &str, why: &'static str, replica: Option<NodeId>) -> ControlError {
+        let fitting = offered().filter(|it| self.site(*it, replica).script(*it).is_ok());
+        ControlError::Misfit {
+            name: name.to_owned(),
+            why,
+            fitting: fitting.map(FailoverKind::name).collect(),
+        }
+    }
+
+    /// Returns the failover with this name, if the deployment can have it.
+    pub(super) fn find(&self, name: &str) -> ControlResult<FailoverKind> {
+        let replica = first_replica(&self.plan);
+        let kind = offered()
+            .find(|it| it.name() == name)
+            .ok_or("is not available");
+        kind.and_then(|kind| self.site(kind, replica).script(kind).and(Ok(kind)))
+            .map_err(|why| self.misfit(name, why, replica))
+    }
+
+    /// Returns the time after which a wait is given up. It allows for two failed elections.
+    fn patience(&self) -> Duration {
+        let retry = self
+            .plan
+            .sentinel
+            .as_ref()
+            .map(|it| it.config.failover_timeout);
+        Duration::secs(120)
+            + failover_time(&self.plan).unwrap_or_default().times(8)
+            + retry.unwrap_or_default().times(4)
+    }
+
+    pub(super) fn wait_for(&self, steps: Range<usize>, now: Time) -> SettlingWait {
+        SettlingWait {
+            steps,
+            deadline: now + self.patience(),
+            holds_since: Time::NEVER,
+            settles_in: SETTLING_TIME + self.plan.longest_round_trip(0),
+        }
+    }
+
+    /// Starts the steps of a script, and returns their indices.
+    pub(super) fn run_script(
+        &mut self,
+        script: &FailoverScript,
+        names: &RequestNames,
+        now: Time,
+    ) -> ControlResult<Range<usize>> {
+        let start = StepSpec {
+            at: Some(Duration(now.0)),
+            ..StepSpec::default()
+        };
+        let first = self.plan.timeline.len();
+        self.plan = Arc::new(self.plan.with_more_steps(&script.timeline(&start), names)?);
+        self.effects
+            .push(ControlEffect::Extend(Arc::clone(&self.plan)));
+        Ok(first..self.plan.timeline.len())
+    }
+
+    /// Returns a node of the slot's shard, or else `node`. A repair moves a migrated slot back.
+    fn shard_member(&self, node: Option<NodeId>, slot: Option<HashSlot>) -> NodeId {
+        let owner = slot.and_then(|slot| self.plan.cluster.as_ref()?.initial_owner(slot));
+        owner
+            .or(node)
+            .or(first_replica(&self.plan))
+            .unwrap_or(NodeId(0))
+    }
+
+    /// Returns whether there are earlier failovers, and all of them concern other shards.
+    pub(super) fn can_overlap(&self, kind: FailoverKind, slot: Option<HashSlot>) -> bool {
+        let shard = self.plan.shard_of(self.shard_member(None, slot));
+        !self.active.is_empty()
+            && self.active.iter().all(|it| {
+                ![kind, it.kind].contains(&FailoverKind::SlotMigration)
+                    && self.plan.shard_of(self.test.failovers[it.index].primary) != shard
+            })
+    }
+
+    pub(super) fn begin(
+        &mut self,
+        run: &ControlView<'_>,
+        kind: FailoverKind,
+        target: FailoverTarget,
+        node: Option<NodeId>,
+        slot: Option<HashSlot>,
+    ) -> ControlResult {
+        let current = |node| run.service.current_primary(node).unwrap_or(node);
+        let member = self.shard_member(node, slot);
+        let primary = current(member);
+        let replica = run.service.linked_replicas(primary).next();
+        let names =
+            RequestNames::with_roles(&self.plan, node.unwrap_or(member), slot, current, |_| {
+                replica
+            });
+        let site = self.site(kind, replica);
+        let script = site
+            .script(kind)
+            .map_err(|why| self.misfit(kind.name(), why, replica))?;
+        let (intent, undo) = (script.intent, site.undo(kind, script.intent, primary));
+        let is_repointed = site.has_operator && intent.moves_primary;
+        let mut steps = self.run_script(&script, &names, run.now)?;
+        if intent.arbitrary_length.is_some() {
+            // The later steps may wait for the end of the fault, which the clients must not need.
+            steps.end = steps.start + 1;
+        }
+        let mut recovery = self.wait_for(steps, run.now);
+        if let Some(record) = self
+            .plan
+            .dns()
+            .record_at(self.plan.groups[0].start[0])
+            .filter(|_| is_repointed)
+        {
+            let record = &self.plan.dns().records[record];
+            recovery.settles_in += record.delay + record.ttl;
+        }
+        self.active.push(ActiveFailover {
+            kind,
+            index: self.test.failovers.len(),
+            names,
+            undo,
+            recovery,
+        });
+        self.test.failovers.push(RequestedFailover {
+            name: kind.name(),
+            description: script.description,
+            began_at: run.now,
+            primary,
+            target,
+            moves_primary: intent.moves_primary,
+            fault_ends_at: intent.arbitrary_length.map(|length| run.now + length),
+            repaired_at: None,
+            downtime: None,
+            recovery: None,
+        });
+        Ok(())
+    }
+
+    pub(super) fn follow_recoveries(&mut self, run: &ControlView<'_>) {
+        for active in &mut self.active {
+            let failover = &mut self.test.failovers[active.index];
+            if failover.recovery.is_some() {
+                continue;
+            }
+            // The old primary may serve until its replacement, or again after the fault.
+            let obstacle = if failover.moves_primary
+                && run.service.current_primary(failover.primary) == Some(failover.primary)
+            {
+                Some("no replica was promoted")
+            } else {
+                (!run.service.accepts_writes(run.now)).then_some(NO_WRITES)
+            };
+            if let Poll::Ready(result) = active.recovery.poll(run, obstacle.map(str::to_owned)) {
+                failover.recovery = Some(result);
+                failover.downtime = run
+                    .service
+                    .downtime(failover.primary, failover.began_at..run.now);
+            }
+        }
+    }
+
+    pub(super) fn is_recovering(&self) -> bool {
+        self.test.failovers.iter().any(|it| it.recovery.is_none())
+    }
+
+    pub(super) fn wait_recovered(&self, run: &ControlView<'_>) -> Poll<ControlResult> {
+        let mut outcomes = self
+            .active
+            .iter()
+            .map(|it| &self.test.failovers[it.index].recovery);
+        if let Some(why) = outcomes.find_map(|it| it.clone()?.err()) {
+            return Poll::Ready(Err(ControlError::NotRecovered(why)));
+        }
+        // Another thread may still send the request for which a failover is armed.
+        let serves = run.service.accepts_writes(run.now).then_some(());
+        let result = self
+            .unfired()
+            .and(serves.ok_or(ControlError::NotRecovered(NO_WRITES.to_owned())));
+        if self.is_recovering() || result.is_err() && run.now < self.blocked_since + self.patience()
+        {
+            return Poll::Pending;
+        }
+        Poll::Ready(result)
+    }
+}
+
+/// A drill's own timeline names fixed nodes and times, so it cannot start on request.
+fn offered() -> impl Iterator<Item = FailoverKind> {
+    FailoverKind::all_of(TrialCommand::Test).filter(|it| *it != FailoverKind::Drill)
+}

@@ -1,0 +1,282 @@
+//! The control address, at which a program asks for failovers.
+//!
+//! Its connections bypass the simulated network, so no fault cuts them and no check judges them.
+//! The commands of all connections run in one queue. `failovers` starts a failover and follows its
+//! recovery, and `repair` restores the deployment.
+
+mod failovers;
+mod protocol;
+mod repair;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
+use std::task::{Poll, ready};
+
+use rebound_engine::Time;
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::control::{ControlLog, ControlledTest, FailoverTarget};
+use rebound_sim::scenario::programs::requests::{RequestStage, RequestTrigger};
+use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
+use rebound_sim::valkey::{Behaviour, HashSlot};
+use rebound_sim::world::control::{ControlEffect, ControlInput, ControlView, RunController};
+use rebound_trial::catalogue::FailoverKind;
+
+use self::failovers::ActiveFailover;
+use self::protocol::{ControlCommand, ControlError};
+use self::repair::{RepairGoal, RepairProgress};
+use crate::bridge::execution_plan;
+use crate::config::SessionConfig;
+use crate::resp::{RequestReader, RespFrame, RespVersion};
+
+/// The value of `REBOUND_CONTROL`. RFC 5737 reserves this network, and no simulated host is in it.
+pub(crate) const CONTROL_ADDRESS: SocketAddrV4 =
+    SocketAddrV4::new(Ipv4Addr::new(203, 0, 113, 1), 6379);
+
+/// The index of a program, and one of its sockets.
+type ControlSocket = (usize, u32);
+
+type ControlResult<T = ()> = Result<T, ControlError>;
+
+pub(crate) struct FailoverController {
+    /// The plan of the execution, with the steps so far.
+    plan: Arc<Plan>,
+    behaviour: &'static Behaviour,
+    readers: BTreeMap<ControlSocket, RequestReader>,
+    /// The unanswered commands. `None` is the end of a connection's input.
+    queue: VecDeque<(ControlSocket, Option<ControlResult<ControlCommand>>)>,
+    /// The time since which the first of them has waited.
+    blocked_since: Time,
+    armed: Option<(FailoverKind, RequestTrigger)>,
+    /// The failovers since the last repair.
+    active: Vec<ActiveFailover>,
+    repair: Option<RepairProgress>,
+    last_slot: Option<HashSlot>,
+    running_programs: usize,
+    has_stopped: bool,
+    test: ControlledTest,
+    log: ControlLog,
+    effects: Vec<ControlEffect>,
+}
+
+impl FailoverController {
+    /// Returns a controller if the scenario has `on_request`.
+    pub(crate) fn of(config: &SessionConfig) -> Option<FailoverController> {
+        config.plan.extensions().control.as_ref()?;
+        Some(FailoverController {
+            plan: execution_plan(config),
+            behaviour: config.behaviour,
+            readers: BTreeMap::new(),
+            queue: VecDeque::new(),
+            blocked_since: Time::NEVER,
+            armed: None,
+            active: Vec::new(),
+            repair: None,
+            last_slot: None,
+            running_programs: config.program_count(),
+            has_stopped: false,
+            test: ControlledTest::default(),
+            log: ControlLog::default(),
+            effects: Vec::new(),
+        })
+    }
+
+    /// Adds the steps and the log to the plan of the recording.
+    pub(crate) fn finish(mut self, recorded: &mut Plan, output: Vec<String>) {
+        self.close_test();
+        let end = self.log.exited_at.unwrap_or(Time::NEVER);
+        recorded.set_control_log(&self.plan, ControlLog { output, ..self.log }, end);
+    }
+
+    fn unfired(&self) -> ControlResult {
+        (self.armed.as_ref()).map_or(Ok(()), |(kind, it)| {
+            Err(ControlError::NotFired(*kind, it.pattern.clone()))
+        })
+    }
+
+    fn close_test(&mut self) {
+        if let (Err(error), Some((kind, _))) = (self.unfired(), self.armed.take()) {
+            self.test.unfired = Some((kind.name(), error.to_string()));
+        }
+        let next = ControlledTest {
+            name: self.test.name.clone(),
+            ..ControlledTest::default()
+        };
+        self.log.tests.push(std::mem::replace(&mut self.test, next));
+    }
+
+    fn receive(&mut self, socket: ControlSocket, bytes: &[u8]) {
+        let mut reader = self
+            .readers
+            .remove(&socket)
+            .unwrap_or_else(|| RequestReader::new(self.behaviour));
+        if bytes.is_empty() {
+            return self.queue.push_back((socket, None));
+        }
+        reader.feed(bytes);
+        while let Some(request) = reader.request().transpose() {
+            let words = match request {
+                Ok(words) => words,
+                Err(why) => {
+                    return self.queue.extend([
+                        (socket, Some(Err(ControlError::Protocol(why)))),
+                        (socket, None),
+                    ]);
+                }
+            };
+            let command = ControlCommand::parse(&words, |name| self.find(name));
+            if !matches!(
+                command,
+                Ok(ControlCommand::Handshake(..) | ControlCommand::Attach(_))
+            ) {
+                self.effects.push(ControlEffect::Log(
+                    socket.0,
+                    format!("tells Rebound: {}", protocol::join(&words)),
+                ));
+            }
+            let quits = matches!(command, Ok(ControlCommand::Quit));
+            self.queue.push_back((socket, Some(command)));
+            self.queue.extend(quits.then_some((socket, None)));
+        }
+        self.readers.insert(socket, reader);
+    }
+
+    /// Carries out a command. While it is pending, each tick calls this again.
+    fn execute(&mut self, run: &ControlView<'_>, command: &ControlCommand) -> Poll<ControlResult> {
+        match command {
+            ControlCommand::Failover(kind, slot) => {
+                self.unfired()?;
+                let target = slot.map_or(FailoverTarget::Default, |_| FailoverTarget::Key);
+                let slot = slot.or(self.last_slot);
+                if !self.can_overlap(*kind, slot) {
+                    ready!(self.repair(run, RepairGoal::NextFailover))?;
+                }
+                self.begin(run, *kind, target, None, slot)?;
+            }
+            ControlCommand::Arm(kind, trigger) => {
+                self.unfired()?;
+                ready!(self.repair(run, RepairGoal::NextFailover))?;
+                self.armed = Some((*kind, trigger.clone()));
+            }
+            ControlCommand::WaitRecovered => return self.wait_recovered(run),
+            ControlCommand::Reset => {
+                self.test.ended_at.get_or_insert(run.now);
+                let result = ready!(self.repair(run, RepairGoal::NextTest)).and(self.unfired());
+                self.close_test();
+                result?;
+            }
+            ControlCommand::Test(_) if self.armed.is_some() || !self.test.failovers.is_empty() => {
+                Err(ControlError::TestInProgress)?
+            }
+            ControlCommand::Test(name) => {
+                // Without a RESET, a failover can still lose the earlier writes, so they stay in this test.
+                if self.test.failure.is_some() {
+                    self.test.ended_at = Some(run.now);
+                    self.close_test();
+                }
+                self.test.name = Some(name.clone());
+            }
+            ControlCommand::Failed(message) => _ = self.test.failure.get_or_insert(message.clone()),
+            ControlCommand::Attach(text) => self.log.attachments.push(text.clone()),
+            ControlCommand::Handshake(..) | ControlCommand::Quit => {}
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn answer_commands(&mut self, run: &ControlView<'_>) {
+        while let Some(((program, socket), request)) = self.queue.pop_front() {
+            self.blocked_since = self.blocked_since.min(run.now);
+            let reply = match request {
+                None => None,
+                Some(Err(error)) => Some(Err(error)),
+                Some(Ok(ControlCommand::Handshake(frame, version))) => Some(Ok((frame, version))),
+                Some(Ok(command)) => match self.execute(run, &command) {
+                    Poll::Pending => {
+                        return self
+                            .queue
+                            .push_front(((program, socket), Some(Ok(command))));
+                    }
+                    Poll::Ready(result) => {
+                        Some(result.map(|()| (RespFrame::OK, RespVersion::Resp2)))
+                    }
+                },
+            };
+            let mut bytes = Vec::new();
+            match reply {
+                None => {}
+                Some(Ok((frame, version))) => frame.encode(version, &mut bytes),
+                Some(Err(error)) => {
+                    self.log.refusals.push(error.to_string());
+                    RespFrame::Error(format!("ERR {error}")).encode(RespVersion::Resp2, &mut bytes);
+                }
+            }
+            self.blocked_since = Time::NEVER;
+            self.effects.push(ControlEffect::Input(
+                program,
+                ProgramInput::ControlReply { socket, bytes },
+            ));
+            // The next command must see the state that this one's effects lead to.
+            if self
+                .effects
+                .iter()
+                .any(|it| matches!(it, ControlEffect::Extend(_)))
+            {
+                return;
+            }
+        }
+        // A split brain loses its writes only when the old primary is demoted.
+        if self.log.exited_at.is_some()
+            && !self.has_stopped
+            && self.repair(run, RepairGoal::End).is_ready()
+        {
+            self.has_stopped = true;
+            self.effects.push(ControlEffect::Stop);
+        }
+    }
+}
+
+impl RunController for FailoverController {
+    fn handle(&mut self, run: &ControlView<'_>, input: ControlInput<'_>) -> Vec<ControlEffect> {
+        match input {
+            ControlInput::Tick => {
+                self.follow_recoveries(run);
+                self.answer_commands(run);
+            }
+            ControlInput::Program(program, ProgramEvent::Control { socket, bytes }) => {
+                self.receive((program, *socket), bytes);
+                self.answer_commands(run);
+            }
+            ControlInput::Program(_, ProgramEvent::Failed { why, .. }) => {
+                self.log.failure = Some(why.clone())
+            }
+            ControlInput::Program(_, ProgramEvent::Exited) => {
+                self.running_programs = self.running_programs.saturating_sub(1);
+                self.log.exited_at = (self.running_programs == 0).then_some(run.now);
+                self.test.ended_at = self.test.ended_at.or(self.log.exited_at);
+            }
+            ControlInput::Program(..) => {}
+            ControlInput::Request(request, node, stage) => {
+                if stage == RequestStage::BeforeExecution && self.queue.is_empty() {
+                    self.last_slot = request.slot.or(self.last_slot);
+                }
+                if let Some((kind, trigger)) = &self.armed
+                    && self.test.ended_at.is_none()
+                    && trigger.stage == stage
+                    && trigger.matches(request, node)
+                {
+                    match self.begin(
+                        run,
+                        *kind,
+                        FailoverTarget::MatchingRequest,
+                        Some(node),
+                        request.slot,
+                    ) {
+                        Ok(()) => self.armed = None,
+                        Err(error) => self.log.refusals.push(error.to_string()),
+                    }
+                }
+            }
+        }
+        std::mem::take(&mut self.effects)
+    }
+}

@@ -1,0 +1,124 @@
+"""Asks for failovers, and checks Rebound's promises with a client that never retries.
+
+The arguments name a function of this file, and its arguments.
+"""
+
+import socket
+import sys
+import time
+
+from rebound_valkey import Rebound, ReboundError
+
+rebound = Rebound()
+
+
+def read(replies):
+    line = replies.readline().decode().strip()
+    if not line:
+        raise ConnectionResetError
+    if line[0] == "*":
+        return [read(replies) for _ in range(int(line[1:]))]
+    if line[0] == "$":
+        return None if line == "$-1" else replies.read(int(line[1:]) + 2)[:-2].decode()
+    return int(line[1:]) if line[0] == ":" else line
+
+
+def call(address, *commands):
+    with socket.create_connection(address, 1) as link:
+        link.sendall("".join(f"{command}\r\n" for command in commands).encode())
+        replies = link.makefile("rb")
+        return [read(replies) for _ in commands][-1]
+
+
+def send(command):
+    """Returns the IP address of the primary, and its reply. No key is in the first node's shard."""
+    host = rebound.host
+    if rebound.sentinels:
+        host, _ = call(rebound.sentinels[-1], f"SENTINEL GET-MASTER-ADDR-BY-NAME {rebound.service}")
+    reply = call((host, 6379), "CLIENT CAPA redirect", command)
+    while str(reply).startswith(("-MOVED", "-REDIRECT", "-ASK")):
+        host = reply.split()[-1].split(":")[0]
+        reply = call((host, 6379), "ASKING" if reply.startswith("-ASK") else "PING", command)
+    return socket.gethostbyname(host), reply
+
+
+def fitting():
+    try:
+        rebound.failover("unknown")
+    except ReboundError as error:
+        return str(error).split("expected ")[1].split(", ")
+
+
+def each(*names):
+    """Runs each failover twice, so that it also meets the roles that it has left behind."""
+    for name in [name for name in names or fitting() if name != "lost-reply" for _ in range(2)]:
+        rebound.send("TEST", name)
+        before, count = send("INCR a")
+        assert count == 1, (name, count)
+        rebound.failover(name)
+        rebound.wait_recovered()
+        after, count = send("INCR a")
+        assert count == 2, (name, count)
+        is_fixed = rebound.mode == "standalone" and rebound.host[0].isdigit()
+        moves = name in ("planned", "slow-hand-over") or not is_fixed and name != "restart"
+        assert name == "slot-migration" or (after != before) == moves, (name, before, after)
+        rebound.reset()
+        roles = [call(node, "ROLE") for node in rebound.nodes]
+        linked = [role for role in roles if role[0] == "slave" and role[3] == "connected"]
+        assert 2 * len(linked) == len(roles), (name, roles)
+
+
+def losses(*names):
+    """Prints the writes that each failover loses. "reset" begins another test."""
+    count = 0
+    for number, name in enumerate(names, 2):
+        if name == "reset":
+            rebound.reset()
+            count = 0
+            continue
+        _, count = send("INCR a")
+        rebound.failover(name)
+        for _ in range(number if name == "lagging-replica" else 0):
+            _, count = send("INCR a")
+        rebound.wait_recovered()
+        print(count - int(send("GET a")[1] or 0))
+
+
+def stages():
+    for name, stage, expected in [
+        ("crash", "before", (None, None)),
+        ("lost-reply", "during", (None, "1")),
+        ("crash", "after", (1, "1")),
+    ]:
+        rebound.failover(name, **{stage: "incr a*"})
+        assert send("INCR other")[1] == 1
+        try:
+            _, reply = send("INCR a")
+        except OSError:
+            reply = None
+        rebound.wait_recovered()
+        assert (reply, send("GET a")[1]) == expected, (stage, reply)
+        rebound.reset()
+
+
+def hangs():
+    with socket.create_connection((rebound.host, rebound.port)) as link:
+        rebound.failover("frozen-primary")
+        link.sendall(b"GET a\r\n")
+        link.recv(99)
+
+
+def inline(*lines):
+    """Prints the replies of the control address. "data" prefixes a command for the servers."""
+    for line in lines:
+        if line.startswith("data "):
+            send(line[5:])
+            time.sleep(0.1)
+            continue
+        with socket.create_connection(rebound._control) as link:
+            link.sendall(line.encode() + b"\r\n")
+            link.shutdown(socket.SHUT_WR)
+            print(link.makefile().read().strip())
+
+
+globals()[sys.argv[1]](*sys.argv[2:])

@@ -1,0 +1,228 @@
+//! `rebound test --on-request`. The assertions of `asks.py` are the independent truth.
+
+use serde_json::{Value, json};
+
+use super::{assert_in_order, output, report};
+use crate::cases::one_in;
+use crate::program::Lab;
+
+const MODEL: &str = "--behaviour 9.1";
+
+fn lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write("asks.py", include_str!("asks.py"));
+    lab.write(
+        "rebound_valkey.py",
+        include_str!("../../../python/rebound_valkey/__init__.py"),
+    );
+    lab
+}
+
+fn command(options: &str, arguments: &str) -> String {
+    format!("test --on-request {options} -- python3 -S asks.py {arguments}")
+}
+
+#[track_caller]
+fn passed(options: &str, arguments: &str) -> Value {
+    let result = report(&lab(), &command(options, arguments));
+    assert_eq!(result["verdict"], "clean", "{options}: {result}");
+    result
+}
+
+fn column(result: &Value, pointer: &str) -> Value {
+    let rows = result["failovers"].as_array().unwrap().iter();
+    rows.map(|row| row.pointer(pointer).cloned()).collect()
+}
+
+#[track_caller]
+fn assert_prints(options: &str, arguments: &str, code: i32, parts: &[&str]) {
+    let command = command(&format!("{MODEL} {options}"), arguments);
+    assert_in_order(&output(&lab(), &command, code), parts);
+}
+
+pub fn check_every_failover(servers: &str) {
+    for (mode, rows) in one_in(
+        4,
+        [
+            ("dns", 16),
+            ("standalone", 14),
+            ("sentinel", 18),
+            ("cluster", 20),
+        ],
+    ) {
+        let result = passed(
+            &format!("{servers} --mode {mode} --max-lost-writes 0"),
+            "each",
+        );
+        assert_eq!(column(&result, "/test"), column(&result, "/failover"));
+        assert_eq!(result["failovers"].as_array().unwrap().len(), rows);
+    }
+}
+
+pub fn check_losses(servers: &str) {
+    let options = format!("{servers} --set persistence=none");
+    let result = passed(
+        &options,
+        "losses lagging-replica crash lagging-replica reset crash reset restart",
+    );
+    assert_eq!(result["output"], json!(["2", "0", "4", "0", "1"]));
+    assert_eq!(
+        column(&result, "/figures/lost_writes"),
+        json!([2, 0, 4, 0, 1])
+    );
+}
+
+#[test]
+#[ignore = "slow: twenty failovers"]
+fn every_failover_can_be_repeated_in_every_mode() {
+    check_every_failover(MODEL);
+}
+
+#[test]
+fn a_second_crash_strikes_the_new_primary() {
+    let result = passed(&format!("{MODEL} --mode sentinel"), "each crash");
+    let faults = column(&result, "/remarks/0/why").to_string();
+    assert_in_order(&faults, &["on old", "on new"]);
+    assert_eq!(column(&result, "/result"), json!(["ok", "ok"]));
+}
+
+#[test]
+fn each_lost_write_counts_for_the_failover_that_lost_it() {
+    check_losses(MODEL);
+}
+
+#[test]
+fn an_armed_failover_meets_its_request_at_each_stage() {
+    let result = passed(MODEL, "stages");
+    // The next test repeats the request whose reply was lost, but that is no resend.
+    assert_eq!(column(&result, "/figures/duplicates"), json!([0, 0, 0]));
+    assert_eq!(
+        column(&result, "/failover"),
+        json!(["crash", "lost-reply", "crash"])
+    );
+}
+
+#[test]
+fn a_refusal_says_what_is_expected() {
+    let lines = "inline 'FAILOVER crush' 'FAILOVER retired-node' 'FAILOVER lost-reply AFTER GET' 'FAILOVER crash BEFORE' '*x'";
+    assert_prints(
+        "",
+        lines,
+        3,
+        &[
+            "expected planned, slow-hand-over, crash",
+            "needs a cluster: expected planned",
+            "expected DURING",
+            "expected FAILOVER NAME [KEY]",
+            "-ERR invalid multibulk",
+            "not tested",
+        ],
+    );
+}
+
+#[test]
+fn a_failover_that_never_fires_fails_even_if_the_error_is_ignored() {
+    let arm = "inline 'FAILOVER crash AFTER SET'";
+    assert_prints("", arm, 1, &["FAILED", "no request has matched"]);
+    assert_prints(
+        "",
+        &format!("{arm} RESET"),
+        1,
+        &["-ERR crash was armed", "FAILED"],
+    );
+}
+
+#[test]
+fn servers_that_do_not_recover_are_an_error_and_no_pass() {
+    let lines = "inline 'FAILOVER crash' WAIT-RECOVERED";
+    for (options, why) in [
+        (
+            "--mode sentinel --set replica-priority=0",
+            "no replica was promoted",
+        ),
+        ("--set min-replicas-to-write=1", "no client can write"),
+    ] {
+        assert_prints(
+            options,
+            lines,
+            3,
+            &["-ERR the servers did not recover", why, "not tested"],
+        );
+    }
+}
+
+#[test]
+fn a_test_that_only_waits_has_the_outage_of_the_servers() {
+    assert_prints(
+        "--max-outage 1s",
+        "inline 'FAILOVER crash' WAIT-RECOVERED",
+        1,
+        &["crash 2.0s", "the limit is 1s"],
+    );
+}
+
+#[test]
+fn an_outage_that_needs_the_end_of_the_fault_meets_no_limit() {
+    assert_prints(
+        "--max-outage 1m",
+        "hangs",
+        3,
+        &[">12.0s", "only after the fault did"],
+    );
+}
+
+#[test]
+fn a_failover_in_a_shard_that_the_test_does_not_use_is_not_tested() {
+    assert_prints(
+        "--mode cluster",
+        "inline 'data GET a' 'FAILOVER planned' 'data GET b'",
+        3,
+        &["not tested", "only other shards"],
+    );
+}
+
+#[test]
+fn a_test_that_ends_before_its_failover_is_not_tested() {
+    assert_prints(
+        "",
+        "inline 'FAILOVER lagging-replica' 'data GET a' RESET",
+        3,
+        &["not tested", "served the whole test"],
+    );
+}
+
+#[test]
+fn a_seed_reproduces_the_run_and_names_stay_text() {
+    let (lab, options) = (
+        lab(),
+        format!("{MODEL} --seed 5 --html p.html --junit j.xml"),
+    );
+    let result = report(
+        &lab,
+        &command(
+            &options,
+            "inline 'TEST <b>' 'FAILOVER crash' 'FAILED wrong' RESET",
+        ),
+    );
+    assert_eq!(result["verdict"], "flagged");
+    for file in ["p.html", "j.xml"] {
+        assert_in_order(&lab.read(file), &["&lt;b&gt;", "The test failed: wrong"]);
+    }
+    let replay = result["replay"].as_str().unwrap();
+    assert_in_order(
+        &lab.shell(replay).stdout,
+        &["FAILOVER crash", "REPLICAOF", "FLUSHALL"],
+    );
+    assert_eq!(
+        report(&lab, &replay.replace("rebound replay", "run"))["trace_hash"],
+        result["trace_hash"]
+    );
+}
+
+#[test]
+fn only_a_run_on_request_has_the_address() {
+    assert_in_order(
+        &output(&lab(), &format!("test {MODEL} -- python3 -S asks.py"), 2),
+        &["KeyError: 'REBOUND_CONTROL'"],
+    );
+}
