@@ -91,6 +91,10 @@ impl ProgramArguments {
             return Err(Failure::usage(
                 "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
             ));
+        } else if plan.extensions().control.is_some() {
+            return Err(Failure::usage(
+                "\"on_request\" is for programs: add -- PROGRAM",
+            ));
         } else if !self.address_map.is_empty() {
             return Err(Failure::usage(
                 "--map is for programs: add -- PROGRAM or --program GROUP=COMMAND",

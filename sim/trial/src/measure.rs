@@ -45,7 +45,7 @@ pub fn why_real_servers(plan: &Plan) -> Option<String> {
 }
 
 /// Returns whether an outage was under way when a fault ended. The end of a fault can also start one.
-fn spans(outage: &ExplainedOutage, end: Time) -> bool {
+pub(crate) fn spans(outage: &ExplainedOutage, end: Time) -> bool {
     Time(outage.since_ns) + Duration::secs(1) <= end && end <= Time(outage.until_ns)
 }
 
@@ -149,7 +149,7 @@ fn whole_length(
 }
 
 impl FailoverFigures {
-    fn include(&mut self, outage: &ExplainedOutage, length: OutageLength) {
+    pub(crate) fn include(&mut self, outage: &ExplainedOutage, length: OutageLength) {
         let known = if outage.of_writes {
             &mut self.write_outage
         } else {
@@ -164,7 +164,7 @@ impl FailoverFigures {
 }
 
 impl TrialRun {
-    fn figures(&self) -> FailoverFigures {
+    pub(crate) fn figures(&self) -> FailoverFigures {
         let report = &self.report;
         let longest_part = |owner| {
             self.outages

@@ -1,5 +1,6 @@
 //! `rebound test`: finds out which failovers a program survives.
 
+mod on_request;
 mod output;
 
 use std::path::PathBuf;
@@ -47,6 +48,8 @@ pub struct Arguments {
     /// The way in which the program finds the primary; standalone is a pair that sends REDIRECT
     #[arg(long, default_value = "dns", value_parser = one_of(DiscoveryMode::ALL, |mode| mode.name().into()))]
     mode: DiscoveryMode,
+    #[command(flatten)]
+    on_request: on_request::OnRequestArguments,
     /// Run only these failovers [default: all that the deployment can have, except split-brain]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(FailoverKind::all_of(Test), |failover| failover.name().into()))]
     failover: Vec<FailoverKind>,
@@ -98,6 +101,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         arguments.drill.clone().unwrap_or(".".into()),
     );
     let outcome = test_options(arguments).and_then(|options| {
+        if arguments.on_request.is_on_request {
+            return on_request::run(&options, &mut ci_report, out);
+        }
         let (report, ended) = progress::trials("placements", out, |listener| {
             suite::test(&options, listener)
         })?

@@ -15,7 +15,7 @@ use super::table::{AlignedTable, TextAlign};
 use super::{programs, trial, width};
 use crate::output::{Output, Style};
 
-const FIGURES: [&str; 6] = [
+pub(super) const FIGURES: [&str; 6] = [
     "outage",
     "client's part",
     "failed",
@@ -87,7 +87,7 @@ pub fn explanation(finding: &TestFinding) -> String {
     escape(&format!("The fault began {moment}. {}", finding.why))
 }
 
-fn figure_cells(figures: FailoverFigures) -> [String; 6] {
+pub(super) fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     let known = |number: Option<u64>| number.map_or("?".to_owned(), grouped);
     let time = |nanos: u64| {
         format!(

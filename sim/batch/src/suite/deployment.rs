@@ -5,13 +5,11 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::steps::{self, StepSpec};
 use rebound_sim::scenario::{Plan, StepTiming, parse};
-use rebound_sim::sentinel::{InstanceId, SentinelId};
-use rebound_sim::valkey::{Behaviour, NodeId};
+use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::observation::stops_sentinel;
-use rebound_trial::rollout::Rollout;
 use rebound_trial::site::{
-    DEMOTION_TIME, FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, failover_time,
+    DEMOTION_TIME, FailoverSite, failover_time, fault_length, first_replica,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -127,42 +125,15 @@ impl TestDeployment {
         DiscoveryMode::of(&self.plan)
     }
 
-    /// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
-    fn fault_length(&self, failover: FailoverKind) -> Duration {
-        let lost = (failover == FailoverKind::SilentHostAndSentinel)
-            .then_some(InstanceId::Sentinel(SentinelId(0)));
-        let detection = self.plan.detection_time_among(|it| Some(it) != lost);
-        detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)
-    }
-
     /// Returns a failover of the primary of a request, or what the deployment lacks for it.
     pub fn script(&self, failover: FailoverKind) -> Result<FailoverScript, &'static str> {
-        let (plan, mode) = (&*self.plan, self.mode());
-        let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
-        let replica = nodes.find(|(id, node)| node.replica_of == Some(plan.root_of(*id)));
-        // A client that knows one address cannot find a successor, so the same node returns.
-        let downtime = (mode == DiscoveryMode::Standalone || replica.is_none())
-            .then(|| plan.detection_time().unwrap_or(OPERATOR_DELAY).times(2));
-        let name = plan
-            .groups
-            .first()
-            .and_then(|it| plan.dns_name_at(it.start[0]));
-        let site = FailoverSite {
-            plan,
-            behaviour: self.behaviour,
-            primary: REQUEST_PRIMARY,
-            replica: replica.map(|(id, _)| (id, "request/replica")),
-            companions: Vec::new(),
-            zone: None,
-            has_one_host: false,
-            fault_length: downtime.unwrap_or(self.fault_length(failover)),
-            downtime,
-            restart_policy: RestartPolicy::Unstated,
-            name: name.and_then(|index| plan.written["names"][index]["name"].as_str()),
-            has_operator: mode == DiscoveryMode::Dns,
-            rollout: Rollout::default(),
-        };
-        site.script(failover)
+        FailoverSite::of_request(
+            &self.plan,
+            self.behaviour,
+            failover,
+            first_replica(&self.plan),
+        )
+        .script(failover)
     }
 
     /// Returns the scenario without faults.
@@ -194,7 +165,7 @@ impl TestDeployment {
         observation: Duration,
     ) -> Value {
         let faults_until =
-            Duration::secs(start.nanos() / 1_000_000_000 + 2) + self.fault_length(failover);
+            Duration::secs(start.nanos() / 1_000_000_000 + 2) + fault_length(&self.plan, failover);
         let observation = match (self.mode(), script.intent.arbitrary_length) {
             // The writes to a returning primary are lost only when Sentinel demotes it.
             (DiscoveryMode::Sentinel, Some(_)) => {

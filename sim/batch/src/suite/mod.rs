@@ -4,6 +4,7 @@
 //! ordinary scenario, so every other command can replay, shrink or keep it.
 
 mod deployment;
+mod on_request;
 mod placement;
 mod report;
 mod state;
@@ -31,6 +32,7 @@ use crate::trials::TrialProgress;
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use deployment::{DiscoveryMode, TestDeployment};
+pub use on_request::{OnRequestReport, test_on_request};
 use placement::{ControlRequests, Placement};
 pub use report::{FailoverResult, TestFinding, TestReport, TestedProgram};
 pub(crate) use state::TestCheckpointState;

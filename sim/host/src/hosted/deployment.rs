@@ -29,7 +29,7 @@ use crate::reply::Resp;
 /// The servers of one scenario, for one run after another. A server is known by its index in
 /// [`RealServers`].
 pub(super) struct RealServerDeployment {
-    plan: Arc<Plan>,
+    pub(super) plan: Arc<Plan>,
     servers: RealServers,
     observers: Observers,
     relay: Relay,

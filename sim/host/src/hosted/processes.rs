@@ -108,6 +108,10 @@ impl RealServerProcesses for HostedProcesses {
         Some(self.0.servers().clock().wall_clock_at_start())
     }
 
+    fn extend_plan(&mut self, plan: &Arc<Plan>) {
+        self.0.plan = Arc::clone(plan);
+    }
+
     fn kill(&mut self, process: InstanceId) {
         self.0.kill(self.index_of(process));
     }

@@ -88,6 +88,9 @@ pub(super) fn find<'a>(
     let mut candidates: BTreeMap<CandidateSet, Vec<AttemptId>> = BTreeMap::new();
     let mut resends = BTreeMap::new();
     for (id, attempt) in (0..).zip(&facts.attempts) {
+        if facts.test_starts.contains(&id) {
+            candidates.clear();
+        }
         let own = candidate_set(attempt);
         let starts = [attempt.family, 0].map(CandidateSet::TransactionStart);
         let starts = starts

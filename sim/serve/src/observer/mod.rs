@@ -74,6 +74,8 @@ pub(crate) struct TrafficObserver {
     pub subjects: BTreeMap<AttemptId, (u32, Option<WriteId>)>,
     /// The index and the time of each exit of a program.
     pub program_exits: Vec<(usize, Time)>,
+    /// The first attempt after each `RESET` of the control address.
+    pub test_starts: BTreeSet<AttemptId>,
     /// The programs that have had a connection with another program.
     pub programs_with_peers: BTreeSet<usize>,
     pub end: Option<ServeEndReason>,
