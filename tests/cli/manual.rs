@@ -43,6 +43,13 @@ pages! {
     checks: "docs/checks/README.md",
 }
 
+/// `.ci/test-runners` runs the files that this page quotes.
+#[test]
+fn fail_over_in_a_test() {
+    let page = read("docs/how-to/fail-over-in-a-test.md");
+    assert_eq!(Reader::new(Lab::empty(), None).run_page(&page), page);
+}
+
 /// A reader who types the commands of one page into a shell.
 pub struct Reader {
     lab: Lab,

@@ -1,0 +1,170 @@
+"""The `rebound` fixture, and the option that runs pytest under Rebound.
+
+With `--rebound`, a second pytest collects and runs the tests inside the simulation. It attaches its
+reports to Rebound's result, and the first one presents them, as with pytest-xdist.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import sysconfig
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from . import Rebound
+
+MODES = ("dns", "standalone", "sentinel", "cluster")
+# Fixtures may clear the environment later.
+CONTROL = Rebound() if "REBOUND_CONTROL" in os.environ else None
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    add = parser.getgroup("rebound").addoption
+    add("--rebound", metavar="MODE", help=f"Run under Rebound: {', '.join(MODES)}, or a drill")
+    add("--rebound-args", default="", metavar="OPTIONS", help="Further options of `rebound test`")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if CONTROL:
+        config.pluginmanager.register(InnerSession(config, CONTROL))
+    elif config.getoption("rebound") is not None and not config.getoption("collectonly"):
+        if any(config.getoption(name, None) for name in ("numprocesses", "usepdb", "trace")):
+            raise pytest.UsageError("--rebound cannot be used with -n, --pdb or --trace")
+        config.pluginmanager.register(OuterSession(config))
+
+
+@pytest.fixture(name="rebound")
+def rebound_fixture() -> Iterator[Rebound]:
+    """The simulated deployment. It is repaired and emptied after the test."""
+    if not CONTROL:
+        pytest.skip("needs a simulated deployment: pass --rebound=MODE")
+    yield CONTROL
+    CONTROL.reset()
+
+
+class InnerSession:
+    """Tells Rebound about the tests that run inside the simulation."""
+
+    def __init__(self, config: pytest.Config, control: Rebound) -> None:
+        self.config, self.control = config, control
+
+    def pytest_runtest_logstart(self, nodeid: str) -> None:
+        self.control.send("TEST", nodeid)
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if report.failed and report.when != "teardown":
+            crash = getattr(report.longrepr, "reprcrash", None)
+            self.control.send("FAILED", getattr(crash, "message", "").partition("\n")[0])
+        self.attach(report)
+
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if not report.passed:
+            self.attach(report)
+
+    def attach(self, report: pytest.TestReport | pytest.CollectReport) -> None:
+        data = self.config.hook.pytest_report_to_serializable(config=self.config, report=report)
+        self.control.send("ATTACH", json.dumps(data, default=str))
+
+
+class OuterSession:
+    """Starts the simulation, and presents its reports."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self.config = config
+        self.summary: list[str] = []
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_collection(self) -> bool:
+        # A test module may connect to the servers when it is imported.
+        return True
+
+    def simulate(self) -> Any:
+        mode, invocation = self.config.getoption("rebound"), self.config.invocation_params
+        if mode not in MODES and not (invocation.dir / mode).is_file():
+            raise pytest.UsageError(f"--rebound={mode}: expected {', '.join(MODES)} or a file")
+        binary = shutil.which("rebound", path=sysconfig.get_path("scripts")) or "rebound"
+        words = [binary, "test", f"--mode={mode}" if mode in MODES else mode, "--on-request"]
+        words += ["--format=json", *shlex.split(self.config.getoption("rebound_args"))]
+        inherited = ("PYTEST_ADDOPTS", "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD")
+        words += [f"--plain-env={name}" for name in inherited if name in os.environ]
+        words += ["--", sys.executable, "-m", "pytest", *map(str, invocation.args)]
+        ended = subprocess.run(words, cwd=invocation.dir, stdout=subprocess.PIPE, check=False)
+        if ended.returncode not in (0, 1, 3) or not ended.stdout:
+            raise pytest.UsageError(f"{shlex.join(words)} exited with {ended.returncode}")
+        return json.loads(ended.stdout)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtestloop(self, session: pytest.Session) -> bool:
+        result, config, hook = self.simulate(), self.config, self.config.hook
+        attached = map(json.loads, result["attachments"])
+        reports = [hook.pytest_report_from_serializable(config=config, data=it) for it in attached]
+        session.testscollected = len({report.nodeid for report in reports})
+        repeat = shlex.join(["pytest", *map(str, config.invocation_params.args)])
+        for report in reports:
+            if isinstance(report.longrepr, list):
+                # The reason of a skip begins with a path of the simulated machine.
+                report.longrepr = (report.fspath, *report.longrepr[1:])
+            if isinstance(report, pytest.CollectReport):
+                hook.pytest_collectreport(report=report)
+                continue
+            report.location = tuple(report.location)
+            if report.when == "setup":
+                hook.pytest_runtest_logstart(nodeid=report.nodeid, location=report.location)
+            rows = [row for row in result["failovers"] if row["test"] == report.nodeid]
+            add_diagnosis(report, rows, [f"Repeat: {repeat}", f"Replay: {result['replay']}"])
+            hook.pytest_runtest_logreport(report=report)
+            if report.when == "teardown":
+                hook.pytest_runtest_logfinish(nodeid=report.nodeid, location=report.location)
+        problem = "" if result["verdict"] == "clean" else f"Rebound: {result['verdict']}"
+        if reports and reports[-1].when in ("setup", "call"):
+            problem = f"{reports[-1].nodeid} did not finish"
+        is_unexplained = problem and not session.testsfailed
+        if is_unexplained or config.getoption("capture") == "no":
+            self.summary += [f"| {line}" for line in result["output"]]
+        self.summary += [f"{row['test']}: {headline(row)}" for row in result["failovers"]]
+        self.summary += [remark["why"] for remark in result["remarks"]]
+        self.summary += [it for it in result["program"].get("warnings", []) if "RDRAND" not in it]
+        servers = ("" if result["real_servers"] else "the model of ") + result["behaviour"]
+        self.summary.append(f"On {servers}, seed {result['seed']}, trace {result['trace_hash']}")
+        if is_unexplained:
+            session.shouldfail = problem
+            raise session.Failed(session.shouldfail)
+        return True
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        if self.summary:
+            terminalreporter.section("rebound")
+            terminalreporter.line("\n".join(self.summary))
+
+
+def headline(row: Any) -> str:
+    text = f"{row['failover']}: {row['result']}"
+    if figures := row["figures"]:
+        is_whole = "ns" in figures["write_outage"] and "ns" in figures["read_outage"]
+        lost = "?" if figures["lost_writes"] is None else figures["lost_writes"]
+        text += f", outage {'' if is_whole else '>'}{figures['outage_ns'] / 1e9:.1f}s, {lost} lost"
+    return text
+
+
+def add_diagnosis(report: pytest.TestReport, rows: list[Any], commands: list[str]) -> None:
+    """Fails a test whose failover did not pass, and explains the failovers of a failed test."""
+    remarks = [remark for row in rows for remark in row["remarks"]]
+    problems = [it["why"] for it in remarks if it["result"] not in ("ok", "harm")]
+    if problems and report.passed and report.when == "call":
+        report.outcome, report.longrepr = "failed", "\n".join(problems)
+    lines = []
+    for row in rows:
+        lines += [headline(row), *(f"  {remark['why']}" for remark in row["remarks"])]
+        totals: dict[str, float] = {}
+        for phase in row["outage"]["phases"] if row["outage"] else []:
+            totals[phase["why"]] = totals.get(phase["why"], 0) + phase["length_ns"] / 1e9
+        lines += [f"  For {time:.2f}s, {why}." for why, time in totals.items() if time >= 0.01]
+    if report.failed:
+        report.sections.append(("Rebound", "\n".join(lines + commands)))

@@ -1,0 +1,51 @@
+"""Tests of the installed plugin. `.ci/test-runners` runs them."""
+
+import pytest
+
+CRASH = """
+def test_crash(rebound):
+    rebound.failover("crash")
+    rebound.wait_recovered()
+"""
+
+
+def run(pytester: pytest.Pytester, source: str, options: str = "") -> pytest.RunResult:
+    pytester.makepyfile(source)
+    arguments = f"--rebound-args=--behaviour=9.1 {options}"
+    return pytester.runpytest_subprocess("--rebound=sentinel", arguments, "--junitxml=j.xml", "-rs")
+
+
+def test_without_the_option_only_users_of_the_fixture_are_skipped(pytester: pytest.Pytester):
+    pytester.makepyfile(CRASH + "def test_other(): pass")
+    result = pytester.runpytest_subprocess("-rs")
+    result.assert_outcomes(passed=1, skipped=1)
+    result.stdout.fnmatch_lines(["*pass --rebound=MODE"])
+
+
+def test_a_failure_shows_its_diagnosis_and_its_command(pytester: pytest.Pytester):
+    others = "import pytest\ndef test_skip(): pytest.skip('no')\ndef test_other(rebound): pass"
+    result = run(pytester, f"{CRASH}    assert 1 == 2\n{others}")
+    result.assert_outcomes(failed=1, skipped=1, passed=1)
+    result.stdout.fnmatch_lines(["E*1 == 2", "*For 2.*Sentinel*", "Repeat: pytest *--rebound=*"])
+    assert 'failures="1"' in (pytester.path / "j.xml").read_text()
+
+
+def test_a_limit_fails_its_test(pytester: pytest.Pytester):
+    result = run(pytester, CRASH, "--max-outage=1s")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*the limit is 1s."])
+
+
+@pytest.mark.parametrize(
+    ("source", "message"),
+    [
+        ("import absent", "No module named 'absent'"),
+        ("def test_idle(rebound): pass", "started no failover"),
+        ("def test_armed(rebound): rebound.failover('crash', after='GET')", "no request has"),
+        (CRASH + "    import os; os._exit(0)", "did not finish"),
+    ],
+)
+def test_a_session_that_proves_nothing_fails(pytester: pytest.Pytester, source: str, message: str):
+    result = run(pytester, source)
+    assert result.ret != 0
+    assert message in result.stdout.str()
