@@ -6,6 +6,7 @@ reports to Rebound's result, and the first one presents them, as with pytest-xdi
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shlex
@@ -85,6 +86,17 @@ class OuterSession:
         # A test module may connect to the servers when it is imported.
         return True
 
+    def hide_earlier_results(self) -> Iterator[str]:
+        """Yields options under which a repeat makes the same system calls, and so the same run."""
+        with contextlib.suppress(OSError):
+            (self.config.invocation_params.dir / "rebound-test").mkdir()
+        yield "--ignore=rebound-test"
+        if cache := getattr(self.config, "cache", None):
+            # This creates the cache's folder.
+            cache.set("rebound/mode", self.config.getoption("rebound"))
+            if not any(self.config.getoption(it, None) for it in ("lf", "failedfirst", "stepwise")):
+                yield "--override-ini=cache_dir=$TMPDIR/pytest-cache"
+
     def simulate(self) -> Any:
         mode, invocation = self.config.getoption("rebound"), self.config.invocation_params
         if mode not in MODES and not (invocation.dir / mode).is_file():
@@ -94,7 +106,8 @@ class OuterSession:
         words += ["--format=json", *shlex.split(self.config.getoption("rebound_args"))]
         inherited = ("PYTEST_ADDOPTS", "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD")
         words += [f"--plain-env={name}" for name in inherited if name in os.environ]
-        words += ["--", sys.executable, "-m", "pytest", *map(str, invocation.args)]
+        words += ["--", sys.executable, "-m", "pytest", *self.hide_earlier_results()]
+        words += map(str, invocation.args)
         ended = subprocess.run(words, cwd=invocation.dir, stdout=subprocess.PIPE, check=False)
         if ended.returncode not in (0, 1, 3) or not ended.stdout:
             raise pytest.UsageError(f"{shlex.join(words)} exited with {ended.returncode}")
