@@ -22,6 +22,8 @@ import pytest
 from . import Rebound
 
 MODES = ("dns", "standalone", "sentinel", "cluster")
+# The prefixes of the plugin's own attachments.
+REPORT, EXIT = "pytest-report:", "pytest-exit:"
 # Fixtures may clear the environment later.
 CONTROL = Rebound() if "REBOUND_CONTROL" in os.environ else None
 
@@ -42,12 +44,11 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.fixture(name="rebound")
-def rebound_fixture() -> Iterator[Rebound]:
-    """The simulated deployment. It is repaired and emptied after the test."""
+def rebound_fixture() -> Rebound:
+    """The simulated deployment. It is repaired and emptied before and after the test."""
     if not CONTROL:
         pytest.skip("needs a simulated deployment: pass --rebound=MODE")
-    yield CONTROL
-    CONTROL.reset()
+    return CONTROL
 
 
 class InnerSession:
@@ -55,6 +56,18 @@ class InnerSession:
 
     def __init__(self, config: pytest.Config, control: Rebound) -> None:
         self.config, self.control = config, control
+
+    @pytest.fixture(autouse=True)
+    def _rebound_reset(self, request: pytest.FixtureRequest) -> Iterator[None]:
+        """Surrounds the test's other fixtures, which may write in their setup and teardown."""
+        if "rebound" in request.fixturenames:
+            self.control.reset()
+        yield
+        if "rebound" in request.fixturenames:
+            self.control.reset()
+
+    def pytest_sessionfinish(self, exitstatus: int) -> None:
+        self.control.send("ATTACH", f"{EXIT}{exitstatus:d}")
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self.control.send("TEST", nodeid)
@@ -71,7 +84,7 @@ class InnerSession:
 
     def attach(self, report: pytest.TestReport | pytest.CollectReport) -> None:
         data = self.config.hook.pytest_report_to_serializable(config=self.config, report=report)
-        self.control.send("ATTACH", json.dumps(data, default=str))
+        self.control.send("ATTACH", REPORT + json.dumps(data, default=str))
 
 
 class OuterSession:
@@ -116,8 +129,8 @@ class OuterSession:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
         result, config, hook = self.simulate(), self.config, self.config.hook
-        attached = map(json.loads, result["attachments"])
-        reports = [hook.pytest_report_from_serializable(config=config, data=it) for it in attached]
+        load, status = hook.pytest_report_from_serializable, next(attached(result, EXIT), None)
+        reports = [load(config=config, data=it) for it in attached(result, REPORT)]
         session.testscollected = len({report.nodeid for report in reports})
         repeat = shlex.join(["pytest", *map(str, config.invocation_params.args)])
         for report in reports:
@@ -135,26 +148,48 @@ class OuterSession:
             hook.pytest_runtest_logreport(report=report)
             if report.when == "teardown":
                 hook.pytest_runtest_logfinish(nodeid=report.nodeid, location=report.location)
-        problem = "" if result["verdict"] == "clean" else f"Rebound: {result['verdict']}"
-        if reports and reports[-1].when in ("setup", "call"):
-            problem = f"{reports[-1].nodeid} did not finish"
-        is_unexplained = problem and not session.testsfailed
-        if is_unexplained or config.getoption("capture") == "no":
-            self.summary += [f"| {line}" for line in result["output"]]
+        if status == pytest.ExitCode.NO_TESTS_COLLECTED:
+            session.testscollected = 0
+            return True
+        problems = other_problems(result, {it.nodeid for it in reports if it.failed})
+        problems += ["pytest did not finish."] if status is None else []
+        output = [f"| {line}" for line in result["output"]]
+        if problems:
+            text, place = "\n".join([*output, *problems, result["replay"]]), ("", 0, "rebound")
+            hook.pytest_runtest_logreport(
+                report=pytest.TestReport("rebound", place, {}, "failed", text, "call")
+            )
+        elif config.getoption("capture") == "no":
+            self.summary += output
         self.summary += [f"{row['test']}: {headline(row)}" for row in result["failovers"]]
-        self.summary += [remark["why"] for remark in result["remarks"]]
         self.summary += [it for it in result["program"].get("warnings", []) if "RDRAND" not in it]
         servers = ("" if result["real_servers"] else "the model of ") + result["behaviour"]
         self.summary.append(f"On {servers}, seed {result['seed']}, trace {result['trace_hash']}")
-        if is_unexplained:
-            session.shouldfail = problem
-            raise session.Failed(session.shouldfail)
+        if status not in (None, 0, 1):
+            pytest.exit("pytest stopped inside the simulation", status)
         return True
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         if self.summary:
             terminalreporter.section("rebound")
             terminalreporter.line("\n".join(self.summary))
+
+
+def attached(result: Any, prefix: str) -> Iterator[Any]:
+    return (json.loads(it[len(prefix) :]) for it in result["attachments"] if it.startswith(prefix))
+
+
+def problems_of(parts: list[Any]) -> list[str]:
+    remarks = [remark for part in parts for remark in part["remarks"]]
+    return [it["why"] for it in remarks if it["result"] not in ("ok", "harm")]
+
+
+def other_problems(result: Any, failed: set[str]) -> list[str]:
+    """Returns the reasons for Rebound's verdict that none of the failed tests shows."""
+    shown = [f"{name} failed:" for name in failed]
+    shown += ["The program ", "The command started no failover"] if failed else []
+    rows = [row for row in result["failovers"] if row["test"] not in failed]
+    return [why for why in problems_of([*rows, result]) if not why.startswith(tuple(shown))]
 
 
 def headline(row: Any) -> str:
@@ -168,10 +203,10 @@ def headline(row: Any) -> str:
 
 def add_diagnosis(report: pytest.TestReport, rows: list[Any], commands: list[str]) -> None:
     """Fails a test whose failover did not pass, and explains the failovers of a failed test."""
-    remarks = [remark for row in rows for remark in row["remarks"]]
-    problems = [it["why"] for it in remarks if it["result"] not in ("ok", "harm")]
+    problems = problems_of(rows)
     if problems and report.passed and report.when == "call":
         report.outcome, report.longrepr = "failed", "\n".join(problems)
+        vars(report).pop("wasxfail", None)
     lines = []
     for row in rows:
         lines += [headline(row), *(f"  {remark['why']}" for remark in row["remarks"])]

@@ -31,7 +31,8 @@ def test_a_failure_shows_its_diagnosis_and_its_command(pytester: pytest.Pytester
 
 
 def test_a_limit_fails_its_test(pytester: pytest.Pytester):
-    result = run(pytester, CRASH, "--max-outage=1s")
+    result = run(pytester, f"import pytest\n@pytest.mark.xfail{CRASH}", "--max-outage=1s")
+    assert 'failures="1"' in (pytester.path / "j.xml").read_text()
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*the limit is 1s."])
 
@@ -43,9 +44,34 @@ def test_a_limit_fails_its_test(pytester: pytest.Pytester):
         ("def test_idle(rebound): pass", "started no failover"),
         ("def test_armed(rebound): rebound.failover('crash', after='GET')", "no request has"),
         (CRASH + "    import os; os._exit(0)", "did not finish"),
+        (CRASH + "def test_own(rebound): rebound.send('FAILED', 'bad')", "failed: bad"),
     ],
 )
 def test_a_session_that_proves_nothing_fails(pytester: pytest.Pytester, source: str, message: str):
     result = run(pytester, source)
     assert result.ret != 0
+    assert 'errors="0" failures="0"' not in (pytester.path / "j.xml").read_text()
     assert message in result.stdout.str()
+
+
+def test_no_test_finds_the_keys_of_another(pytester: pytest.Pytester):
+    source = """
+import pytest, valkey
+from rebound_valkey import Rebound
+@pytest.fixture
+def db():
+    db = valkey.Sentinel(Rebound().sentinels).master_for("mymaster")
+    db.incr("count")
+    yield db
+    db.incr("count")
+def test_plain(db): pass
+@pytest.mark.parametrize("text", "ab")
+def test_count(db, rebound, text):
+    rebound.send("ATTACH", text)
+    assert db.get("count") == b"1"
+"""
+    run(pytester, source + CRASH).assert_outcomes(passed=4)
+
+
+def test_an_empty_session_keeps_its_exit_code(pytester: pytest.Pytester):
+    assert run(pytester, "pass").ret == pytest.ExitCode.NO_TESTS_COLLECTED

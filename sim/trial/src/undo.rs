@@ -7,7 +7,7 @@ use rebound_server::valkey::{Behaviour, NodeId};
 
 use crate::catalogue::{FailoverIntent, FailoverKind, FailoverScript, OTHER_PRIMARY};
 use crate::site::{FailoverSite, failover_time};
-use crate::steps::{after, command, first, once, optional, reset, send, then};
+use crate::steps::{after, command, first, once, optional, send, then};
 
 /// `CLUSTER FORGET` bans a node for 60 s (`cluster-blacklist-ttl`), and gossip rounds that up.
 const FORGET_BAN: Duration = Duration::secs(65);
@@ -43,13 +43,6 @@ impl FailoverSite<'_> {
                     .chain([after(Duration::secs(2), None)])
                     .collect()
             }
-            // A link that has outlived a cut is up, but may not retransmit for seconds.
-            _ if kind == FailoverKind::Partition
-                && !intent.moves_primary
-                && self.replica.is_some() =>
-            {
-                vec![optional(then(reset("nodes", old)))]
-            }
             _ if !intent.moves_primary || failover_time(self.plan).is_some() => Vec::new(),
             // Without the rewrite, a later restart would bring back a node's former role.
             Ok((new, address)) if self.has_operator => vec![
@@ -68,6 +61,10 @@ impl FailoverSite<'_> {
             ],
             Err(_) => Vec::new(),
         };
+        if kind == FailoverKind::Partition {
+            // TCP doubles its timeout, so bytes from the cut can arrive this long after its end.
+            steps.push(after(self.fault_length + Duration::secs(1), None));
+        }
         if !steps.is_empty() {
             // A sequence needs a first step that can run at once.
             steps.insert(0, optional(first(command(old, "PING"))));
@@ -92,12 +89,10 @@ impl FailoverScript {
                 .flat_map(|count| ["FLUSHALL".to_owned(), format!("WAIT {count} 0")]);
             steps.extend(commands.map(|it| first(command(&node.name, it))));
             if behaviour.binaries().is_some() {
-                let caches = &["SCRIPT", "FUNCTION"][..=usize::from(replicas.is_some())];
-                steps.extend(
-                    caches
-                        .iter()
-                        .map(|it| optional(first(send(&node.name, [*it, "FLUSH"])))),
-                );
+                let flush = |what| first(send(&node.name, [what, "FLUSH"]));
+                steps.push(flush("SCRIPT"));
+                // Redis 6.2 has no functions.
+                steps.extend(replicas.map(|_| optional(flush("FUNCTION"))));
             }
         }
         FailoverScript::new("The operator deletes all data.", steps)

@@ -59,6 +59,7 @@ def each(*names):
         rebound.wait_recovered()
         after, count = send("INCR a")
         assert count == 2, (name, count)
+        assert send("GET {a}absent")[1] is None
         is_fixed = rebound.mode == "standalone" and rebound.host[0].isdigit()
         moves = name in ("planned", "slow-hand-over") or not is_fixed and name != "restart"
         assert name == "slot-migration" or (after != before) == moves, (name, before, after)
@@ -106,6 +107,33 @@ def hangs():
         rebound.failover("frozen-primary")
         link.sendall(b"GET a\r\n")
         link.recv(99)
+
+
+def late_write():
+    with socket.create_connection((rebound.host, rebound.port)) as link:
+        rebound.failover("partition")
+        link.sendall(b"SET late 1\r\n")
+        time.sleep(1)
+    rebound.reset()
+    time.sleep(30)
+    assert send("GET late")[1] is None
+
+
+def kept_connection():
+    with socket.create_connection((rebound.host, rebound.port)) as link:
+        rebound.failover("planned")
+        rebound.wait_recovered()
+        rebound.reset()
+        for _ in range(10):
+            link.sendall(b"INCR a\r\n")
+            assert link.recv(99).startswith(b"-READONLY")
+            time.sleep(1)
+    send("INCR a")
+
+
+def refused():
+    rebound.failover("crash")
+    assert socket.socket().connect_ex((rebound.host, rebound.port)) != 0
 
 
 def inline(*lines):

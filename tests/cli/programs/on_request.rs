@@ -172,22 +172,55 @@ fn an_outage_that_needs_the_end_of_the_fault_meets_no_limit() {
 }
 
 #[test]
-fn a_failover_in_a_shard_that_the_test_does_not_use_is_not_tested() {
-    assert_prints(
-        "--mode cluster",
-        "inline 'data GET a' 'FAILOVER planned' 'data GET b'",
-        3,
-        &["not tested", "only other shards"],
-    );
+fn a_failover_that_misses_the_test_is_not_tested() {
+    for (lines, why) in [
+        (
+            "'data GET a' 'FAILOVER planned' 'data GET b' 'data DBSIZE'",
+            "only other shards",
+        ),
+        (
+            "'FAILOVER planned c' WAIT-RECOVERED 'data GET a'",
+            "only other shards",
+        ),
+        (
+            "'FAILOVER lagging-replica a' 'data GET a' RESET",
+            "before the failover affected it",
+        ),
+        (
+            "'FAILOVER crash AFTER INCR' 'data INCR a'",
+            "before the failover affected it",
+        ),
+        (
+            "'data INCR a' 'FAILOVER slot-migration' WAIT-RECOVERED 'data GET a'",
+            "old owner",
+        ),
+    ] {
+        assert_prints(
+            "--mode cluster",
+            &format!("inline {lines}"),
+            3,
+            &["not tested", why],
+        );
+    }
 }
 
 #[test]
-fn a_test_that_ends_before_its_failover_is_not_tested() {
+fn a_test_of_the_outage_itself_need_not_wait() {
+    passed(MODEL, "refused");
+}
+
+#[test]
+fn no_write_of_a_test_arrives_after_its_reset() {
+    passed(&format!("{MODEL} --mode standalone"), "late_write");
+}
+
+#[test]
+fn harm_after_a_reset_counts_for_the_latest_failover() {
     assert_prints(
-        "",
-        "inline 'FAILOVER lagging-replica' 'data GET a' RESET",
-        3,
-        &["not tested", "served the whole test"],
+        "--max-outage 5s",
+        "kept_connection",
+        1,
+        &["planned 10.0s", "the limit is 5s"],
     );
 }
 

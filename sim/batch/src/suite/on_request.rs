@@ -1,11 +1,14 @@
 //! `rebound test --on-request`: one run, in which the program asks for its failovers.
 
 use rebound_engine::{Duration, Time};
+use rebound_net::TcpEvent;
 use rebound_sim::client::ClientEvent;
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{MODEL, Verdict};
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::valkey::NodeId;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::observation::TrialObserver;
 use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
@@ -48,24 +51,25 @@ pub struct OnRequestReport {
     pub replay: String,
 }
 
-/// A sink that has every finding kept, and notes the bounces of each command at its end.
-struct FullTally(Vec<(Time, u32)>);
+/// A sink that has every finding kept, and notes the times of bounces and of the program's dials.
+struct FullTally<'a> {
+    plan: &'a Plan,
+    bounces: Vec<(Time, u32)>,
+    dials: Vec<(Time, NodeId)>,
+}
 
-impl Sink for FullTally {
+impl Sink for FullTally<'_> {
     fn findings(&self) -> u64 {
         u64::MAX
     }
 
     fn record(&mut self, record: &Record) {
-        if let Event::Client(
-            _,
-            ClientEvent::Ended {
-                bounces: count @ 1..,
-                ..
-            },
-        ) = record.event
-        {
-            self.0.push((record.at, count));
+        if let Event::Client(_, ClientEvent::Ended { bounces, .. }) = record.event {
+            self.bounces
+                .extend((bounces > 0).then_some((record.at, bounces)));
+        } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event {
+            let node = self.plan.client_at(from).and(self.plan.node_at(to));
+            self.dials.extend(node.map(|it| (record.at, it)));
         }
     }
 }
@@ -89,7 +93,12 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
     let recording = ObservedRun::of(plan).zip(plan.extensions().control.as_ref());
     let (observed, log) = recording.expect("the run has been recorded");
 
-    let (mut observer, mut tally) = (TrialObserver::new(plan), FullTally(Vec::new()));
+    let mut observer = TrialObserver::new(plan);
+    let mut tally = FullTally {
+        plan,
+        bounces: Vec::new(),
+        dials: Vec::new(),
+    };
     let results = case.run_extended(&mut observer)?;
     observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
     let mut run = observer.finish(results, |_, sink| case.run(sink).map(drop))?;
@@ -107,7 +116,8 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
             .iter()
             .map(|it| it.request.period.end)
             .collect(),
-        bounces: tally.0,
+        bounces: tally.bounces,
+        dials: tally.dials,
     };
     let (failovers, remarks) = (controlled.results(options.limits), controlled.remarks());
     let results = failovers

@@ -2,13 +2,15 @@
 //!
 //! The program's own assertions judge its clients, so only they and the limits can fail a row.
 
+mod coverage;
+
 use rebound_diagnosis::events::ClientOutage;
 use rebound_diagnosis::report::{ExplainedOutage, OutagePhaseCause};
-use rebound_engine::{CompactSort, Time};
+use rebound_engine::{CompactSort, Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, ReadOrWrite};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::programs::control::{
-    ControlLog, ControlledTest, FailoverTarget, RequestedFailover,
+    ControlLog, ControlledTest, RequestedFailover,
 };
 use rebound_scenario::scenario::programs::requests::ProgramRequest;
 use rebound_server::valkey::NodeId;
@@ -49,6 +51,8 @@ pub struct ControlledRun<'a> {
     pub findings: Vec<Finding>,
     pub requests: Vec<ProgramRequest>,
     pub failed_calls: Vec<Time>,
+    /// The program's attempts to connect to nodes.
+    pub dials: Vec<(Time, NodeId)>,
     pub bounces: Vec<(Time, u32)>,
 }
 
@@ -63,6 +67,11 @@ fn shard_of(plan: &Plan, failover: &RequestedFailover) -> NodeId {
     NodeId(plan.shard_of(failover.primary) as u16)
 }
 
+/// Returns the end of a test, including its repair.
+fn closed_at(test: &ControlledTest) -> Option<Time> {
+    test.repair.clone().and_then(Result::ok).or(test.ended_at)
+}
+
 /// Cuts the outages to their tests, and adds the servers' downtime: a test that only waits for the
 /// recovery has no failed request, but its outage is not zero.
 pub fn outages_of_tests(
@@ -71,25 +80,19 @@ pub fn outages_of_tests(
     observed: &[ClientOutage],
 ) -> Vec<ClientOutage> {
     let mut outages = Vec::new();
-    for test in log.tests.iter().filter(|it| !it.failovers.is_empty()) {
-        let (start, end) = (
-            test.failovers[0].began_at,
-            test.ended_at.unwrap_or(Time::NEVER),
-        );
-        outages.extend(
-            observed
-                .iter()
-                .filter(|it| it.since < end && start < it.until)
-                .map(|it| {
-                    ClientOutage::new(
-                        it.client,
-                        it.kind,
-                        it.shard,
-                        [it.since.max(start), it.until.min(end)],
-                        it.has_ended && it.until <= end,
-                    )
-                }),
-        );
+    let mut previous: Option<&ControlledTest> = None;
+    for test in log.tests.iter().skip_while(|it| it.failovers.is_empty()) {
+        let first = test.failovers.first().map_or(Time::NEVER, |it| it.began_at);
+        let end = test.ended_at.unwrap_or(Time::NEVER);
+        outages.extend(observed.iter().filter_map(|it| {
+            // A kept connection can first fail in a later test. An older outage has been counted.
+            let earlier = previous.filter(|earlier| earlier.ended_at <= Some(it.since));
+            let since = it.since.max(earlier.and_then(closed_at).unwrap_or(first));
+            let (until, has_ended) = (it.until.min(end), it.has_ended && it.until <= end);
+            (since < until)
+                .then(|| ClientOutage::new(it.client, it.kind, it.shard, [since, until], has_ended))
+        }));
+        previous = Some(test);
         outages.extend(test.failovers.iter().filter_map(|it| {
             let (period, client) = (it.downtime.as_ref()?, plan.first_client_of_program(0));
             Some(ClientOutage::new(
@@ -222,9 +225,17 @@ impl ControlledRun<'_> {
     /// Returns the index of the test at `time`. Its repair belongs to it.
     fn test_at(&self, time: Time) -> usize {
         let earlier = &self.log.tests[..self.log.tests.len() - 1];
-        earlier.partition_point(|it| {
-            it.repair.clone().and_then(Result::ok).or(it.ended_at) < Some(time)
-        })
+        earlier.partition_point(|it| closed_at(it) < Some(time))
+    }
+
+    /// Returns whether a failover is the last one before `time`, which may be in a later test.
+    fn is_latest(&self, number: usize, index: usize, time: Time) -> bool {
+        let all = self.log.tests[number..].iter().flat_map(|it| &it.failovers);
+        all.skip(index)
+            .take(2)
+            .filter(|it| it.began_at < time)
+            .count()
+            == 1
     }
 
     /// An outage that goes on into a later failover counts in full for both.
@@ -235,9 +246,10 @@ impl ControlledRun<'_> {
             let (since, until) = (Time(it.since_ns), Time(it.until_ns));
             let is_in_shard = it.shard.as_deref() == Some(plan.node_name(shard_of(plan, failover)))
                 && Some(since) < failover.repaired_at;
-            self.test_at(until) == number
-                && failover.began_at < until
-                && (failover_at(test, since) <= index || is_in_shard)
+            self.is_latest(number, index, until)
+                || self.test_at(until) == number
+                    && failover.began_at < until
+                    && (failover_at(test, since) <= index || is_in_shard)
         }))
     }
 
@@ -259,7 +271,10 @@ impl ControlledRun<'_> {
                 "The test ended before a request like the failed one was served.",
             ));
         }
-        remarks.extend(self.why_untested(test, failover));
+        remarks.extend(
+            self.why_untested(number, index)
+                .map(|why| remark(NotTested, why)),
+        );
         remarks.extend(
             limits
                 .unmet_by(&figures)
@@ -327,7 +342,7 @@ impl ControlledRun<'_> {
         let failed_calls = self
             .failed_calls
             .iter()
-            .filter(|at| is_own(**at) && **at >= failover.began_at);
+            .filter(|at| self.is_latest(number, index, **at + Duration(1)));
         let mut figures = FailoverFigures {
             client_outage_ns: Some(part(Owner::Client))
                 .filter(|known| *known >= part(Owner::Unknown)),
@@ -386,43 +401,5 @@ impl ControlledRun<'_> {
                 .map(|it| remark(Harm, &*it.why)),
         );
         (figures, remarks)
-    }
-
-    /// A passed assertion proves nothing if the failover did not happen, if Rebound chose a shard
-    /// that the test then did not use, or if the old primary served the whole test.
-    fn why_untested(
-        &self,
-        test: &ControlledTest,
-        failover: &RequestedFailover,
-    ) -> Option<RequestRemark> {
-        let (plan, end) = (&*self.run.plan, test.ended_at.unwrap_or(Time::NEVER));
-        let later = self
-            .requests
-            .iter()
-            .filter(|it| (failover.began_at..end).contains(&it.sent_at));
-        let (own, others): (Vec<_>, Vec<_>) = later.partition(|it| {
-            let owner = it
-                .slot
-                .and_then(|slot| plan.cluster.as_ref()?.initial_owner(slot));
-            owner.is_none_or(|it| it == shard_of(plan, failover))
-        });
-        let is_missed = own.is_empty() && !others.is_empty();
-        let is_early = failover.downtime.iter().any(|it| end < it.end)
-            && !own.is_empty()
-            && own
-                .iter()
-                .all(|it| it.node == Some(failover.primary) && !it.is_fruitless);
-        let why = match &failover.recovery {
-            None => "The run ended before the servers had recovered.",
-            Some(Err(why)) => &format!("The failover did not complete: {why}."),
-            Some(Ok(())) if is_missed && failover.target == FailoverTarget::Default => {
-                "The test then used only other shards. Pass one of its keys to FAILOVER."
-            }
-            Some(Ok(())) if is_early => {
-                "The old primary served the whole test. Send WAIT-RECOVERED before you assert."
-            }
-            Some(Ok(())) => return None,
-        };
-        Some(remark(NotTested, why))
     }
 }

@@ -1,0 +1,66 @@
+//! The evidence that a test has met its failover. Without that, a passed assertion proves nothing.
+
+use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::programs::control::FailoverTarget;
+use rebound_scenario::scenario::programs::requests::ProgramRequest;
+
+use super::{ControlledRun, shard_of};
+use crate::catalogue::FailoverKind;
+
+/// An ordinary redirect takes less than this, and so does the start of a repair that need not wait.
+const MOMENT: Duration = Duration::millis(20);
+
+impl ControlledRun<'_> {
+    pub(super) fn why_untested(&self, number: usize, index: usize) -> Option<String> {
+        let (plan, test) = (&*self.run.plan, &self.log.tests[number]);
+        let (failover, end) = (&test.failovers[index], test.ended_at.unwrap_or(Time::NEVER));
+        let is_in_shard = |it: &ProgramRequest| {
+            Some(plan.cluster.as_ref()?.initial_owner(it.slot?)? == shard_of(plan, failover))
+        };
+        let all = self
+            .requests
+            .iter()
+            .filter(|it| it.sent_at < end && self.test_at(it.sent_at) == number);
+        let later = all.clone().filter(|it| it.sent_at >= failover.began_at);
+        // A test that names a key may be about the other shards, so any use of that one will do.
+        let uses: Vec<bool> = match failover.target {
+            FailoverTarget::Default => later.clone().filter_map(is_in_shard).collect(),
+            FailoverTarget::Key => all.filter_map(is_in_shard).collect(),
+            FailoverTarget::MatchingRequest => Vec::new(),
+        };
+        let own =
+            Vec::from_iter(later.filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none())));
+        // The old primary has refused a request, or another node has served one.
+        let is_rerouted = own
+            .iter()
+            .any(|it| (it.node == Some(failover.primary)) == it.is_fruitless);
+        let down = failover.downtime.clone().unwrap_or_default();
+        let is_held_up = self
+            .outages_of(number, index)
+            .iter()
+            .any(|it| it.until_ns <= end.0 && (!it.ended || it.length_ns() > MOMENT.0));
+        let dials_in_vain = own.is_empty()
+            && self
+                .dials
+                .iter()
+                .any(|(at, node)| *node == failover.primary && *at <= end && down.contains(at));
+        // The repair begins once the test has ended and the servers have recovered.
+        let outlasts = failover
+            .repaired_at
+            .is_some_and(|at| at.since(end) < MOMENT);
+        let why = match &failover.recovery {
+            None => "The run ended before the servers had recovered.",
+            Some(Err(why)) => &format!("The failover did not complete: {why}."),
+            _ if !uses.is_empty() && !uses.contains(&true) => {
+                "The test used only other shards. Pass one of its keys to FAILOVER, with any prefix."
+            }
+            _ if is_rerouted || failover.name == FailoverKind::LostReply.name() => return None,
+            _ if failover.name == FailoverKind::SlotMigration.name() && !own.is_empty() => {
+                "The slot's old owner served every request. Use the slot while or after it moves."
+            }
+            _ if outlasts || is_held_up || dials_in_vain => return None,
+            _ => "The test ended before the failover affected it. Send WAIT-RECOVERED first.",
+        };
+        Some(why.to_owned())
+    }
+}
