@@ -136,6 +136,17 @@ def refused():
     assert socket.socket().connect_ex((rebound.host, rebound.port)) != 0
 
 
+def cluster_down():
+    """On plain servers on loopback, the other shards are down for 40 ms or more."""
+    send("GET a")
+    rebound.failover("frozen-primary", "a")
+    times = []
+    for _ in range(1000):
+        times += [time.monotonic()] if "CLUSTERDOWN" in str(send("GET b")[1]) else []
+        time.sleep(0.004)
+    assert 0.03 <= times[-1] - times[0] <= 0.12, times
+
+
 def inline(*lines):
     """Prints the replies of the control address. "data" prefixes a command for the servers."""
     for line in lines:

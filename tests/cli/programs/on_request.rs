@@ -59,6 +59,10 @@ pub fn check_every_failover(servers: &str) {
     }
 }
 
+pub fn check_election_time(servers: &str) {
+    passed(&format!("{servers} --mode cluster"), "cluster_down");
+}
+
 pub fn check_losses(servers: &str) {
     let options = format!("{servers} --set persistence=none");
     let result = passed(

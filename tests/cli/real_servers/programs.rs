@@ -128,3 +128,10 @@ fn failovers_on_request_can_be_repeated_and_their_losses_are_counted() {
     crate::programs::on_request::check_losses(&servers);
     crate::programs::on_request::check_every_failover(&servers);
 }
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn the_other_shards_are_down_during_an_election_on_request() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    crate::programs::on_request::check_election_time(&servers);
+}

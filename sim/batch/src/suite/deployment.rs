@@ -89,6 +89,8 @@ impl DiscoveryMode {
                     .map(|name| json!({"name": format!("{name}2"), "replica_of": name}));
                 scenario["nodes"] = json!([primaries, replicas].concat());
                 scenario["cluster"] = json!({});
+                // As on loopback, a vote then waits for a delayed ACK, and clients see CLUSTERDOWN.
+                scenario["network"]["tcp"] = json!({"mtu": 9001});
                 scenario["config"] = json!({"cluster-node-timeout": DETECTION_TIME});
             }
         }
