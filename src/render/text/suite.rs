@@ -15,7 +15,7 @@ use super::table::{AlignedTable, TextAlign};
 use super::{executions, programs, trial, width};
 use crate::output::{Output, Style};
 
-const FIGURES: [&str; 6] = [
+pub(super) const FIGURES: [&str; 6] = [
     "outage",
     "client's part",
     "failed",
@@ -104,7 +104,7 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
         .chain(changes.unique())
 }
 
-fn figure_cells(figures: FailoverFigures) -> [String; 6] {
+pub(super) fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     let known = |number: Option<u64>| number.map_or("?".to_owned(), grouped);
     let time = |nanos: u64| {
         format!(

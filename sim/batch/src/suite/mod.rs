@@ -6,6 +6,7 @@
 mod acceptance;
 mod deployment;
 mod kept;
+mod on_request;
 mod opened_files;
 mod placement;
 mod remedies;
@@ -37,6 +38,7 @@ use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
+pub use on_request::{OnRequestReport, test_on_request};
 use opened_files::OpenedFiles;
 use placement::{ControlRequests, Placement};
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
