@@ -8,6 +8,7 @@ pub mod executions;
 pub mod failed_run;
 pub mod format;
 pub mod latency;
+pub mod on_request;
 pub mod programs;
 pub mod suite;
 pub mod summary;

@@ -9,6 +9,7 @@ mod judging;
 mod known_failures;
 pub mod network;
 pub mod observing;
+pub mod on_request;
 mod owners;
 pub mod secrets;
 mod suite;

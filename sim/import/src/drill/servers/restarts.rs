@@ -44,11 +44,15 @@ impl DrillServers {
                 check_stop(facts, index < self.nodes.len(), notes);
             }
             let (place, name) = (&facts.place, &facts.workload);
+            let waits_for_probe = drill.is_rolling()
+                || drill == FailoverKind::AllPodsRestart
+                    && facts.starts_in_order
+                    && !options.has_scripts;
             if let Some(probe) = facts
                 .readiness
                 .opaque_probe
                 .as_ref()
-                .filter(|_| drill.is_rolling() && index < self.nodes.len())
+                .filter(|_| waits_for_probe && index < self.nodes.len())
             {
                 notes.unread(UnreadKind::Field, probe, "readinessProbe");
             }
@@ -123,9 +127,11 @@ pub(super) fn loses_data(
         return false;
     }
     if !facts.is_uncertain {
+        let consequence =
+            String::from_iter(settings.is_cluster().then_some(", outside the cluster"));
         notes.warn(format!(
             "{} has no persistent volume for its data, so a replacement starts afresh, with a \
-             new ID. Mount one at {}.",
+             new ID{consequence}. Mount one at {}.",
             facts.workload, facts.directory
         ));
     }
