@@ -101,7 +101,7 @@ const UNSUPPORTED: &[(&str, &str)] = &[
 /// The settings without an effect on a failover. A `*` stands for any beginning or end.
 ///
 /// They concern logs, encodings, the names of files, commands that no drill sends, or processor time,
-/// which is part of the assumed load and save times. `connectivity` checks those for addresses and TLS.
+/// which is part of the assumed load and save times. The drills check those for addresses, zones and TLS.
 const IRRELEVANT: &str = "
     *-cpulist *_cpulist *-incremental-fsync acl-* acllog-* active-defrag-* active-expire-*
     activedefrag activerehashing always-show-logo

@@ -7,6 +7,7 @@ use itertools::Itertools;
 use rebound_sim::scenario::{shell_word, truncate};
 
 use crate::directive::ConfigDirective;
+use crate::files::ImportedProxy;
 use crate::options::FailoverKind;
 use crate::process::ProcessConfig;
 use crate::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
@@ -110,6 +111,8 @@ pub struct ImportNotes {
     reported: BTreeSet<(String, BTreeSet<bool>)>,
     /// The name and the message of each unread service or object.
     bystanders: Vec<(String, String)>,
+    /// The first proxy that was read.
+    pub(crate) proxy: Option<ImportedProxy>,
     /// The assumptions that can be varied.
     pub ranges: Vec<AssumedRange>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.

@@ -68,7 +68,7 @@ pub struct ContainerFacts {
     pub directory: String,
     /// The origin of the file with its state, if other containers can mount that too.
     pub shared_file: Option<String>,
-    /// Whether a Sentinel finds no state of an earlier start in its file.
+    /// Whether it starts without the state or the role that it has saved in its file.
     pub has_fresh_config: bool,
     /// Whether that is also so at its second start.
     pub resets_config: bool,
@@ -122,6 +122,12 @@ pub struct PodReadiness {
     pub min_ready: u16,
     /// The place of a probe that is not understood.
     pub opaque_probe: Option<InputPlace>,
+    /// The place of a probe that looks for a replica's link, and has no case for a primary.
+    pub replica_probe: Option<InputPlace>,
+    /// The ports of `tcpSocket` probes.
+    pub ports: Vec<u16>,
+    /// The time after which each liveness or startup command, if it fails, restarts the container.
+    pub deadlines: Vec<(&'static str, u16)>,
 }
 
 /// The state of a server that a probe requires, from the weakest to the strongest.

@@ -238,7 +238,7 @@ fn structural_changes(plan: &Plan) -> Vec<(&'static str, Variation)> {
         ),
         (
             true,
-            "a readiness probe that waits for master_link_status:up",
+            "a readiness probe that waits for role:master or master_link_status:up",
             Variation::Pace(RolloutPace::InSync),
         ),
         (

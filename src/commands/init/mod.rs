@@ -168,6 +168,9 @@ fn build(
         })
     });
     notes.remove_repetitions();
+    (notes.unknowns).retain(|it| {
+        prepared.is_empty() || prepared.iter().any(|(drill, _)| it.scope.includes(*drill))
+    });
     if arguments.servers.scripts.folder.is_some() {
         // The scripts have run, so the table has the answers.
         notes.unknowns.retain(|unknown| unknown.script.is_none());

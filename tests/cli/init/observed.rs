@@ -98,7 +98,18 @@ fn the_files_that_init_asks_for_cause_no_false_alarm() {
     let lab = lab();
     assert_eq!(warnings(&init(&lab, "acl-state.txt acl-list.txt")), "");
     assert!(warnings(&init(&lab, "no-config.txt")).contains("valkey.conf"));
-    assert_eq!(warnings(&init(&lab, "no-config.txt extra.conf")), "");
+    lab.write("whole", "cluster-enabled yes\nrename-command FLUSHALL ''");
+    lab.write(
+        "renamed",
+        &lab.read("no-config.txt").replace("NOPERM", "ERR"),
+    );
+    assert_eq!(warnings(&init(&lab, "no-config.txt whole")), "");
+    for files in ["no-config.txt extra.conf", "renamed whole"] {
+        assert!(
+            warnings(&init(&lab, files)).contains("lacks a reply"),
+            "{files}"
+        );
+    }
     lab.write(
         "users",
         &lab.read("acl-list.txt").replace("+@all", "+@all -config"),

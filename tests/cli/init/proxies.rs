@@ -67,6 +67,9 @@ fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
         ("inter 2s", "weight 0", 7),
         ("mode tcp", "mode http", 3),
         ("mode tcp", "maxconn 10", 1),
+        ("bind :6379", "bind :6379 accept-proxy", 2),
+        ("inter 2s", "init-addr none", 7),
+        ("mode tcp", "timeout server 30", 3),
         ("mode tcp", "timeout client 5s", 1),
         ("mode tcp", "timeout server 5s", 1),
         ("mode tcp", "no option tcp-check", 3),
@@ -89,6 +92,32 @@ fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
         assert!(
             unknowns.contains(&format!("proxy:{line}:")),
             "{new}: {unknowns}"
+        );
+    }
+}
+
+#[test]
+fn a_proxy_must_fit_the_other_inputs() {
+    let lab = lab();
+    let plain = lab.read("balancer.cfg");
+    lab.write(
+        "proxy",
+        &plain.replace("mode tcp", "tcp-check send \"AUTH check canary\\r\\n\""),
+    );
+    for (other, fits) in [
+        ("user check on >canary +info", true),
+        ("user check on >canary2 +info", false),
+        ("user check on >canary +ping", false),
+        ("user check on >canary +info\nrename-command INFO ''", false),
+        ("requirepass canary", false),
+        (&plain, false),
+        ("role:master\nslave0:ip=192.0.2.99,port=6379", false),
+    ] {
+        lab.write("other", other);
+        assert_eq!(
+            init(&lab, "proxy other")["scenario"]["unknowns"].is_null(),
+            fits,
+            "{other}"
         );
     }
 }

@@ -197,3 +197,65 @@ fn links_startup_probes_and_env_files_do_not_vanish() {
     lab.write("input", &format!("{COMPOSE}    env_file: [flags]"));
     assert_eq!(init(&lab, "input")["scenario"]["config"]["hz"], 20);
 }
+
+#[test]
+fn an_assumption_that_the_inputs_contradict_is_an_unknown() {
+    let lab = lab();
+    let (pods, replies) = ("after-failover.yaml", "after-failover.txt");
+    for (file, old, new, more, expected) in [
+        (
+            pods,
+            "[ ! -f /data/v.conf ]",
+            "true",
+            replies,
+            "returns to the role",
+        ),
+        (
+            pods,
+            "exec valkey-server /data/v.conf",
+            "exec valkey-server /data/v.conf --replicaof db-0.db 6379",
+            replies,
+            "returns to the role",
+        ),
+        (
+            pods,
+            "ping | grep -q PONG",
+            "info | grep master_link_status:up",
+            "",
+            "role:master",
+        ),
+        (
+            pods,
+            "readinessProbe",
+            "startupProbe",
+            "--set dataset-load=40s",
+            "still loading",
+        ),
+        (
+            pods,
+            "readinessProbe:",
+            "livenessProbe: {tcpSocket: {port: 9}}\n        readinessProbe:",
+            "",
+            "tcpSocket",
+        ),
+        (
+            replies,
+            "role:master",
+            "role:slave\nmaster_link_status:down",
+            pods,
+            "no link",
+        ),
+        ("failed-node.txt", ",fail", ",fail?", "", "may be down"),
+        (
+            "observed-pair.txt",
+            "appendonly => yes",
+            "availability-zone => a",
+            "",
+            "in one zone",
+        ),
+    ] {
+        lab.write("input", &lab.read(file).replace(old, new));
+        let found = unknowns(&lab, &format!("input {more} --drill zone-loss"));
+        assert!(found.contains(expected), "{new}: {found}");
+    }
+}

@@ -358,5 +358,5 @@ fn a_pod_that_loses_its_host_returns_without_its_empty_dir() {
         "replay s.json --scripts pods --kind log --node db-0 --from 10s",
         &server("9.1.0"),
     );
-    assert_has(&log, &["No cluster configuration found"]);
+    assert_has(&log, &["I'm db-0#2"]);
 }

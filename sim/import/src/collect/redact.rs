@@ -11,8 +11,8 @@ use crate::source::is_listed;
 const INFO_FIELDS: &str = "*_version *_mode tcp_port configured_hz connected_clients maxclients used_memory \
     maxmemory maxmemory_policy aof_enabled instantaneous_ops_per_sec role connected_slaves slave* master* \
     repl_backlog_size cluster_enabled sentinel_masters";
-/// The settings that no run uses, but that decide whether processes can connect.
-const NETWORK_SETTINGS: &str = "bind protected-mode cluster-announce-ip";
+/// The settings that no run uses, but that decide whether processes can connect or fail together.
+const NETWORK_SETTINGS: &str = "availability-zone bind protected-mode cluster-announce-ip";
 
 pub fn info(reply: &str) -> String {
     reply

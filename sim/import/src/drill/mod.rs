@@ -109,10 +109,7 @@ pub fn build(
         pace: options.pace,
         has_scripts: options.has_scripts,
     };
-    let name = options
-        .name
-        .as_deref()
-        .map_or(drill.drill_name().to_owned(), escape);
+    let name = escape(options.name.as_deref().unwrap_or(drill.drill_name()));
     document["name"] = json!(truncate(&name, 90));
     document["source"] = format!("rebound init --drill {}", drill.drill_name()).into();
     add_machine_times(&mut document, deployment, drill, options, notes);
@@ -137,6 +134,7 @@ pub fn build(
         .map_err(|error| error.to_string())?;
     let mut document = Value::clone(&plan.written);
     check_reboot_period(deployment, &plan, drill, options, notes);
+    servers.check_probes(&plan, drill, notes);
     proxy.inspect(|it| it.check_capacity(plan.clients().into(), notes));
     add_caveats(&mut document, drill, notes);
     // A mismatch between guesses says nothing about the deployment.

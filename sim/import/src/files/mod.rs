@@ -73,9 +73,7 @@ impl InitInputs {
         let mut files = Vec::new();
         for text in texts.iter().filter(|it| !it.is_used.get()) {
             let read = if text.is_embedded {
-                inputs.proxy = inputs
-                    .proxy
-                    .or_else(|| ImportedProxy::parse(&text.lines, notes));
+                inputs.proxy = inputs.proxy.or(ImportedProxy::parse(&text.lines, notes));
                 Vec::from_iter(inputs.read_embedded(text, notes))
             } else {
                 inputs.add(text, notes)

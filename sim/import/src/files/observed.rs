@@ -117,8 +117,17 @@ impl InitInputs {
             .chain(down.filter_map(|it| node_name(it.get("ip"), it.get("port"))));
         let lacks_settings = text.to_ascii_lowercase().contains("(config get");
         // A renamed command also stops Sentinels, so the files must account for it.
-        let is_explained =
-            text.contains("NOPERM") || self.processes.iter().any(|it| it.sets("rename-command"));
+        let command = if lacks_settings { "config" } else { "client" };
+        let mut directives = self.processes.iter().flat_map(|it| &it.directives);
+        let is_explained = text.contains("NOPERM")
+            || directives.any(|it| {
+                it.is("rename-command")
+                    && it
+                        .arguments
+                        .iter()
+                        .take(1)
+                        .any(|old| old.eq_ignore_ascii_case(command))
+            });
         let result = format!("{text}, so the drill has defaults, or the values of other inputs.");
         if let Some(name) = left_out.find(|name| Some(&**name) == server) {
             notes.assume(format!("{name} is down, and stays down in the drill."));
@@ -127,7 +136,9 @@ impl InitInputs {
         {
             notes.assume(result);
         } else if lacks_settings {
-            notes.unknown(format!("{result} Pass the servers' valkey.conf as well."));
+            notes.unknown(format!(
+                "{result} Pass the servers' whole valkey.conf as well."
+            ));
         } else {
             notes.unknown(result);
         }
@@ -135,10 +146,27 @@ impl InitInputs {
 
     /// Returns whether a file or a manifest has a server's settings, so that the others are defaults.
     pub fn has_server_file(&self) -> bool {
-        let mut servers = self.processes.iter().filter(|it| !it.is_sentinel);
-        servers.any(|process| match &process.container {
+        let servers = || self.processes.iter().filter(|it| !it.is_sentinel);
+        // Files that lack a setting which a reply shows are only a part of the configuration.
+        let is_missing = |(name, field, [in_info, in_config]): (&str, &str, [&str; 2])| {
+            let infos = self.infos.iter().filter(|it| !it.is_sentinel());
+            let is_set = infos.filter_map(|it| it.get(field)).any(|it| it != in_info)
+                || servers()
+                    .filter_map(|it| it.value(name))
+                    .any(|it| it != in_config);
+            is_set && !servers().any(|it| !it.is_reply && it.sets(name))
+        };
+        let shown = [
+            ("appendonly", "aof_enabled", ["0", "no"]),
+            ("cluster-enabled", "cluster_enabled", ["0", "no"]),
+            ("port", "tcp_port", ["6379"; 2]),
+        ];
+        let is_whole = !shown.into_iter().any(is_missing);
+        servers().any(|process| match &process.container {
             Some(facts) => !facts.is_uncertain,
-            None => !process.is_reply && process.directives.iter().any(|it| !it.is("user")),
+            None => {
+                is_whole && !process.is_reply && process.directives.iter().any(|it| !it.is("user"))
+            }
         })
     }
 

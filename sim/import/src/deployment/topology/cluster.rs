@@ -225,6 +225,12 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
         [node(primary, None)].into_iter().chain(replicas).collect()
     };
     let shards: Vec<Vec<ImportedNode>> = primaries.into_iter().map(shard).collect();
+    for suspect in members.iter().filter(|it| it.has_flag("fail?")) {
+        notes.unknown(format!(
+            "{} may be down, but runs in the drill. Ask again once the cluster has decided.",
+            name(suspect)
+        ));
+    }
     let omitted = entries
         .len()
         .saturating_sub(shards.iter().map(Vec::len).sum());

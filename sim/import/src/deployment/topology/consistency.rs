@@ -55,6 +55,8 @@ pub fn check(
     let mut names = primaries.filter_map(InfoOutput::server).unique();
     if names.clone().count() > 1 {
         report(format!("{} are primaries", names.join(" and ")));
+    } else if nodes[0].settings.container.is_some() && infos.iter().any(is_unlinked) {
+        report("a replica has no link to its primary".to_owned());
     } else if !linked.filter_map(|it| it.get("master_replid")).all_equal() {
         report("the servers have different replication IDs".to_owned());
     }

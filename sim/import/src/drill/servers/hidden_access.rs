@@ -23,7 +23,7 @@ fn login(settings: &ImportedSettings) -> Option<(Option<String>, String)> {
 }
 
 /// Returns the first word and the others of each line of the list `key`.
-fn entries(settings: &ImportedSettings, key: &str) -> Vec<(String, Vec<String>)> {
+pub(super) fn entries(settings: &ImportedSettings, key: &str) -> Vec<(String, Vec<String>)> {
     let lines = settings.server_config.get(key).and_then(Value::as_array);
     let lines = lines
         .into_iter()

@@ -199,6 +199,7 @@ impl DrillServers {
         }
         if drill == FailoverKind::ZoneLoss && !self.has_one_host() {
             self.assign_zones(&mut entries);
+            self.check_reported_zones(notes);
             notes.assume(
                 "The servers and Sentinels are spread over three zones in turn. Edit \
                 their \"zone\" for your layout.",
@@ -239,6 +240,24 @@ impl DrillServers {
             }
         }
         Ok(document)
+    }
+
+    /// The drill's zones hold a third of each shard, and a third of the primaries.
+    fn check_reported_zones(&self, notes: &mut ImportNotes) {
+        let zone =
+            |node: &ImportedNode| Some(node.settings.network.get("availability-zone")?.value());
+        let shards = Vec::from_iter(self.nodes.chunk_by(|_, next| next.replica_of.is_some()));
+        let is_exposed = |shard: &&[ImportedNode]| {
+            let is_beside =
+                |node: &ImportedNode| zone(node).is_some() && zone(node) == zone(&shard[0]);
+            let primaries = shards.iter().filter(|it| is_beside(&it[0])).count();
+            shard.iter().filter(|it| is_beside(it)).count() > shard.len().div_ceil(ZONES.len())
+                || primaries > shards.len().div_ceil(ZONES.len())
+        };
+        if shards.iter().any(is_exposed) {
+            notes.unknown("availability-zone shows more nodes of a shard, or more primaries, in one zone than the \
+                 drill has. Spread them, or edit each \"zone\" in its scenario.");
+        }
     }
 
     /// Puts the primaries in the zones in turn, and their replicas in the following ones.

@@ -10,7 +10,6 @@ use crate::deployment::ImportedDeployment;
 use crate::deployment::topology::ImportedNode;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
-use crate::process::{ContainerFacts, DataStorage};
 
 /// Makes the node at `index` the primary of `shard`, and puts it first.
 fn promote(shard: &mut [ImportedNode], index: usize) {
@@ -25,12 +24,6 @@ fn is_promotable(node: &ImportedNode) -> bool {
     let setting = |name| node.settings.config.get(name);
     setting("replica-priority").is_none_or(|it| it != "0")
         && setting("cluster-replica-no-failover").is_none_or(|it| it == "no")
-}
-
-/// Returns whether the file in which a server notes its new role outlives its container.
-fn keeps_role(facts: &ContainerFacts) -> bool {
-    facts.storage == DataStorage::Persistent
-        && (facts.config_file.iter()).any(|path| path.starts_with(&facts.directory))
 }
 
 impl DrillServers {
@@ -74,10 +67,25 @@ impl DrillServers {
             }
         }
         if positions > 1 {
-            notes.assume("No reply names the primary's pod, so a table has the worst of all choices. A restarted \
-                 pod keeps that role.");
+            notes.assume(
+                "No reply names the primary's pod, so a table has the worst of all choices.",
+            );
+        }
+        if options.position > 0 && !is_cluster {
+            self.check_saved_roles(options, notes);
         }
         positions
+    }
+
+    /// A scenario's nodes restart in their saved or initial roles, whatever a manifest says.
+    fn check_saved_roles(&self, options: &ImportOptions, notes: &mut ImportNotes) {
+        let mut containers = self.nodes.iter().flat_map(|it| &it.settings.container);
+        if options.has_scripts || containers.any(|it| it.resets_config) {
+            let text = "After an earlier failover, a restarted container returns to the role in its \
+                manifest, which is not simulated. Keep replicaof in a file on the data volume, and \
+                write that file only if it is missing.";
+            notes.unknown_within(UnknownScope::Restart, text);
+        }
     }
 
     /// Makes the container that the replies name the primary. Returns whether they name one.
@@ -99,13 +107,8 @@ impl DrillServers {
         let Some(index) = names.find_map(|name| find(name)) else {
             return false;
         };
-        if index > 0 && (options.has_scripts || !containers.clone().all(keeps_role)) {
-            let text = format!(
-                "{} is now the primary, but a restarted container may return to the role that its \
-                 manifest gives it. Keep each server's configuration file in its data volume.",
-                self.nodes[index].name
-            );
-            notes.unknown_within(UnknownScope::Restart, text);
+        if index > 0 {
+            self.check_saved_roles(options, notes);
         }
         if index > 0 && !options.has_scripts {
             promote(&mut self.nodes, index);

@@ -7,14 +7,69 @@ use rebound_sim::scenario::quote_config_word;
 use serde_json::{Value, json};
 
 use super::DrillServers;
+use super::hidden_access::entries;
+use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::find_by_name;
-use crate::directive::MASK;
+use crate::directive::{MASK, sha256};
 use crate::drill::PROXY;
+use crate::drill::warnings::acl::AclUser;
 use crate::files::ImportedProxy;
 use crate::notes::ImportNotes;
 use crate::options::ImportOptions;
 use crate::source::node_name;
 use crate::template::find_placeholder;
+
+/// Returns whether the settings of `server` speak against one of the `requests` of a health check.
+fn refuses(server: &ImportedSettings, requests: &[String]) -> bool {
+    let words = requests
+        .iter()
+        .map(|it| it.split(' ').collect_vec())
+        .collect_vec();
+    let sends = |command: &str| words.iter().any(|it| it[0].eq_ignore_ascii_case(command));
+    let (name, sent) = match words.first().filter(|_| sends("auth")).map(Vec::as_slice) {
+        Some([_, user, password]) => (*user, Some(*password)),
+        other => ("default", other.and_then(|it| it.last().copied())),
+    };
+    let is_hidden = |it: &str| it.starts_with(MASK) || find_placeholder(it).is_some();
+    let user = entries(server, "user").into_iter().find(|it| it.0 == name);
+    let required = server
+        .server_config
+        .get("requirepass")
+        .and_then(Value::as_str);
+    let accepts = match (
+        user.map(|it| AclUser(it.1)),
+        sent,
+        required.filter(|_| name == "default"),
+    ) {
+        (Some(user), ..) => {
+            let matches = |it| {
+                is_hidden(it)
+                    || user.0.contains(&format!(">{it}"))
+                    || user.0.contains(&format!("#{}", sha256(it)))
+            };
+            let commands = [
+                ("ping", "fast connection"),
+                ("info", "slow dangerous"),
+                ("role", "admin fast dangerous"),
+            ];
+            user.is_enabled()
+                && (!user.needs_password() || sent.is_some_and(matches))
+                && commands
+                    .into_iter()
+                    .all(|it| !sends(it.0) || user.may_run(it))
+        }
+        (None, Some(sent), Some(own)) => {
+            is_hidden(own) || is_hidden(sent) || own == quote_config_word(sent)
+        }
+        // Without a server's file or reply, nothing contradicts the login.
+        (None, Some(_), None) => server.place.line == 0,
+        (None, None, _) => true,
+    };
+    !requests.is_empty() && !accepts
+        || entries(server, "rename-command")
+            .iter()
+            .any(|it| sends(&it.0))
+}
 
 impl DrillServers {
     /// Returns the entry of a scenario's `names`.
@@ -45,11 +100,14 @@ impl DrillServers {
             .take(proxy.servers.len().max(1) - targets.len())
         {
             let name = &self.nodes[index].name;
-            let has_only_ips = proxy
+            let has_stray_ip = proxy
                 .servers
                 .iter()
-                .all(|it| it.0.parse::<IpAddr>().is_ok());
-            if has_only_ips && name.parse::<SocketAddr>().is_ok() && !notes.is_ignored(name) {
+                .any(|it| it.0.parse::<IpAddr>().is_ok() && find(it).is_none());
+            if (has_stray_ip || !proxy.servers.iter().filter_map(find).all_unique())
+                && name.parse::<SocketAddr>().is_ok()
+                && !notes.is_ignored(name)
+            {
                 notes.unknown(format!(
                     "{place}: the proxy does not list {name}. If one of its addresses leads there, \
                      pass --ignore {name}."
@@ -81,28 +139,16 @@ impl DrillServers {
         {
             notes.problem_at(place, "The proxy's health check does not log in, so no server passes it. Send AUTH first.");
         }
-        let is_hidden = |it: &str| it.starts_with(MASK) || find_placeholder(it).is_some();
-        let refuses = |sent: &String| {
-            settings.iter().any(|it| {
-                match it.server_config.get("requirepass").and_then(Value::as_str) {
-                    Some(own) => {
-                        !is_hidden(own) && !is_hidden(sent) && own != quote_config_word(sent)
-                    }
-                    None => it.place.line > 0 && !it.server_config.contains_key("masterauth"),
-                }
-            })
-        };
-        if proxy.password.iter().any(refuses) {
-            notes.unknown(format!(
-                "{place}: the health check sends a password that is not the requirepass of every \
-                 server, so it may never pass. Make them equal."
-            ));
+        if settings.iter().any(|it| refuses(it, &proxy.requests)) && !notes.is_ignored("tcp-check")
+        {
+            notes.unknown(format!("{place}: a server may refuse the login or a command of the health check. Compare it \
+                 with requirepass, the ACL users and rename-command, or pass --ignore tcp-check."));
         }
         let mut check = proxy.check;
         check
             .iter_mut()
             .for_each(|it| it.closes_connections |= options.closes_sessions);
-        notes.assume("The clients go through the proxy, which runs beside them and does not fail.");
+        notes.assume("The clients go through the proxy, which runs beside them, does not fail, and closes no idle connection.");
         json!({"name": PROXY, "leads_to": targets.iter().map(|index| &self.nodes[*index].name).collect_vec(), "health_check": check})
     }
 }

@@ -1,8 +1,11 @@
 //! The effects of stopping and restarting a container, and those that a drill cannot reproduce.
 
+use rebound_engine::Duration;
+use rebound_sim::scenario::Plan;
+
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
-use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
+use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
 use crate::options::{FailoverKind, ImportOptions};
 use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver};
 
@@ -26,6 +29,43 @@ impl DrillServers {
             }
         };
         (0..machines.len()).map(is_restarted).collect()
+    }
+
+    /// Reports the probes of pods that a healthy server of `plan` may fail.
+    pub fn check_probes(&self, plan: &Plan, drill: FailoverKind, notes: &mut ImportNotes) {
+        let listens = |port: &u16| {
+            *port == 26_379 && !self.sentinels.is_empty()
+                || self
+                    .settings()
+                    .any(|it| it.network.may_listen_on(&port.to_string()))
+        };
+        for (index, settings) in self.settings().enumerate() {
+            let Some(facts) = settings.container.as_ref().filter(|it| it.is_pod) else {
+                continue;
+            };
+            if !facts.readiness.ports.iter().all(listens) {
+                notes.unread(UnreadKind::Field, &facts.place, "tcpSocket");
+            }
+            let Some(node) = plan.nodes.get(index) else {
+                continue;
+            };
+            if let (Some(place), None) = (&facts.readiness.replica_probe, node.replica_of) {
+                notes.unknown(format!("{place}: a primary has no master_link_status, so it may never be ready. Let the \
+                     probe accept role:master too."));
+            }
+            for (field, seconds) in &facts.readiness.deadlines {
+                if node.config.dataset_load > Duration::secs((*seconds).into())
+                    && UnknownScope::Restart.includes(drill)
+                    && !notes.is_ignored(field)
+                {
+                    notes.unknown(format!(
+                        "{}: the {field} can restart a server that is still loading. Raise its \
+                         failureThreshold, or pass --ignore {field} if it accepts LOADING.",
+                        facts.place
+                    ));
+                }
+            }
+        }
     }
 
     /// Notes what the containers' hooks and start scripts would do in `drill`.

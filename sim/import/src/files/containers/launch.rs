@@ -11,7 +11,7 @@ use super::spec::{ContainerSpec, PodSpec};
 use crate::directive::{ConfigDirective, is_name};
 use crate::files::include;
 use crate::notes::{ImportNotes, UnreadKind};
-use crate::process::{ContainerFacts, ProcessConfig, RestartPolicy, SigtermReceiver};
+use crate::process::{ContainerFacts, DataStorage, ProcessConfig, RestartPolicy, SigtermReceiver};
 use crate::source::{InputLine, is_listed};
 use crate::template::{UNKNOWN_OUTPUT, is_unknown};
 
@@ -249,6 +249,8 @@ impl ContainerLaunch<'_> {
             .find(|directive| is_include(directive))
             .map(|directive| files.absolute(&directive.value()));
         facts.directory.clone_from(&files.working_directory);
+        // An argument overrides the role that the server has saved.
+        facts.has_fresh_config = directives.iter().any(|it| it.is("replicaof"));
         let mut read = |path: &str| {
             if !path.contains('*') || files.exists(path) != Some(false) {
                 return Some(files.read_or_find(path)?.lines());
@@ -348,6 +350,24 @@ impl ContainerLaunch<'_> {
             }
             for path in paths {
                 files.write(&path, FileText::new(place, UNKNOWN_OUTPUT));
+            }
+            let is_kept = |path: &&String| {
+                !files.is_read_only(path)
+                    && !files.is_mount_point(path)
+                    && files
+                        .resolve(path)
+                        .0
+                        .map_or(!facts.is_pod, |it| it.storage == DataStorage::Persistent)
+            };
+            let saved = facts
+                .config_file
+                .iter()
+                .filter(is_kept)
+                .find_map(|path| Some((path, files.read(path)?)));
+            facts.has_fresh_config |= saved.iter().all(|it| !it.1.concat().contains(REWRITE_MARK));
+            if let Some((path, mut text)) = saved {
+                text.append(&FileText::new(place, REWRITE_MARK));
+                files.write(path, text);
             }
             return;
         }

@@ -55,6 +55,12 @@ impl PodReadiness {
                 next += 1;
             }
             let text = join_lines(&lines).to_ascii_lowercase();
+            if has_word(&text, "master_link_status")
+                && !has_word(&text, "master")
+                && !has_word(&text, "role")
+            {
+                self.replica_probe = Some(lines[0].place.clone());
+            }
             match EVIDENCE
                 .iter()
                 .find(|(words, _)| words.iter().all(|word| has_word(&text, word)))

@@ -28,8 +28,8 @@ pub struct ImportedProxy {
     pub check: Option<ProxyHealthCheck>,
     /// Whether the check sends a command without `AUTH`.
     pub lacks_login: bool,
-    /// The password that the check sends for the default user.
-    pub password: Option<String>,
+    /// The commands of the check.
+    pub requests: Vec<String>,
     /// The lowest `maxconn`.
     max_connections: Option<u64>,
 }
@@ -197,16 +197,23 @@ impl ImportedProxy {
         let login = first
             .and_then(|it| it.split_once(' '))
             .filter(|it| it.0.eq_ignore_ascii_case("auth"));
-        Some(ImportedProxy {
+        let proxy = ImportedProxy {
             place: place.clone(),
             servers: backend.servers.iter().map(|it| it.0.clone()).collect(),
             check: health_check(&backend, &frontends, place, notes),
             lacks_login: backend.sends_ping || first.is_some() && login.is_none(),
-            password: login
-                .map(|it| it.1.to_owned())
-                .filter(|it| !it.contains(' ')),
+            requests: first.map_or(Vec::new(), |_| backend.requests.clone()),
             max_connections: limits.copied().filter(|limit| *limit > 0).min(),
-        })
+        };
+        let first = notes.proxy.get_or_insert(proxy.clone());
+        let [one, other] =
+            [&*first, &proxy].map(|it| (&it.servers, it.check, &it.requests, it.max_connections));
+        if one != other {
+            notes.unknown(format!(
+                "{place}: another proxy differs from this one. Rehearse each by itself."
+            ));
+        }
+        Some(proxy)
     }
 }
 

@@ -5,8 +5,8 @@ use rebound_sim::scenario::ProxyHealthCheck;
 
 use crate::source::is_listed;
 
-/// These only log, report or listen. An `acl` acts through other rules, and error pages need HTTP.
-const HARMLESS_KEYWORDS: &str = "acl bind description errorfile id log log-format log-tag stats";
+/// These only log or report. An `acl` acts through other rules, and error pages need HTTP.
+const HARMLESS_KEYWORDS: &str = "acl description errorfile id log log-format log-tag stats";
 /// These concern logs or HTTP. Keepalives begin after two hours, and `redispatch` only saves a
 /// connection that the drill lets fail.
 const HARMLESS_OPTIONS: &str = "*tcpka contstats dontlog* forwardfor http-keep-alive \
@@ -14,8 +14,7 @@ const HARMLESS_OPTIONS: &str = "*tcpka contstats dontlog* forwardfor http-keep-a
 /// These concern HTTP, a connection that one side has closed, or the queue above `maxconn`.
 const HARMLESS_TIMEOUTS: &str = "client-fin http-keep-alive http-request queue server-fin tarpit";
 /// A server keeps its address in a drill, and certificates matter only with `ssl`, an unknown.
-const HARMLESS_SERVER_OPTIONS: &str =
-    "ca-file crt id init-addr resolve-prefer resolvers sni verify";
+const HARMLESS_SERVER_OPTIONS: &str = "ca-file crt id resolve-prefer resolvers sni verify";
 
 /// The options of `server` or `default-server`.
 #[derive(Copy, Clone, Default)]
@@ -93,6 +92,12 @@ impl ProxySettings {
             ["timeout", kind, value] => {
                 let limit = Some(time(value).ok_or(keyword)?).filter(|it| *it > Duration::ZERO);
                 match kind {
+                    // A drill never closes a connection to a healthy server between two requests.
+                    "client" | "server" | "tunnel"
+                        if limit.is_some_and(|it| it < Duration::secs(2)) =>
+                    {
+                        return Err(keyword);
+                    }
                     "check" => self.check_timeout = limit,
                     "client" => self.client_timeout = limit,
                     "connect" => self.connect_timeout = limit,
@@ -101,6 +106,7 @@ impl ProxySettings {
                     _ => return Err(keyword),
                 }
             }
+            ["bind", _, ref flags @ ..] if flags.iter().all(|it| is_listed(it, "tfo v4v6")) => {}
             ["retries", count] => self.retries = Some(count.parse().or(Err(keyword))?),
             ["maxconn", count] => self.connection_limits.push(count.parse().or(Err(keyword))?),
             ["balance", method] if is_listed(method, "first leastconn roundrobin static-rr") => {
@@ -148,6 +154,7 @@ impl ProxySettings {
 
     /// Returns the options of a server, and the first that is not understood.
     fn read_options<'w>(&mut self, words: &[&'w str]) -> (ProxyServerOptions, Result<(), &'w str>) {
+        let has_resolvers = words.contains(&"resolvers");
         let (mut server, mut words, mut result) = (self.server_defaults, words.iter(), Ok(()));
         while let Some(&option) = words.next() {
             let mut apply = || {
@@ -161,6 +168,7 @@ impl ProxySettings {
                     "on-marked-down" if *words.next()? == "shutdown-sessions" => {
                         server.check.closes_connections = true
                     }
+                    "init-addr" if words.next()?.contains("libc") || has_resolvers => {}
                     // Any other weight only divides the connections among the healthy servers.
                     "weight" if words.next()?.parse::<u16>().ok()? > 0 => {}
                     _ if is_listed(option, HARMLESS_SERVER_OPTIONS) => _ = words.next()?,

@@ -19,9 +19,8 @@ use crate::template::{address_of, unknown_value};
 /// the probe and the security context are read below, and the others only inform or attach a terminal.
 const HARMLESS_FIELDS: &str = "imagePullPolicy ports readinessProbe resizePolicy resources \
     securityContext stdin terminationMessagePath terminationMessagePolicy tty";
-/// These decide when a failing probe acts, and a drill assumes that a running server passes.
-const HARMLESS_PROBE_FIELDS: &str =
-    "failureThreshold periodSeconds successThreshold tcpSocket.port timeoutSeconds";
+/// A server answers a probe at once or not at all, and the threshold is read for commands.
+const HARMLESS_PROBE_FIELDS: &str = "failureThreshold successThreshold timeoutSeconds";
 /// The bytes that references to variables may add to one value.
 const MAX_EXPANSION: usize = 64 << 10;
 
@@ -85,6 +84,25 @@ impl<'m> ContainerReader<'_, 'm> {
                     .max(period.saturating_mul(number("successThreshold", 1).saturating_sub(1)));
                 if (probe.has("httpGet") || probe.has("grpc")) && !spec.image.is_harmless() {
                     readiness.opaque_probe = Some(probe.place().clone());
+                }
+            }
+            if !spec.image.is_harmless() {
+                let readiness = &mut self.pod.facts.readiness;
+                readiness
+                    .ports
+                    .extend(probe.text_at("tcpSocket.port").parse::<u16>());
+                let retries =
+                    period.saturating_mul(number("failureThreshold", 3).saturating_sub(1));
+                // Liveness probes begin only after a startup probe has passed.
+                let first = if container.has("startupProbe") {
+                    "startupProbe"
+                } else {
+                    "livenessProbe"
+                };
+                if field == first && probe.has("exec") {
+                    readiness
+                        .deadlines
+                        .push((field, delay.saturating_add(retries)));
                 }
             }
             spec.probes.push(ContainerProbe {

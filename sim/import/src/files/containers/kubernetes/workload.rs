@@ -269,7 +269,7 @@ impl<'m> KubernetesWorkload<'m> {
             .cartesian_product(["metadata.labels", "metadata.annotations"])
             .flat_map(|(object, section)| object.at(section).fields())
         {
-            if is_listed(key, "*inject *injection")
+            if is_listed(key, "*inject *injection istio.io/rev")
                 && !matches!(field.text(), Some("false" | "disabled"))
             {
                 notes.unread(UnreadKind::Field, field.place(), key);
