@@ -25,6 +25,8 @@ pub mod observation;
 pub mod on_request;
 mod prolong;
 #[doc(hidden)]
+pub mod request_site;
+#[doc(hidden)]
 pub mod rhythm;
 #[doc(hidden)]
 pub mod rollout;

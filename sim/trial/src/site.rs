@@ -4,10 +4,8 @@ pub use rebound_diagnosis::diagnosis::owners::DEMOTION_TIME;
 use rebound_diagnosis::diagnosis::owners::ELECTION_TIME;
 use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
-use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{AddressBook, Behaviour, NodeId};
 
-use crate::catalogue::FailoverKind;
 use crate::rollout::Rollout;
 
 /// The name of the primary to which a program's request goes.
@@ -25,24 +23,6 @@ pub fn failover_time(plan: &Plan) -> Option<Duration> {
         Some(_) => detection + Duration(detection.0 / 2) + Duration::secs(2),
         None => detection + ELECTION_TIME,
     })
-}
-
-/// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
-pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
-    let lost = (failover == FailoverKind::SilentHostAndSentinel)
-        .then_some(InstanceId::Sentinel(SentinelId(0)));
-    let detection = plan.detection_time_among(|it| Some(it) != lost);
-    detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)
-}
-
-/// Returns the first node that replicates from a primary at the start.
-pub fn first_replica(plan: &Plan) -> Option<NodeId> {
-    let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
-    Some(
-        nodes
-            .find(|(id, node)| node.replica_of == Some(plan.root_of(*id)))?
-            .0,
-    )
 }
 
 /// The facts from which the [catalogue](crate::catalogue) builds the steps of a failover.
@@ -84,39 +64,7 @@ impl RestartPolicy {
     pub const AT_ONCE: RestartPolicy = RestartPolicy::AfterSeconds(1);
 }
 
-impl<'a> FailoverSite<'a> {
-    /// Returns the site of a program's request, whose primary has this replica.
-    pub fn of_request(
-        plan: &'a Plan,
-        behaviour: &'static Behaviour,
-        failover: FailoverKind,
-        replica: Option<NodeId>,
-    ) -> FailoverSite<'a> {
-        let name = plan
-            .groups
-            .first()
-            .and_then(|it| plan.dns_name_at(it.start[0]));
-        let is_manual = plan.cluster.is_none() && plan.sentinel.is_none();
-        // A client that knows one address cannot find a successor, so the same node returns.
-        let downtime = (is_manual && name.is_none() || replica.is_none())
-            .then(|| plan.detection_time().unwrap_or(OPERATOR_DELAY).times(2));
-        FailoverSite {
-            plan,
-            behaviour,
-            primary: REQUEST_PRIMARY,
-            replica: replica.map(|id| (id, "request/replica")),
-            companions: Vec::new(),
-            zone: None,
-            has_one_host: false,
-            fault_length: downtime.unwrap_or(fault_length(plan, failover)),
-            downtime,
-            restart_policy: RestartPolicy::Unstated,
-            name: name.and_then(|index| plan.written["names"][index]["name"].as_str()),
-            has_operator: is_manual && name.is_some(),
-            rollout: Rollout::default(),
-        }
-    }
-
+impl FailoverSite<'_> {
     /// Returns whether something should replace a primary that stays down.
     pub(crate) fn can_fail_over(&self) -> bool {
         self.replica.is_some() && (self.has_operator || failover_time(self.plan).is_some())

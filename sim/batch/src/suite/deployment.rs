@@ -8,9 +8,8 @@ use rebound_sim::scenario::{Plan, StepTiming, parse};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::observation::stops_sentinel;
-use rebound_trial::site::{
-    DEMOTION_TIME, FailoverSite, failover_time, fault_length, first_replica,
-};
+use rebound_trial::request_site::{fault_length, first_replica};
+use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -38,6 +38,7 @@ use rebound_sim::valkey::{
     Addr, CommandKind, ExternalRequestId, Message, Reply, Request, RequestTag, WriteId,
 };
 use rebound_sim::world::ScenarioRunner;
+use rebound_sim::world::control::RunController;
 use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::InFlightReplyContent;
@@ -45,7 +46,6 @@ use self::relay::RealServerConnectionState;
 use self::requests::{OpenRequest, ReplyMode};
 use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState};
 use crate::config::SessionConfig;
-use crate::control::FailoverController;
 use crate::observer::{ConnectionCloseCause, ObservedConnection, TrafficObserver};
 use crate::resp::{Arg, RequestReader, RespFrame};
 use crate::step::{BridgeStep, ClientAction, ProgramConnection};
@@ -147,7 +147,6 @@ pub(crate) struct RealClientBridge<'a, O> {
     pub may_start_over: bool,
     /// The names with which the run has to start over.
     pub request_names: Option<RequestNames>,
-    pub controller: Option<FailoverController>,
     pub observer: TrafficObserver,
     pub model: ModelledRequestState,
     connections: Vec<BridgedConnection>,
@@ -173,7 +172,6 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         RealClientBridge {
             config,
             frontend,
-            controller: None,
             observer: TrafficObserver::new(config),
             model: ModelledRequestState::default(),
             connections: Vec::new(),
@@ -206,15 +204,11 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
     pub(crate) fn execute_run(
         &mut self,
         choices: RunChoices<'_>,
+        controller: Option<&mut dyn RunController>,
     ) -> Result<UnjudgedRun, ServerError> {
         let plan = execution_plan(self.config);
-        let mut controller = self.controller.take();
-        let run = ScenarioRunner::try_new(Arc::clone(&plan), self.config.behaviour)?.execute(
-            choices,
-            self,
-            controller.as_mut().map(|it| it as _),
-        )?;
-        self.controller = controller;
+        let run = ScenarioRunner::try_new(Arc::clone(&plan), self.config.behaviour)?
+            .execute(choices, self, controller)?;
         self.observer.finish(&plan, &run);
         Ok(run)
     }

@@ -12,7 +12,8 @@ use rebound_sim::scenario::steps::StepSpec;
 use rebound_sim::valkey::{HashSlot, NodeId};
 use rebound_sim::world::control::{ControlEffect, ControlView};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript, TrialCommand};
-use rebound_trial::site::{FailoverSite, failover_time, first_replica};
+use rebound_trial::request_site::first_replica;
+use rebound_trial::site::{FailoverSite, failover_time};
 
 use super::{ControlError, ControlResult, FailoverController};
 

@@ -110,9 +110,9 @@ impl ProgramSet {
         let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, frontend);
         bridge.may_start_over = may_start_over;
-        bridge.controller = FailoverController::of(&config);
+        let mut controller = FailoverController::of(&config);
         let mut run = bridge
-            .execute_run(choices)
+            .execute_run(choices, controller.as_mut().map(|it| it as _))
             .map_err(|error| error.to_string())?;
         if let Some(names) = bridge.request_names.take() {
             drop(bridge);
@@ -142,9 +142,7 @@ impl ProgramSet {
             bridge.observer.callers.push(caller);
         }
         let printed = bridge.observer.callers.iter().flat_map(|it| &it.printed);
-        let control = bridge
-            .controller
-            .map(|it| (it, printed.map(|(_, line)| line.clone()).collect()));
+        let control = controller.map(|it| (it, printed.map(|(_, line)| line.clone()).collect()));
         let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
         recording.program_digest = Some(format!("{digest:032x}"));
         recording.cut_short = overdue.or(recording.cut_short);

@@ -62,7 +62,7 @@ impl RealClientRecording {
     pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireTrafficReport)> {
         let (config, steps) = (self.setting, self.steps);
         let mut bridge = RealClientBridge::new(&config, ReplayClientIo::of(&steps));
-        let run = bridge.execute_run(RunChoices::of(&config.plan, config.seed));
+        let run = bridge.execute_run(RunChoices::of(&config.plan, config.seed), None);
         let run = run.unwrap_or_else(ServerError::unwind);
         if bridge.digest() != self.digest {
             return None;
