@@ -100,6 +100,8 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         dials: Vec::new(),
     };
     let results = case.run_extended(&mut observer)?;
+    // The ends of the uncut outages must not lengthen the cut ones.
+    observer.outages(&mut std::iter::empty());
     observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
     let mut run = observer.finish(results, |_, sink| case.run(sink).map(drop))?;
     let controlled = ControlledRun {
