@@ -62,6 +62,10 @@ fn with_settings(remedy: ClientRemedy, run: &TrialRun) -> String {
     text.extend(BTreeSet::from_iter(
         libraries.filter_map(|it| tested_setting(remedy, it)),
     ));
+    let mut requests = run.plan.visit.iter().flat_map(|it| it.program_requests());
+    if remedy == SetTimeout && requests.any(|it| it.risk == RequestRisk::Consumes) {
+        text += " A job queue may override the read timeout of its blocking pop: shorten its own timeout too, or enable TCP keepalive.";
+    }
     if remedy == ResolveAgain
         && used()
             .flat_map(|it| &it.files)
