@@ -1,6 +1,7 @@
 //! The limits that a user sets on the figures of a trial.
 
 use rebound_engine::Duration;
+use rebound_scenario::scenario::Plan;
 use serde::Serialize;
 
 use crate::figures::FailoverFigures;
@@ -23,19 +24,16 @@ pub struct UnmetLimit {
 }
 
 impl HarmLimits {
-    /// Returns each option with its value.
-    pub fn options(self) -> [(&'static str, Option<String>); 3] {
-        [
-            ("--max-outage", self.outage.map(|it| it.to_string())),
-            (
-                "--max-failed-calls",
-                self.failed_calls.map(|it| it.to_string()),
-            ),
-            (
-                "--max-lost-writes",
-                self.lost_writes.map(|it| it.to_string()),
-            ),
-        ]
+    pub const OPTIONS: [&str; 3] = ["--max-outage", "--max-failed-calls", "--max-lost-writes"];
+
+    /// Takes each missing limit from the test that saved `plan`.
+    pub fn or_saved_in(self, plan: &Plan) -> HarmLimits {
+        let saved = plan.extensions().saved_limits;
+        HarmLimits {
+            outage: self.outage.or(saved.outage),
+            failed_calls: self.failed_calls.or(saved.failed_calls),
+            lost_writes: self.lost_writes.or(saved.lost_writes),
+        }
     }
 
     pub fn is_given(self) -> bool {

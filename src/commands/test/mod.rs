@@ -197,7 +197,8 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
             outage: arguments.max_outage,
             failed_calls: arguments.max_failed_calls,
             lost_writes: arguments.max_lost_writes,
-        },
+        }
+        .or_saved_in(&idle),
         seed: arguments.seed,
         folder: arguments.keep.clone().unwrap_or(DEFAULT_FOLDER.into()),
         threads: arguments.jobs.threads(),

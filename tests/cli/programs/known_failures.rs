@@ -15,6 +15,7 @@ from style import STYLE
 wire.TIMEOUT = None if 'hangs' in STYLE else 1
 end, db, failed_at = time.monotonic() + float(os.environ['REBOUND_SECONDS']), None, 0
 old = socket.gethostbyname('db') if 'caches' in STYLE else None
+if 'prepares' in STYLE: wire.Connection(('db', 6379)).call('SET', 'key', 0)
 while time.monotonic() < end:
     try:
         if not db:
@@ -173,7 +174,7 @@ fn a_kept_failure_follows_the_program_and_its_limits() {
     );
     for (style, code, found) in [
         ("", 0, "1 passed"),
-        ("renamed fragile", 1, "FAILED (program-failed)"),
+        ("prepares renamed fragile", 1, "FAILED (program-failed)"),
         ("caches", 1, "--max-outage"),
     ] {
         restyle(&lab, style);

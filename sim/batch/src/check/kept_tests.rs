@@ -5,6 +5,7 @@ use std::fmt;
 
 use rebound_sim::results::{CheckOutcome, Owner, Verdict};
 use rebound_trial::judge::{OUTAGE, PAUSED};
+use rebound_trial::limits::HarmLimits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -108,8 +109,17 @@ impl RegressionTask {
                 .map(|why| format!(": {why}")),
         );
         let mut judged = judged(outcome, text);
+        // A failure is the client's, harm is another owner's, and a limit holds for all.
+        let exceeds_limit = HarmLimits::OPTIONS
+            .iter()
+            .any(|it| found.failures.contains(*it));
         let counts = |owner: &Owner| {
-            !found.failures.is_empty() || *owner != Owner::Client && found.has_more_than(&expected)
+            exceeds_limit
+                || if *owner == Owner::Client {
+                    !found.failures.is_empty()
+                } else {
+                    !found.harms.is_subset(&expected.harms)
+                }
         };
         if is_decided && fail_on.is_some_and(|owners| !owners.iter().any(counts)) {
             excuse(&mut judged.result.item);

@@ -27,11 +27,10 @@ fn acceptable_checks() -> impl Iterator<Item = &'static str> {
         .iter()
         .copied()
         .filter(move |it| !untested.contains(it));
-    let limits = HarmLimits::default().options().map(|(option, _)| option);
     checks
         .map(CheckId::name)
         .chain([STOPPED_EARLY, PAUSED])
-        .chain(limits)
+        .chain(HarmLimits::OPTIONS)
 }
 
 /// Returns a check's name as `--accept` spells it. A limit loses the dashes of its option.

@@ -4,14 +4,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{Plan, steps};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use serde::Deserialize;
 
-use super::placement::Placement;
+use super::placement::{Placement, RequestKind};
 use super::trial::{SAVED_BY_TEST, arguments_without_hash};
 use super::{FailoverResult, TestDeployment, TestError, TestOptions};
 use crate::saved_seed;
@@ -34,7 +34,6 @@ impl KeptTest {
             rest => rest.strip_prefix(' ')?,
         };
         let failover = FailoverKind::deserialize(serde_json::Value::from(name)).ok()?;
-        let limits = plan.extensions().saved_limits;
         let with_duration = |duration| TestOptions {
             deployment: TestDeployment {
                 plan: Arc::clone(&scenario),
@@ -43,11 +42,7 @@ impl KeptTest {
             },
             programs: vec![("the program".to_owned(), Arc::clone(plan))],
             failovers: vec![failover],
-            limits: HarmLimits {
-                outage: limits.outage,
-                failed_calls: limits.failed_calls,
-                lost_writes: limits.lost_writes,
-            },
+            limits: HarmLimits::default().or_saved_in(plan),
             seed,
             folder: PathBuf::new(),
             threads: 1,
@@ -67,23 +62,25 @@ impl KeptTest {
     pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
         let saved = &*self.options.deployment.plan;
         let trigger = saved.request_triggers().next().map(|(_, it)| it);
-        let mut options = &self.options;
-        let (mut program, mut control) = options.control(0)?;
-        // A program that now starts more slowly reaches its work only in a longer control.
-        if trigger.is_some_and(|it| !program.requests.contains(&it.pattern)) {
-            options = &self.longer;
-            (program, control) = options.control(0)?;
-        }
+        // A request that the program now sends only while it starts is no longer the saved one.
+        let was_regular = steps::read(saved).iter().any(|it| it.not_before.is_some());
+        let is_saved = |kind: &RequestKind| {
+            self.options.failovers == [FailoverKind::Drill]
+                || trigger.is_some_and(|it| it.pattern == kind.pattern)
+                    && (!was_regular || kind.not_before.is_some())
+        };
+        let (options, (mut program, control)) = match self.options.control(0) {
+            Ok(short) if short.1.kinds.iter().any(is_saved) => (&self.options, short),
+            // A program that now starts more slowly reaches its work only in a longer control.
+            Ok(_) | Err(_) => (&self.longer, self.longer.control(0)?),
+        };
         let mut row = program.failovers.remove(0);
         let mut all = Placement::all(0, row.failover, &control);
         let stage = trigger
             .map(|it| it.stage)
             .filter(|stage| all.iter().any(|it| it.stage == *stage));
         all.retain(|it| stage.is_none_or(|stage| it.stage == stage));
-        let (same, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|placement| {
-            row.failover == FailoverKind::Drill
-                || trigger.is_some_and(|it| it.pattern == placement.kind.pattern)
-        });
+        let (same, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| is_saved(it.kind));
         let run = |placement| {
             Placement {
                 saved: Some(saved),
@@ -108,23 +105,17 @@ impl KeptTest {
     pub fn command(&self) -> String {
         let TestOptions {
             deployment,
-            limits,
             seed,
             programs,
             failovers,
             ..
         } = &self.options;
-        let limits = limits
-            .options()
-            .into_iter()
-            .filter_map(|(option, value)| Some(format!(" {option} {}", value?)));
         format!(
-            "rebound test {} --failover {} --duration {} --seed {seed} {}{}",
+            "rebound test {} --failover {} --duration {} --seed {seed} {}",
             arguments_without_hash(&programs[0].1),
             failovers[0].name(),
             deployment.duration,
             deployment.behaviour.options(),
-            String::from_iter(limits)
         )
     }
 }

@@ -30,7 +30,7 @@ pub(super) struct RequestKind {
     pub pattern: String,
     /// The request at which a failover is expected to begin.
     pub example: ProgramRequest,
-    not_before: Option<Duration>,
+    pub not_before: Option<Duration>,
     /// True if a long-running program sends it only while it starts.
     is_setup: bool,
     /// A time until which the program worked in the control, unless it is a short job or a test suite.
