@@ -3,11 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use rebound_scenario::results::{Owner, ReadOrWrite, RunReport};
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner, ReadOrWrite, RunReport};
+use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use crate::diagnosis::OutagePhaseCause;
+#[doc(hidden)]
+pub use crate::diagnosis::OutageSpread;
 pub use crate::diagnosis::remedy::ClientRemedy;
 use crate::diagnosis::{DiagnosedOutage, origins};
 use crate::state::recording::OutageRecorder;
@@ -64,17 +67,6 @@ pub struct ExplainedOutage {
     pub not_retried: bool,
     /// Consecutive phases that cover the whole outage.
     pub phases: Vec<OutagePhase>,
-}
-
-/// The longest outages of all clients in a group.
-#[doc(hidden)]
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct OutageSpread {
-    /// The size of the group.
-    pub clients: usize,
-    /// The median in nanoseconds. A client without an outage counts as zero.
-    pub median_ns: u64,
 }
 
 impl ExplainedOutage {
@@ -186,6 +178,43 @@ impl DiagnosedOutage {
             ended: self.outage.has_ended,
             not_retried: self.not_retried,
             phases: phases.collect(),
+        }
+    }
+}
+
+impl ClientRemedy {
+    /// Returns the remedies for a finding that a client owns, as far as its run shows any.
+    pub fn of_finding(finding: &Finding, plan: &Plan, outages: &[ExplainedOutage]) -> Vec<Self> {
+        use ClientRemedy::*;
+        let Some(data) = (finding.data.as_ref()).filter(|data| data.owner == Owner::Client) else {
+            return Vec::new();
+        };
+        let error = (plan.visit.as_ref())
+            .and_then(|clients| clients.command_error(data.client?, data.command?.0));
+        let proven = match (finding.check, data.cause) {
+            (_, Cause::EffectAgain) => Some(MakeIdempotent),
+            (_, Cause::LostPop) => Some(ReliableQueue),
+            (_, Cause::ByClient) => Some(ReuseConnections),
+            // A client owns these only if it mishandled a redirect, or ignored a switch.
+            (CheckId::Bounce, _) | (_, Cause::Error("REDIRECT")) => Some(FollowRedirects),
+            (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => Some(AskSentinelAgain),
+            _ if error.is_some_and(|text| text.starts_with("NOSCRIPT")) => Some(ReloadScripts),
+            _ => None,
+        };
+        // Any other finding is a symptom of the outage that the client had at that time.
+        let at = finding.at_ns;
+        let (since, until) = data
+            .period
+            .map_or((at, at), |(since, until)| (since.0, until.0));
+        let has_stopped = data.cause == Cause::NeverResumed;
+        let outage = (outages.iter())
+            .filter(|it| finding.client.as_ref() == Some(&it.client))
+            .filter(|it| it.since_ns <= until && since <= it.until_ns)
+            .max_by_key(|it| (it.of_consumer == has_stopped, it.owned_ns(Owner::Client)));
+        match (proven, outage.map(ExplainedOutage::remedies)) {
+            (Some(remedy), _) => vec![remedy],
+            (None, Some(remedies)) if !remedies.is_empty() => remedies,
+            (None, _) => Vec::from_iter(has_stopped.then_some(RestartConsumer)),
         }
     }
 }

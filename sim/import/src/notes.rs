@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use itertools::Itertools;
-use rebound_sim::scenario::{shell_word, truncate};
+use rebound_sim::scenario::{ProxyHealthCheck, shell_word, truncate};
 
 use crate::directive::ConfigDirective;
-use crate::files::ImportedProxy;
 use crate::options::FailoverKind;
 use crate::process::ProcessConfig;
 use crate::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
@@ -30,6 +29,15 @@ pub enum UnreadKind {
     Object,
     Service,
     Variable,
+}
+
+/// The parts in which two proxies of one deployment must agree.
+#[derive(Clone, PartialEq)]
+pub(crate) struct ProxySignature {
+    pub servers: Vec<(String, String)>,
+    pub check: Option<ProxyHealthCheck>,
+    pub requests: Vec<String>,
+    pub max_connections: Option<u64>,
 }
 
 /// The drills that depend on an unknown.
@@ -112,7 +120,7 @@ pub struct ImportNotes {
     /// The name and the message of each unread service or object.
     bystanders: Vec<(String, String)>,
     /// The first proxy that was read.
-    pub(crate) proxy: Option<ImportedProxy>,
+    pub(crate) proxy: Option<ProxySignature>,
     /// The assumptions that can be varied.
     pub ranges: Vec<AssumedRange>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.

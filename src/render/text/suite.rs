@@ -120,6 +120,8 @@ pub(super) fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     [
         if figures.outage().needs_repair() {
             figures.outage().to_string()
+        } else if figures.outage_ns == 0 && !figures.outage().ends() {
+            "?".to_owned()
         } else {
             time(figures.outage_ns)
         },

@@ -25,4 +25,4 @@ pub(crate) mod servers;
 mod view;
 
 pub use obstacle::OutagePhaseCause;
-pub use phases::DiagnosedOutage;
+pub use phases::{DiagnosedOutage, OutageSpread};

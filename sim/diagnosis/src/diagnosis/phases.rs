@@ -8,11 +8,12 @@ use rebound_client::{CommandOutcome, WaitReason};
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Owner, ReadOrWrite};
 use rebound_server::valkey::NodeId;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use super::attempts::{AttemptFailure, Attempts, ReplyWait};
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::view::{AvailableServers, ClientView};
-use crate::report::OutageSpread;
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
 use crate::state::traffic::TrafficEvent;
 
@@ -92,6 +93,17 @@ pub struct DiagnosedOutage {
     pub(crate) not_retried: bool,
     pub spread: Option<OutageSpread>,
     pub(crate) phases: Vec<(Range<Time>, Obstacle, Owner)>,
+}
+
+/// The longest outages of all clients in a group.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OutageSpread {
+    /// The size of the group.
+    pub clients: usize,
+    /// The median in nanoseconds. A client without an outage counts as zero.
+    pub median_ns: u64,
 }
 
 impl DiagnosedOutage {

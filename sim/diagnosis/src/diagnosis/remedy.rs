@@ -1,7 +1,5 @@
 //! The change to a client that removes a diagnosed obstacle or finding.
 
-use rebound_scenario::results::{Cause, CheckId, Finding, Owner};
-use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +8,6 @@ use super::knowledge::KnowledgeSource;
 use super::obstacle::{ClientActivity, Obstacle, PathProblem, Staleness, StayReason};
 use super::redirects::LegReason;
 use crate::events::ClientOutage;
-use crate::report::ExplainedOutage;
 
 /// A change to a client or its settings. It displays as one imperative sentence.
 #[derive(
@@ -50,42 +47,6 @@ pub enum ClientRemedy {
 }
 
 use ClientRemedy::*;
-
-impl ClientRemedy {
-    /// Returns the remedies for a finding that a client owns, as far as its run shows any.
-    pub fn of_finding(finding: &Finding, plan: &Plan, outages: &[ExplainedOutage]) -> Vec<Self> {
-        let Some(data) = (finding.data.as_ref()).filter(|data| data.owner == Owner::Client) else {
-            return Vec::new();
-        };
-        let error = (plan.visit.as_ref())
-            .and_then(|clients| clients.command_error(data.client?, data.command?.0));
-        let proven = match (finding.check, data.cause) {
-            (_, Cause::EffectAgain) => Some(MakeIdempotent),
-            (_, Cause::LostPop) => Some(ReliableQueue),
-            (_, Cause::ByClient) => Some(ReuseConnections),
-            // A client owns these only if it mishandled a redirect, or ignored a switch.
-            (CheckId::Bounce, _) | (_, Cause::Error("REDIRECT")) => Some(FollowRedirects),
-            (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => Some(AskSentinelAgain),
-            _ if error.is_some_and(|text| text.starts_with("NOSCRIPT")) => Some(ReloadScripts),
-            _ => None,
-        };
-        // Any other finding is a symptom of the outage that the client had at that time.
-        let at = finding.at_ns;
-        let (since, until) = data
-            .period
-            .map_or((at, at), |(since, until)| (since.0, until.0));
-        let has_stopped = data.cause == Cause::NeverResumed;
-        let outage = (outages.iter())
-            .filter(|it| finding.client.as_ref() == Some(&it.client))
-            .filter(|it| it.since_ns <= until && since <= it.until_ns)
-            .max_by_key(|it| (it.of_consumer == has_stopped, it.owned_ns(Owner::Client)));
-        match (proven, outage.map(ExplainedOutage::remedies)) {
-            (Some(remedy), _) => vec![remedy],
-            (None, Some(remedies)) if !remedies.is_empty() => remedies,
-            (None, _) => Vec::from_iter(has_stopped.then_some(RestartConsumer)),
-        }
-    }
-}
 
 impl Obstacle {
     /// Returns the remedy for a phase of `outage` that the client owns.

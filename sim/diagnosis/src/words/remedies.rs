@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::report::ClientRemedy::{self, *};
+use crate::diagnosis::remedy::ClientRemedy::{self, *};
 
 impl fmt::Display for ClientRemedy {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -188,7 +188,7 @@ impl MeasuredTrial {
             .limits
             .unmet_by(&self.figures)
             .into_iter()
-            .filter(|it| it.is_exceeded || is_tested)
+            .filter(|it| it.is_exceeded || is_tested || is_halted)
         {
             let result = if unmet.is_exceeded {
                 Failed

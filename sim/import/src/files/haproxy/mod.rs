@@ -8,7 +8,7 @@ use itertools::Itertools;
 use rebound_sim::scenario::ProxyHealthCheck;
 
 use crate::directive::is_name;
-use crate::notes::{ImportNotes, UnknownScope, UnreadKind};
+use crate::notes::{ImportNotes, ProxySignature, UnknownScope, UnreadKind};
 use crate::report::InitInputFormat;
 use crate::source::{InputLine, InputPlace, is_listed};
 use settings::ProxySettings;
@@ -205,10 +205,13 @@ impl ImportedProxy {
             requests: first.map_or(Vec::new(), |_| backend.requests.clone()),
             max_connections: limits.copied().filter(|limit| *limit > 0).min(),
         };
-        let first = notes.proxy.get_or_insert(proxy.clone());
-        let [one, other] =
-            [&*first, &proxy].map(|it| (&it.servers, it.check, &it.requests, it.max_connections));
-        if one != other {
+        let signature = ProxySignature {
+            servers: proxy.servers.clone(),
+            check: proxy.check,
+            requests: proxy.requests.clone(),
+            max_connections: proxy.max_connections,
+        };
+        if *notes.proxy.get_or_insert(signature.clone()) != signature {
             notes.unknown(format!(
                 "{place}: another proxy differs from this one. Rehearse each by itself."
             ));
