@@ -95,7 +95,8 @@ class Referee:
         for name in FILES.keys() & case.init:
             (self.folder / name).write_text(FILES[name])
         if not case.test:
-            code, output = self.call("init", *case.init, *options)
+            # The table has the worst of its seeds, and the referee replays only the first.
+            code, output = self.call("init", *case.init, "--seeds=1", "--no-advice", *options)
             report = json.loads(output)
             row = report["drills"][0]
             return code, row["result"], row["figures"], report["scenario"]
