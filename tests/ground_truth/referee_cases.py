@@ -19,6 +19,7 @@ slave0:ip=10.0.0.2,port=6379,state=online,offset=500,lag=0
     "haproxy.cfg": """\
 defaults
     mode tcp
+    timeout connect 1s
     timeout server 5s
 listen primary
     bind :6379
