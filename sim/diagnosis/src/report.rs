@@ -93,6 +93,7 @@ impl ExplainedOutage {
     }
 
     /// Returns the remedies that each address a fifth or more of the client's part, the best first.
+    #[doc(hidden)]
     pub fn remedies(&self) -> Vec<ClientRemedy> {
         let mut saved = BTreeMap::<_, u64>::new();
         for phase in &self.phases {
@@ -142,6 +143,7 @@ pub struct OutagePhase {
     pub setting: Option<String>,
     /// The change to the client that would shorten it, if the client owns it and the run shows one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
     pub remedy: Option<ClientRemedy>,
 }
 

@@ -15,6 +15,7 @@ use crate::events::ClientOutage;
 )]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
+#[doc(hidden)]
 pub enum ClientRemedy {
     /// The client waited for a host that did not answer.
     SetTimeout,
