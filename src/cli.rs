@@ -58,13 +58,13 @@ pub enum CliCommand {
     Test(test::Arguments),
     /// Find out whether a build of the server breaks failover
     Audit(audit::Arguments),
-    /// Write a scenario from your configuration files and a drill
+    /// Rehearse failovers of your deployment, or write its scenario
     Init(init::Arguments),
     /// Run a scenario once and explain its findings
     Run(run::Arguments),
     /// Run a scenario, or your program in it, over many seeds
     Sweep(sweep::Arguments),
-    /// Compare versions, settings or scenarios, or suggest changes
+    /// Benchmark two builds, or compare versions and settings
     Compare(compare::Arguments),
     /// Combine the shards of a sweep, test, comparison or audit
     Merge(merge::Arguments),

@@ -87,6 +87,7 @@ const EXAMPLES: &[&str] = &[
     "sweep clean-failover --seeds 0..1000",
     "sweep sentinel-classic-crash --server valkey-server --seeds 0..200 -- python3 worker.py",
     "sweep anything --swarm --seeds 0..100 --keep finds",
+    "compare --server ./unstable/valkey-server --server ./patched/valkey-server",
     "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",
     "compare clean-failover --vary command_timeout=100ms,2s",
     "compare sentinel-classic-crash --suggest",

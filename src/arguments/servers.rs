@@ -105,6 +105,15 @@ impl RealServerArguments {
         .together()
     }
 
+    /// Returns each `--server PATH` as the user wrote it.
+    pub fn paths(&self) -> Vec<String> {
+        let plain = self
+            .servers
+            .iter()
+            .filter(|it| split_override(it).is_none());
+        plain.map(|it| it.to_string_lossy().into_owned()).collect()
+    }
+
     /// Returns whether `--logs` was given.
     pub fn keeps_logs(&self) -> bool {
         self.logs.is_some()

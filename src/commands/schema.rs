@@ -2,6 +2,7 @@
 
 use clap::{Args, ValueEnum};
 use rebound_batch::audit::AuditReport;
+use rebound_batch::benchmark::BenchmarkReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::suite::{OnRequestReport, TestReport};
@@ -90,6 +91,8 @@ enum SchemaName {
     Test,
     /// The output of `test --on-request --format json`
     OnRequest,
+    /// The output of `compare --format json` without a scenario
+    Benchmark,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
@@ -119,6 +122,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Addresses => out.json(&schema_for!(ServerAddresses)),
         SchemaName::Session => out.json(&schema_for!(ClientRecordingFile)),
         SchemaName::OnRequest => out.json(&schema_for!(OnRequestReport)),
+        SchemaName::Benchmark => out.json(&schema_for!(BenchmarkReport)),
         SchemaName::Test => out.json(&schema_for!(TestReport)),
         SchemaName::Audit => out.json(&schema_for!(AuditReport)),
         SchemaName::Init => out.json(&schema_for!(InitReport)),

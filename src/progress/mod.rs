@@ -4,11 +4,12 @@ use std::ops::ControlFlow;
 
 use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
+use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
 use rebound_batch::check::SkippedFile;
 use rebound_batch::check::{
     CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
 };
-use rebound_batch::compare::{CompareProgress, CompareResult};
+use rebound_batch::compare::{CompareProgress, CompareReport, CompareResult, compare_or_stop};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
 use rebound_batch::trials::TrialProgress;
 use rebound_batch::{
@@ -110,11 +111,39 @@ pub fn trials<T>(
     Ok(run(&mut ProgressBarUpdater::new(bar, &show)))
 }
 
-/// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.
-pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, Failure> {
-    if options.resume.is_some() {
-        interrupts::enable_graceful_stop()?;
-    }
+/// Runs the benchmark of builds. The first Ctrl-C returns the finished seeds.
+pub fn benchmark(
+    options: &BenchmarkOptions,
+    out: &Output,
+) -> Result<(BenchmarkReport, Result<(), rebound_batch::Error>), Failure> {
+    interrupts::enable_graceful_stop()?;
+    let (lines, total) = (
+        MinutelyLines::new(out),
+        options.seeds.count() as f64 * options.cases.len() as f64,
+    );
+    let show = |bar: &ProgressBar, seeds: &u64| {
+        let status = format!("{} on each build", count(*seeds, "run"));
+        lines.update(bar.elapsed(), &status);
+        bar.set_message(status);
+        let time = options
+            .max_time
+            .map_or(0.0, |it| bar.elapsed().div_duration_f64(it));
+        (
+            0,
+            (100.0 * time.max(*seeds as f64 / total)).min(100.0) as u64,
+        )
+    };
+    let mut observer =
+        ProgressBarUpdater::new(out.progress(100, "{bar:24} {percent}%  {msg}"), &show);
+    Ok(rebound_batch::benchmark::benchmark(options, &mut observer))
+}
+
+/// Runs a comparison. The first Ctrl-C stops it, and gives a report of the finished seeds.
+pub fn compare(
+    options: &CompareOptions,
+    out: &Output,
+) -> Result<(CompareResult, Option<CompareReport>), Failure> {
+    interrupts::enable_graceful_stop()?;
     let each = (options.behaviours.len() * options.plans.len()) as u64;
     let runs = options.seeds.count().saturating_mul(each);
     let template = "{bar:24} {human_pos}/{human_len} runs  {per_sec}  ETA {eta}  {msg}";
@@ -125,7 +154,7 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, 
         (progress.resumed, progress.runs)
     };
     let mut observer = ProgressBarUpdater::new(out.progress(runs, template), &show);
-    Ok(rebound_batch::compare(options, &mut observer)?)
+    Ok(compare_or_stop(options, &mut observer)?)
 }
 
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.

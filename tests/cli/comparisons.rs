@@ -251,9 +251,10 @@ fn an_interrupted_comparison_can_resume() {
         said.contains("the same command continues from there"),
         "{said}"
     );
-    assert!(ended.stdout.is_empty(), "half a comparison is none");
     let done: u64 = verdicts(&state()).iter().sum();
     assert!(done > 0);
+    let text = String::from_utf8_lossy(&ended.stdout).replace(',', "");
+    assert!(text.contains(&format!(" {done} run")), "{text}");
     let seeds = format!("0..{}", done + 2);
     let arguments = ["compare", CLEAN, "--seeds", &seeds];
     let whole = lab.json(&[&arguments[..], &PAIR].concat());
@@ -323,6 +324,6 @@ fn a_finding_that_only_one_side_has_is_never_called_no_cost() {
             is_worse,
             "{text}"
         );
-        assert!(!text.contains("none measured"), "{text}");
+        assert!(!text.contains("No figure is"), "{text}");
     }
 }

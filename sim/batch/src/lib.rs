@@ -22,6 +22,8 @@
 
 pub mod audit;
 pub mod baseline;
+#[doc(hidden)]
+pub mod benchmark;
 pub mod bisect;
 pub mod cause;
 pub mod check;

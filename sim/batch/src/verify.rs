@@ -38,7 +38,7 @@ pub fn with_run_progress<T>(progress: &Arc<RunProgress>, work: impl FnOnce() -> 
 }
 
 /// Everything that determines one run.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct RunSpec {
     /// The scenario.
     pub plan: Arc<Plan>,

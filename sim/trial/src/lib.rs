@@ -7,8 +7,12 @@
 //!    outage lasts as long as its fault, `prolong` gives a second scenario with a longer fault.
 //! 3. `judge` turns the `figures` and the user's `limits` into a result.
 //!
+//! `benchmark` varies the servers, and compares their figures instead of judging them.
+//!
 //! This crate executes nothing itself. It is internal to Rebound, and has no stable API.
 
+#[doc(hidden)]
+pub mod benchmark;
 #[doc(hidden)]
 pub mod catalogue;
 #[doc(hidden)]

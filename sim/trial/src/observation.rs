@@ -98,11 +98,11 @@ pub fn last_contact(plan: &Plan) -> Time {
 pub struct TrialObserver {
     state: DeploymentState,
     /// The worst outages, each with the time since which its client has been busy with failures.
-    outages: Vec<(ClientOutage, Time)>,
+    pub(crate) outages: Vec<(ClientOutage, Time)>,
     /// The end of each outage including think time, by its client, kind and start.
     served_again: BTreeMap<(u32, usize, Time), Time>,
     step_times: BTreeMap<usize, Time>,
-    promoted_at: Option<Time>,
+    pub(crate) promoted_at: Option<Time>,
     restarted_at: Option<Time>,
     has_fault: bool,
     dead_hosts: Vec<NodeId>,

@@ -1,5 +1,6 @@
 //! `rebound compare`: runs several server versions, or scenario variants, on the same seeds.
 
+mod benchmark;
 mod overview;
 mod table;
 mod variant_table;
@@ -38,8 +39,7 @@ pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined
 #[derive(Args)]
 #[command(mut_arg("seeds", |seeds| seeds.required(false)))]
 pub struct Arguments {
-    /// Scenario files or built-in names
-    #[arg(required = true)]
+    /// Scenario files or built-in names [default: the failover benchmark of two builds]
     scenarios: Vec<PathBuf>,
     /// Try the changes that an operator can make, and rank them by their effect
     #[arg(long)]
@@ -72,6 +72,8 @@ pub struct Arguments {
     summary: CiSummaryArgument,
     #[command(flatten)]
     programs: ProgramArguments,
+    #[command(flatten)]
+    benchmark: benchmark::BenchmarkArguments,
 }
 
 /// `--table`, shared by `compare` and `merge`.
@@ -132,6 +134,9 @@ impl Arguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.probe()?;
     arguments.table.check(out)?;
+    if arguments.scenarios.is_empty() {
+        return benchmark::run(arguments, out);
+    }
     // Real servers follow the modelled versions that `--behaviours` names, if any.
     let upgrades = arguments.servers.is_given()
         && (plans(
@@ -189,17 +194,23 @@ fn compare_behaviours(
         threads: arguments.jobs.threads(),
         resume: seed_arguments.and_then(|seeds| seeds.resume.clone()),
     };
-    let result = progress::compare(&options, out)?;
+    let (result, partial) = progress::compare(&options, out)?;
+    let is_stopped = partial.is_some();
     let report = match result.outcome {
         CompareCompletion::Done(report) => report,
         CompareCompletion::Stopped { runs, of } => {
             let stopped = format!("stopped after {runs} of {of} runs");
-            print_message(&format!("{stopped}: the same command continues from there"));
-            arguments
-                .summary
-                .write(|| format!("## rebound compare: {stopped}\n\n"))?;
-            result.saved?;
-            return Ok(Exit::Inconclusive);
+            let resume = options
+                .resume
+                .as_ref()
+                .map_or("", |_| ": the same command continues from there");
+            print_message(&format!("{stopped}{resume}"));
+            let Some(report) = partial else {
+                (arguments.summary).write(|| format!("## rebound compare: {stopped}\n\n"))?;
+                result.saved?;
+                return Ok(Exit::Inconclusive);
+            };
+            Box::new(report)
         }
     };
     let versions = SimulatedVersions {
@@ -212,7 +223,7 @@ fn compare_behaviours(
         .collect();
     let exit = arguments.finish(*report, &warnings, out)?;
     result.saved?;
-    Ok(exit)
+    Ok(if is_stopped { Exit::Inconclusive } else { exit })
 }
 
 fn warnings_of(

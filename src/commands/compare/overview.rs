@@ -1,7 +1,8 @@
 //! The default text output of `rebound compare`: the conclusion, then the main metrics.
 
 use rebound_batch::compare::{BehaviourResults, Metric, ScenarioComparison};
-use rebound_sim::scenario::scenario_arguments;
+use rebound_sim::scenario::{escape, scenario_arguments};
+use rebound_sim::valkey::Behaviour;
 
 use crate::commands::compare::table::text_table;
 use crate::output::{Output, Style};
@@ -28,6 +29,17 @@ pub fn text(
     for (behaviour, words) in sentences(scenario) {
         let hanging = paragraph(&format!("{behaviour}: {words}"), "    ");
         layout.optional(2, &hanging[2..]);
+    }
+    for column in &scenario.behaviours {
+        if let Some(real) = Behaviour::of_results(&column.behaviour)
+            .ok()
+            .filter(|it| it.binaries().is_some())
+        {
+            layout.optional(
+                0,
+                format!("  {} is {}\n", real.name, escape(&real.options())),
+            );
+        }
     }
     if let Some(command) = next_command(scenario) {
         layout.required(format!("\nNext:\n  {command}\n"));

@@ -9,7 +9,7 @@ use rebound_sim::results::TruncatedSeedList;
 use super::overview;
 use crate::output::{Output, Style};
 use crate::render::ci::markdown::escape;
-use crate::render::text::comparison::conclusion::{flagged_by, sentences};
+use crate::render::text::comparison::conclusion::{flagged_by, largest_change, sentences};
 use crate::render::text::comparison::rows::{ComparisonRow, differences, figures};
 use crate::render::text::format::{grouped, share, wrap};
 use crate::render::text::table::AlignedTable;
@@ -139,6 +139,7 @@ pub fn markdown(report: &CompareReport) -> String {
     for scenario in &report.scenarios {
         let (title, names) = (escape(&scenario.scenario), behaviour_names(scenario));
         parts.push(format!("## {title}, seeds {}\n", report.seeds));
+        parts.extend(largest_change(scenario).map(|it| escape(&it) + "\n"));
         let item =
             |(name, text): (&str, String)| format!("- **{}**: {}\n", escape(name), escape(&text));
         parts.push(sentences(scenario).into_iter().map(item).collect());

@@ -125,12 +125,12 @@ impl RemedyCost {
 }
 
 impl DrillRemedy {
-    fn describe(&self) -> String {
+    fn describe(&self, has_details: bool) -> String {
         let mut text = format!(
             "With {}, it {}. {}",
             self.with,
             self.harm.describe(),
-            self.details
+            if has_details { &self.details } else { "" }
         );
         text.truncate(text.trim_end().len());
         text.extend(
@@ -151,14 +151,14 @@ impl DrillRemedy {
 }
 
 impl DrillAdvice {
-    pub fn describe(&self) -> String {
+    pub fn describe(&self, has_details: bool) -> String {
         let label = match self.worst {
             HarmKind::Loss => "Loss",
             HarmKind::Outage => "Worst outage",
         };
         let mut text = format!("{label}: {} {}. ", self.drill, self.harm.describe());
         if let Some(remedy) = &self.remedy {
-            return text + &remedy.describe();
+            return text + &remedy.describe(has_details);
         }
         text += &match self.tried {
             0 => "No remedy was found.".to_owned(),

@@ -167,6 +167,13 @@ pub fn run(
     let (TrialBatch { mut trials, .. }, ended) = progress::trials("drills", out, |listener| {
         batch.run(threads, resume, |_| true, work, listener)
     })??;
+    for (row, positions) in trials
+        .iter_mut()
+        .flat_map(|it| &mut it.outcome)
+        .zip(&positions)
+    {
+        row.decisive_run = row.sample.worst_run(positions);
+    }
     let is_finished = (trials.len() == drills.len()).then_some(());
     for (drill, _) in &drills[trials.len()..] {
         let why = "Rebound stopped before this drill had finished. --resume keeps finished drills.";

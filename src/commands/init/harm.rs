@@ -99,6 +99,10 @@ impl DrillHarm {
             OutageLength::UntilRestarted => "leaves the service down until restarted",
             OutageLength::NeverEnds => "leaves the service down to the end",
         };
+        // The harm comes before the reassurance.
+        if self.loss() == Some(0) {
+            return format!("{outage} and {loss}");
+        }
         format!("{loss}{old} and {outage}")
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_batch::Error;
+use rebound_batch::verify::RunSpec;
 use rebound_import::drill::START;
 use rebound_sim::results::{Cause, CheckId, Verdict};
 use rebound_trial::catalogue::FailoverKind;
@@ -65,6 +66,9 @@ pub struct DrillOutcome {
     pub sample: DrillSample,
     /// The frequency of that worst case, and the choice of servers, as sentences.
     pub notes: Vec<String>,
+    /// The worst run, for the chart on a page.
+    #[serde(skip)]
+    pub decisive_run: Option<RunSpec>,
 }
 
 /// The effect of a drill on the application.
@@ -145,11 +149,12 @@ impl DrillOutcome {
             description: None,
             verdict: result.map(TrialResult::verdict),
             result,
-            summary: result.map_or("does not fit", TrialResult::word).to_owned(),
+            summary: result.map_or("skipped", TrialResult::word).to_owned(),
             reason: Some(reason.to_owned()),
             figures: None,
             sample: DrillSample::default(),
             notes: Vec::new(),
+            decisive_run: None,
         }
     }
 

@@ -1,7 +1,8 @@
 //! The report of `rebound init`: the treatment of each setting, and the assumptions.
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_import::report::{InitInputFileEntry, SettingImportReport, SettingTreatment};
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::{escape, shell_path};
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
@@ -17,11 +18,10 @@ use super::sensitivity::VariedAssumption;
 use crate::exit::Exit;
 use crate::output::Output;
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
-use crate::render::html::{self, Cell, Markup, Table, markup};
-use crate::render::report::assets;
-use crate::render::text::format::{count, labelled, wrap};
-use crate::render::text::table::{AlignedTable, TextAlign};
-use crate::render::text::trial;
+use crate::render::html::{self, markup};
+use crate::render::report::{self, assets};
+use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
+use crate::render::text::trial::{self, TrialRow, TrialTable};
 
 const TITLE: &str = "Failover drills";
 const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
@@ -74,21 +74,47 @@ impl InitReport {
     /// Returns the report as text. With `--quiet`, it has only the warnings and the settings that
     /// are left out, or the table of drills.
     pub(super) fn text(&self, out: &Output) -> String {
-        let warning = |text: &String| labelled("warning:", 9, &escape(text)) + "\n";
-        let mut text = String::from_iter(self.drills.first().map(|_| self.headline() + "\n"));
-        text.extend(self.warnings.iter().map(warning));
+        let mut text = self.results(out);
+        text.extend(
+            self.warnings
+                .iter()
+                .map(|it| labelled("warning:", 9, &escape(it))),
+        );
         if !out.quiet() {
-            text += &(wrap(&self.summary(), "") + "\n");
+            text += &wrap(&self.summary(), "");
         }
+        let is_brief = out.quiet() || self.drills.len() > 1 && !out.verbose();
+        text.extend(
+            self.inputs
+                .iter()
+                .map(|input| describe_input(input, is_brief, out)),
+        );
+        if !is_brief && !self.assumptions.is_empty() {
+            text += &format!(
+                "\nAssumed:\n{}",
+                bullets(&self.open_assumptions(out.verbose()))
+            );
+        } else if is_brief && !out.quiet() {
+            let assumptions = count(self.assumptions.len() as u64, "assumption");
+            text += &format!("--verbose lists the settings that were read, and {assumptions}.\n");
+        }
+        if self.drills.is_empty() {
+            text += &bullets(&self.caveats());
+        }
+        if !out.quiet() {
+            text += &self.next_steps();
+        }
+        if self.drills.is_empty() {
+            return text;
+        }
+        trial::between_verdicts(
+            &in_verdict_colour(out, self.tone(), &self.headline()),
+            &text,
+        )
+    }
 
-        text.extend(self.inputs.iter().map(|input| describe_input(input, out)));
-        if out.quiet() {
-            return text + &self.results();
-        }
-        if !self.assumptions.is_empty() {
-            text += "Assumed:\n";
-        }
-        text += &(bullets(&self.open_assumptions(out.verbose())) + &self.results());
+    fn next_steps(&self) -> String {
+        let mut text = String::new();
         if self.scenario["known_problems"].is_array() && self.drills.is_empty() {
             text +=
                 "\nEvery run is inconclusive until the scenario's \"known_problems\" are fixed.\n";
@@ -136,15 +162,12 @@ impl InitReport {
     }
 
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
-        let rows = self.drills.iter().map(DrillOutcome::cells);
         ci_report.heading = self.headline();
-        ci_report.table = Vec::from_iter(
-            [COLUMNS.map(str::to_owned)]
-                .into_iter()
-                .chain(rows)
-                .map(Vec::from),
-        );
-        for (label, texts) in [("fault", self.legend()), ("conclusion", self.conclusion())] {
+        ci_report.table = self.table().cells();
+        for (label, texts) in [
+            ("fault", self.legend()),
+            ("conclusion", self.conclusion(true)),
+        ] {
             (ci_report.figures).extend(texts.into_iter().map(|text| (label, text)));
         }
         for drill in &self.drills {
@@ -203,7 +226,7 @@ impl InitReport {
         open.cloned()
             .chain(
                 (!subjects.is_empty())
-                    .then(|| format!("Other values change no answer for {subjects}{exception}.")),
+                    .then(|| format!("The results do not depend on {subjects}{exception}.")),
             )
             .collect()
     }
@@ -240,7 +263,8 @@ impl InitReport {
             })
     }
 
-    fn conclusion(&self) -> Vec<String> {
+    /// Without `has_details`, only the first remedy is explained. The others have just their figures.
+    fn conclusion(&self, has_details: bool) -> Vec<String> {
         let open = self.drills.iter().filter(|drill| drill.is_open()).count() as u64;
         let doubt = (open > 0).then(|| {
             format!(
@@ -260,66 +284,99 @@ impl InitReport {
         doubt
             .into_iter()
             .chain(exceeded)
-            .chain(self.advice.iter().map(DrillAdvice::describe))
+            .chain(
+                self.advice
+                    .iter()
+                    .enumerate()
+                    .map(|(index, it)| it.describe(has_details || index == 0)),
+            )
             .chain(exit.map(str::to_owned))
             .collect()
     }
 
-    /// Returns the table, its caveats and the conclusion.
-    fn results(&self) -> String {
-        use TextAlign::{Left, Right};
-        let mut table = AlignedTable::new(0, [Left, Right, Right, Right, Left]);
-        table.push(COLUMNS);
-        self.drills
-            .iter()
-            .for_each(|drill| table.push(drill.cells()));
-        let legend = String::from_iter(self.legend().iter().map(|it| wrap(&escape(it), "  ")));
-        let table = (!self.drills.is_empty()).then(|| table.render() + &legend);
-        let paragraphs = table
-            .into_iter()
-            .chain([bullets(&self.caveats())])
-            .chain(self.conclusion().into_iter().map(|text| wrap(&text, "")));
-        paragraphs
-            .filter(|text| !text.is_empty())
-            .flat_map(|text| ["\n".to_owned(), text])
-            .collect()
+    fn table(&self) -> TrialTable {
+        let rows = self.drills.iter().map(|drill| {
+            let [name, figures @ .., result] = drill.cells();
+            let outage = drill
+                .figures
+                .as_ref()
+                .map(|it| it.harm.measured.outages()[0]);
+            TrialRow {
+                name,
+                figures: figures.into(),
+                result,
+                tone: drill.result.map(trial::tone),
+                outage,
+            }
+        });
+        TrialTable {
+            columns: &COLUMNS,
+            main_figures: &[0, 1, 2],
+            counts: &[],
+            bar: 0,
+            rows: rows.collect(),
+        }
     }
 
-    /// Returns the results as an HTML page, which begins with the conclusion.
-    fn page(&self) -> String {
-        let paragraphs = |texts: &[String]| {
-            texts
-                .iter()
-                .map(|text| markup!("<p>{}</p>\n", text))
-                .collect::<Markup>()
-        };
-        let mut table = COLUMNS
-            .into_iter()
-            .fold(Table::new("The harm of each drill"), Table::text)
-            .wide();
-        for drill in &self.drills {
-            table.row(drill.cells().iter().map(|cell| Cell::text(cell)).collect());
+    fn tone(&self) -> Verdict {
+        let tone = self.table().tone().filter(|_| !self.is_only_flagged());
+        tone.unwrap_or(Verdict::Inconclusive)
+    }
+
+    fn worst_harm(&self) -> Option<String> {
+        let rows = self
+            .drills
+            .iter()
+            .filter_map(|it| Some((it.drill.clone(), it.figures.as_ref()?.harm.measured)));
+        trial::worst_harm(&rows.collect_vec()).filter(|_| self.drills.len() > 1)
+    }
+
+    /// Returns the worst harm, the table, the conclusion and its caveats, if any drill was run.
+    fn results(&self, out: &Output) -> String {
+        if self.drills.is_empty() {
+            return String::new();
         }
+        let harm = String::from_iter(self.worst_harm().map(|it| wrap(&it, "")));
+        let legend = String::from_iter(self.legend().iter().map(|it| wrap(&escape(it), "  ")));
+        let conclusion = self
+            .conclusion(out.verbose())
+            .into_iter()
+            .map(|it| labelled("*", 2, &it));
+        format!(
+            "{harm}\n{}{legend}\n{}{}\n",
+            self.table().text(out),
+            String::from_iter(conclusion),
+            bullets(&self.caveats())
+        )
+    }
+
+    fn page(&self) -> String {
+        use report::trial::{chart, folded, paragraphs, table, verdict};
+        let details = self.drills.iter().map(|drill| {
+            let facts = chain!(&drill.description, &drill.reason, &drill.notes);
+            markup!(
+                "{}{}",
+                paragraphs(facts),
+                chart(drill.decisive_run.as_ref())
+            )
+        });
         let lists = [
+            ("Conclusion", &self.conclusion(true)),
             ("Warnings", &self.warnings),
             ("Caveats", &self.caveats()),
-            ("Assumed", &self.open_assumptions(false)),
         ];
-        let sections = lists
-            .iter()
-            .filter(|(_, texts)| !texts.is_empty())
-            .map(|(heading, texts)| html::section(heading, &paragraphs(texts)));
-        assets::page(
-            TITLE,
-            [
-                html::heading(&self.headline(), &markup!("{}", self.summary())),
-                paragraphs(&self.conclusion()),
-                table.render(),
-                paragraphs(&self.legend()),
-                sections.collect(),
-            ],
-            None,
-        )
+        let sections = lists.into_iter().filter(|(_, texts)| !texts.is_empty());
+        let parts = [
+            html::heading(TITLE, &markup!("{}", self.summary())),
+            verdict(Some(self.tone()), &self.headline()),
+            paragraphs(self.worst_harm()),
+            table(&self.table(), details),
+            sections
+                .map(|(heading, texts)| html::section(heading, &paragraphs(texts)))
+                .collect(),
+            folded("Assumed", &self.open_assumptions(true)),
+        ];
+        assets::page(TITLE, parts, None)
     }
 
     fn summary(&self) -> String {
@@ -369,22 +426,26 @@ fn bullets(items: &[String]) -> String {
         .collect()
 }
 
-fn describe_input(input: &InitInputFileEntry, out: &Output) -> String {
+fn describe_input(input: &InitInputFileEntry, is_brief: bool, out: &Output) -> String {
     let rows = SettingTreatment::VARIANTS
         .iter()
+        .filter(|it| {
+            !is_brief
+                || matches!(
+                    it,
+                    SettingTreatment::Unsupported | SettingTreatment::Unknown
+                )
+        })
         .map(|it| render_rows(input, *it, out));
     let rows: String = rows.collect();
-    if rows.is_empty() && out.quiet() {
+    if rows.is_empty() && is_brief {
         return rows;
     }
-    format!("{} ({})\n{rows}\n", escape(&input.file), input.format)
+    format!("\n{} ({})\n{rows}", escape(&input.file), input.format)
 }
 
 fn render_rows(input: &InitInputFileEntry, treatment: SettingTreatment, out: &Output) -> String {
-    use SettingTreatment::{Default, Irrelevant, Unknown, Unsupported};
-    if out.quiet() && !matches!(treatment, Unsupported | Unknown) {
-        return String::new();
-    }
+    use SettingTreatment::{Default, Irrelevant, Unsupported};
     let settings = input.settings.iter().filter(|it| it.treatment == treatment);
     let settings = settings.unique_by(|it| &it.name);
     let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);

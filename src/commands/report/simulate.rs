@@ -86,7 +86,7 @@ fn comparison_document(
         threads: arguments.jobs.threads(),
         ..CompareOptions::new(plans, behaviours, seeds)
     };
-    match progress::compare(&options, out)?.outcome {
+    match progress::compare(&options, out)?.0.outcome {
         CompareCompletion::Done(report) => Ok(ReportDocument::Compare(report)),
         CompareCompletion::Stopped { .. } => Err(Failure::new(
             Exit::Inconclusive,

@@ -41,7 +41,7 @@ pub fn run(
 
 fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
     ci_report.series = format!("rebound test --on-request {}", report.mode.name());
-    (ci_report.heading, ci_report.table) = (words::headline(report), words::table(report));
+    (ci_report.heading, ci_report.table) = (words::headline(report), words::table(report).cells());
     let case = |subject, test: Option<&str>, verdict: Verdict, found| CiCase {
         scenario: escape(test.unwrap_or(&report.program.command)),
         status: verdict.into(),

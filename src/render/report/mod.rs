@@ -4,6 +4,7 @@ pub mod assets;
 mod audit;
 mod audit_diagram;
 mod baseline;
+pub mod benchmark;
 mod check;
 pub mod command_line;
 mod commands_over_time;
@@ -15,6 +16,7 @@ pub mod on_request;
 pub mod run;
 mod suite;
 mod sweep;
+pub mod trial;
 
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_batch::verify::RunSpec;

@@ -1,52 +1,55 @@
 //! The HTML page of `rebound test`.
 
-use rebound_batch::suite::TestReport;
+use rebound_batch::suite::{FailoverResult, TestReport};
 
-use super::assets;
-use crate::render::html::{self, Cell, Markup, Table, command, markup};
+use super::{assets, trial};
+use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::{failed_run::FailedRun, suite};
 
-pub fn page(report: &TestReport) -> String {
-    let subtitle = markup!(
-        "{}: <span class=\"verdict {}\">{}</span>",
-        suite::title(report),
-        suite::tone(report).name(),
-        suite::headline(report)
-    );
-    let mut rows = suite::table(report);
-    if report.programs.len() == 1 {
-        // The result comes before the figures, so that a narrow screen shows it without scrolling.
-        rows.iter_mut().for_each(|row| row[1..].rotate_right(1));
-    }
-    let mut table = rows[0].iter().map(String::as_str).fold(
-        Table::new("The worst figures of each failover"),
-        Table::text,
-    );
-    for row in &rows[1..] {
-        table.row(row.iter().map(|cell| Cell::text(cell)).collect());
-    }
-    let failures = suite::failed_runs(report).map(|(heading, run)| {
+const TITLE: &str = "Failover test";
+
+fn details(result: &FailoverResult) -> Markup {
+    let runs = FailedRun::all(result).into_iter().map(|run| {
         let facts = run.facts(true).into_iter().map(|(label, fact)| {
+            let is_command = FailedRun::is_command(label);
             (
                 label,
-                if FailedRun::is_command(label) {
+                if is_command {
                     command(&fact)
                 } else {
                     markup!("{}", fact)
                 },
             )
         });
-        html::section(&heading, &html::facts(&Vec::from_iter(facts)))
+        html::facts(&Vec::from_iter(facts))
     });
-    let notes = suite::legend(report).chain([suite::notes(report).join(" ")]);
-    assets::page(
-        "Failover test",
-        [
-            html::heading("Failover test", &subtitle),
-            table.render(),
-            notes.map(|text| markup!("<p>{}</p>\n", text)).collect(),
-            failures.collect::<Markup>(),
-        ],
-        None,
+    markup!(
+        "<p>{}</p>\n{}{}",
+        result.description,
+        Markup::from_iter(runs),
+        trial::chart(result.decisive_run.as_ref())
     )
+}
+
+pub fn page(report: &TestReport) -> String {
+    let tables = report.programs.iter().map(|program| {
+        let name = (report.programs.len() > 1).then(|| markup!("<h2>{}</h2>\n", program.name));
+        markup!(
+            "{}{}",
+            name,
+            trial::table(
+                &suite::program_table(program),
+                program.failovers.iter().map(details)
+            )
+        )
+    });
+    let parts = [
+        html::heading(TITLE, &markup!("{}", suite::title(report))),
+        trial::verdict(Some(suite::tone(report)), &suite::headline(report)),
+        trial::paragraphs(suite::worst_harm(report)),
+        tables.collect(),
+        trial::paragraphs(suite::best_change(report)),
+        trial::paragraphs(suite::legend(report).chain([suite::notes(report).join(" ")])),
+    ];
+    assets::page(TITLE, parts, None)
 }

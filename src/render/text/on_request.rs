@@ -7,11 +7,9 @@ use rebound_trial::judge::TrialResult;
 use rebound_trial::on_request::RequestResult;
 
 use super::format::{short_span, wrap};
-use super::suite::{FIGURES, figure_cells};
 use super::summary::outages;
-use super::table::AlignedTable;
-use super::table::TextAlign::{Left, Right};
-use super::{programs, trial, width};
+use super::trial::{self, TrialTable};
+use super::{programs, suite};
 use crate::output::{Output, Style};
 
 /// Names the run, and counts the failovers that are not "ok" unless the run itself did worse.
@@ -50,21 +48,13 @@ pub fn outcome(row: &RequestResult) -> String {
     }
 }
 
-/// Returns a header, and a row for each failover.
-pub fn table(report: &OnRequestReport) -> Vec<Vec<String>> {
-    let header = ["failover"].into_iter().chain(FIGURES).chain(["result"]);
-    let rows = report.failovers.iter().map(|row| {
-        let figures = row.figures.map(figure_cells).unwrap_or_default();
-        [label(row)]
-            .into_iter()
-            .chain(figures)
-            .chain([outcome(row)])
-            .collect()
-    });
-    [header.map(str::to_owned).collect()]
-        .into_iter()
-        .chain(rows)
-        .collect()
+pub fn table(report: &OnRequestReport) -> TrialTable {
+    suite::table_of(
+        report
+            .failovers
+            .iter()
+            .map(|it| suite::row(label(it), it.figures, it.result, outcome(it))),
+    )
 }
 
 /// Returns the remarks, and then the phases of the outage.
@@ -95,15 +85,7 @@ pub fn text(out: &Output, report: &OnRequestReport) -> String {
     let mut text =
         String::from_iter(output.map(|it| format!("| {}\n", escape(&it.replace('\t', "    ")))));
     text += &format!("{}\n\n", out.paint(Style::Bold, &headline(report)));
-    let mut aligned = AlignedTable::new(
-        0,
-        [Left]
-            .into_iter()
-            .chain(FIGURES.map(|_| Right))
-            .chain([Left]),
-    );
-    table(report).into_iter().for_each(|row| aligned.push(row));
-    text += &aligned.render_split(out, width::terminal().unwrap_or(usize::MAX));
+    text += &table(report).text(out);
     for row in report
         .failovers
         .iter()
@@ -114,5 +96,5 @@ pub fn text(out: &Output, report: &OnRequestReport) -> String {
     }
     text.push('\n');
     text.extend(notes(report).iter().map(|it| wrap(it, "")));
-    text + &escape(&report.replay) + "\n"
+    text + "To replay the run:\n" + &escape(&report.replay) + "\n"
 }

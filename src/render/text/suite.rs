@@ -12,17 +12,79 @@ use rebound_trial::judge::TrialResult;
 use super::failed_run::FailedRun;
 use super::format::{count, grouped, in_verdict_colour, wrap};
 use super::table::{AlignedTable, TextAlign};
+use super::trial::{TrialRow, TrialTable};
 use super::{executions, programs, trial, width};
 use crate::output::{Output, Style};
 
-pub(super) const FIGURES: [&str; 6] = [
-    "outage",
-    "client's part",
-    "failed",
-    "lost",
-    "twice",
-    "bounces",
-];
+/// Returns a table whose rows come from [`row`].
+pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
+    TrialTable {
+        columns: &[
+            "failover",
+            "outage",
+            "client's part",
+            "failed calls",
+            "lost writes",
+            "duplicates",
+            "bounces",
+            "result",
+        ],
+        main_figures: &[0, 3],
+        counts: &[2, 4, 5],
+        bar: 0,
+        rows: rows.collect(),
+    }
+}
+
+pub(super) fn row(
+    name: String,
+    figures: Option<FailoverFigures>,
+    result: TrialResult,
+    words: String,
+) -> TrialRow {
+    TrialRow {
+        name,
+        figures: figures.map(figure_cells).unwrap_or_default().into(),
+        result: words,
+        tone: Some(trial::tone(result)),
+        outage: figures.map(FailoverFigures::outage),
+    }
+}
+
+pub fn program_table(program: &TestedProgram) -> TrialTable {
+    table_of(program.failovers.iter().map(|it| {
+        row(
+            it.failover.name().to_owned(),
+            it.worst,
+            it.result(),
+            outcome(it),
+        )
+    }))
+}
+
+pub fn worst_harm(report: &TestReport) -> Option<String> {
+    let rows = report
+        .results()
+        .filter_map(|(program, it)| Some((escape(&row_name(report, program, it)), it.worst?)));
+    trial::worst_harm(&rows.collect_vec())
+}
+
+/// Returns the remedy that the most failed rows have.
+pub fn best_change(report: &TestReport) -> Option<String> {
+    let mut rows = BTreeMap::<_, Vec<_>>::new();
+    for (program, result) in report.results() {
+        for remedy in result.failures.iter().flat_map(|it| &it.remedies).unique() {
+            rows.entry(remedy)
+                .or_default()
+                .push(row_name(report, program, result));
+        }
+    }
+    let (remedy, names) = rows.iter().max_by_key(|it| it.1.len())?;
+    Some(escape(&format!(
+        "First change to try, for {}: {remedy}",
+        names.join(", ")
+    )))
+}
 
 /// Counts the results that are not "ok".
 pub fn headline(report: &TestReport) -> String {
@@ -104,7 +166,7 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
         .chain(changes.unique())
 }
 
-pub(super) fn figure_cells(figures: FailoverFigures) -> [String; 6] {
+fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     let known = |number: Option<u64>| number.map_or("?".to_owned(), grouped);
     let time = |nanos: u64| {
         format!(
@@ -135,6 +197,9 @@ pub(super) fn figure_cells(figures: FailoverFigures) -> [String; 6] {
 
 /// Returns a header, and a row for each failover. Several programs get one column each.
 pub fn table(report: &TestReport) -> Vec<Vec<String>> {
+    if let [only] = &report.programs[..] {
+        return program_table(only).cells();
+    }
     let mut rows = vec![vec!["failover".to_owned()]];
     let failovers = report
         .programs
@@ -142,14 +207,6 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
         .take(1)
         .flat_map(|first| &first.failovers);
     rows.extend(failovers.map(|result| vec![result.failover.name().to_owned()]));
-    if let [only] = &report.programs[..] {
-        rows[0].extend(FIGURES.into_iter().chain(["result"]).map(str::to_owned));
-        for (row, result) in rows[1..].iter_mut().zip(&only.failovers) {
-            row.extend(result.worst.map(figure_cells).unwrap_or_default());
-            row.push(outcome(result));
-        }
-        return rows;
-    }
     for program in &report.programs {
         rows[0].push(escape(&program.name));
         for (row, result) in rows[1..].iter_mut().zip(&program.failovers) {
@@ -218,9 +275,9 @@ pub fn notes(report: &TestReport) -> Vec<String> {
         .collect_vec();
     let more = if requests.len() > 8 { ", …" } else { "" };
     let mut notes = vec![format!(
-        "Ran {} of {} at {} of request: {}{more}.",
+        "Tried {} of {} of a fault and a request, at {} of request: {}{more}.",
         grouped(runs),
-        count(placements, "placement"),
+        count(placements, "combination"),
         count(requests.len() as u64, "kind"),
         requests.iter().take(8).join(", ")
     )];
@@ -250,6 +307,15 @@ pub fn notes(report: &TestReport) -> Vec<String> {
     }) {
         notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
     }
+    let may_repeat = report
+        .results()
+        .flat_map(|(_, it)| it.worst)
+        .any(|it| it.duplicates.is_none());
+    notes.extend(
+        may_repeat.then(|| {
+            "Duplicates are unknown where a resend looks like the next request.".to_owned()
+        }),
+    );
     notes.extend(
         (!report.real_servers)
             .then(|| "For real servers, install valkey-server or pass --server.".to_owned()),
@@ -284,7 +350,7 @@ fn row_name(report: &TestReport, program: &TestedProgram, result: &FailoverResul
 }
 
 /// Returns each run that has decided a result, with a heading.
-pub fn failed_runs(report: &TestReport) -> impl Iterator<Item = (String, FailedRun<'_>)> {
+fn failed_runs(report: &TestReport) -> impl Iterator<Item = (String, FailedRun<'_>)> {
     report.results().flat_map(move |(program, result)| {
         FailedRun::all(result).into_iter().map(move |run| {
             let TestFinding { check, request, .. } = run.findings[0];
@@ -300,28 +366,24 @@ pub fn failed_runs(report: &TestReport) -> impl Iterator<Item = (String, FailedR
 }
 
 pub fn text(out: &Output, report: &TestReport) -> String {
-    let mut text = format!(
-        "{}: {}\n\n",
+    let verdict = format!(
+        "{}: {}",
         title(report),
         in_verdict_colour(out, tone(report), &headline(report))
     );
-    let rows = table(report);
-    let aligns = rows[0].iter().map(|head| {
-        if FIGURES.contains(&head.as_str()) {
-            TextAlign::Right
-        } else {
-            TextAlign::Left
-        }
-    });
-    let mut table = AlignedTable::new(0, aligns);
-    for row in rows {
-        table.push(row);
+    let mut text = String::from_iter(worst_harm(report).map(|it| wrap(&it, ""))) + "\n";
+    if let [only] = &report.programs[..] {
+        text += &program_table(only).text(out);
+    } else {
+        let mut aligned = AlignedTable::new(0, vec![TextAlign::Left; report.programs.len() + 1]);
+        table(report).into_iter().for_each(|row| aligned.push(row));
+        text += &aligned.render_split(out, width::table());
     }
-    text += &table.render_split(out, width::terminal().unwrap_or(usize::MAX));
     text.extend(legend(report).map(|line| wrap(&line, "  ")));
     if out.quiet() {
-        return text;
+        return format!("{verdict}\n{text}");
     }
+    text.extend(best_change(report).map(|it| format!("\n{}", wrap(&it, ""))));
     text += &format!("\n{}", wrap(&notes(report).join(" "), ""));
     for (heading, run) in
         failed_runs(report).filter(|(_, run)| out.verbose() || run.needs_attention())
@@ -344,5 +406,5 @@ pub fn text(out: &Output, report: &TestReport) -> String {
                 .map(|it| executions::output_tail(&name, it, true)),
         );
     }
-    text
+    trial::between_verdicts(&verdict, &text)
 }

@@ -1,9 +1,20 @@
-//! The words for the results of trials, which `test` and `init` share.
+//! The table and the words for the results of trials, which `test`, `init` and the benchmark share.
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
+use rebound_sim::results::Verdict;
+use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::TrialResult;
+use textwrap::core::display_width;
 
-use super::format::count;
+use super::format::{count, in_verdict_colour, wrap_to};
+use super::table::AlignedTable;
+use super::table::TextAlign::{Left, Right};
+use super::width;
+use crate::output::{Output, Style};
+
+/// The size of the smallest usual terminal.
+const SCREEN_COLUMNS: usize = 80;
+const SCREEN_LINES: usize = 24;
 
 /// Returns "ok", or counts the other results, as in "FAILED in 1, harm in 2 of 9 drills".
 pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> String {
@@ -33,4 +44,145 @@ pub fn result_cell(result: TrialResult, reason: &str, harm: &[String]) -> String
         .into_iter()
         .chain(harm)
         .join("; ")
+}
+
+/// Returns the verdict whose colour a result has. Harm is never green.
+pub fn tone(result: TrialResult) -> Verdict {
+    match result {
+        TrialResult::Harm | TrialResult::Accepted => Verdict::Inconclusive,
+        TrialResult::Ok
+        | TrialResult::NotTested
+        | TrialResult::Inconclusive
+        | TrialResult::Failed => result.verdict(),
+    }
+}
+
+/// Names the rows with the worst loss and the longest outage, unless no row has either.
+pub fn worst_harm(rows: &[(String, FailoverFigures)]) -> Option<String> {
+    let losses = rows.iter().rev().filter(|(_, it)| it.lost_writes > Some(0));
+    let loss = losses.max_by_key(|(_, it)| (it.loses_old_data, it.lost_writes));
+    let loss = loss.map(|(name, it)| format!("Worst loss: {name} {}.", it.harms()[0]));
+    let outages = rows.iter().rev().filter(|(_, it)| it.outage_ns > 0);
+    let outage = outages.max_by_key(|(_, it)| it.outage().severity());
+    let outage = outage.map(|(name, it)| format!("Longest outage: {}, in {name}.", it.outage()));
+    loss.into_iter()
+        .chain(outage)
+        .reduce(|one, next| format!("{one} {next}"))
+}
+
+/// Returns a report that begins with its verdict, and ends with it too if it is long.
+pub fn between_verdicts(verdict: &str, body: &str) -> String {
+    let again = (body.lines().count() >= SCREEN_LINES).then(|| format!("\n{verdict}\n"));
+    format!("{verdict}\n{body}{}", again.unwrap_or_default())
+}
+
+/// One row for each failover.
+pub struct TrialTable {
+    /// The heads of the name, of each figure and of the result.
+    pub columns: &'static [&'static str],
+    /// The indices of the figures that have a column without `--verbose`.
+    pub main_figures: &'static [usize],
+    /// The indices of the figures that otherwise follow the result.
+    pub counts: &'static [usize],
+    /// The index of the figure that has a bar on a page.
+    pub bar: usize,
+    pub rows: Vec<TrialRow>,
+}
+
+pub struct TrialRow {
+    pub name: String,
+    pub figures: Vec<String>,
+    pub result: String,
+    /// The verdict whose colour the result has, if any.
+    pub tone: Option<Verdict>,
+    /// The length of its bar.
+    pub outage: Option<OutageLength>,
+}
+
+impl TrialTable {
+    /// Returns the most alarming colour of any row.
+    pub fn tone(&self) -> Option<Verdict> {
+        let mut tones = [Verdict::Flagged, Verdict::Inconclusive, Verdict::Clean].into_iter();
+        tones.find(|tone| self.rows.iter().any(|it| it.tone == Some(*tone)))
+    }
+
+    /// Returns the header and the rows, with all figures.
+    pub fn cells(&self) -> Vec<Vec<String>> {
+        let rows = self.rows.iter().map(|it| {
+            chain!([&it.name], &it.figures, [&it.result])
+                .cloned()
+                .collect()
+        });
+        chain!(
+            [self.columns.iter().map(ToString::to_string).collect()],
+            rows
+        )
+        .collect()
+    }
+
+    /// Returns the result of a row, followed by each count that has no column and is not zero. One
+    /// that is unknown in every row is left to the report's notes.
+    fn full_result(&self, row: &TrialRow, shown: &[usize]) -> String {
+        let is_known = |index: usize| {
+            self.rows
+                .iter()
+                .any(|it| !["?", ""].contains(&&*it.figures[index]))
+        };
+        let others = row.figures.iter().enumerate().filter(|(index, cell)| {
+            !shown.contains(index)
+                && self.counts.contains(index)
+                && is_known(*index)
+                && cell.contains(|it| matches!(it, '1'..='9' | '?'))
+        });
+        chain!(
+            [row.result.clone()],
+            others.map(|(index, cell)| format!("{} {cell}", self.columns[index + 1]))
+        )
+        .join("; ")
+    }
+
+    /// Renders it for a terminal. A result that does not fit continues below its row.
+    pub fn text(&self, out: &Output) -> String {
+        let shown = Vec::from_iter(
+            (0..self.columns.len() - 2)
+                .filter(|it| out.verbose() || self.main_figures.contains(it)),
+        );
+        let mut aligned = AlignedTable::new(0, chain!([Left], shown.iter().map(|_| Right)));
+        for row in self.cells() {
+            aligned.push(chain!([&row[0]], shown.iter().map(|it| &row[it + 1])));
+        }
+        let width = width::terminal().unwrap_or(if out.verbose() {
+            usize::MAX
+        } else {
+            SCREEN_COLUMNS
+        });
+        let start = aligned.width() + 2;
+        let mut lines = aligned.lines().map(|it| Left.pad(&it, start));
+        let mut text =
+            out.paint(Style::Bold, &(lines.next().unwrap_or_default() + "result")) + "\n";
+        for (line, row) in lines.zip(&self.rows) {
+            let paint = |part: &str| {
+                row.tone
+                    .map_or(part.to_owned(), |it| in_verdict_colour(out, it, part))
+            };
+            let result = self.full_result(row, &shown);
+            let (head, rest) = split_phrases(&result, width.saturating_sub(start));
+            text += (line + &paint(head)).trim_end();
+            text.extend(
+                (!rest.is_empty())
+                    .then(|| format!("\n{}", paint(wrap_to(rest, "    ", width).trim_end()))),
+            );
+            text.push('\n');
+        }
+        text
+    }
+}
+
+/// Splits `text` after the last phrase that fits `room`, or else after the last word that does.
+fn split_phrases(text: &str, room: usize) -> (&str, &str) {
+    let ends = chain!(text.match_indices(' ').map(|it| it.0), [text.len()]);
+    let fitting = ends.filter(|end| display_width(&text[..*end]) <= room);
+    let best =
+        fitting.max_by_key(|end| *end == text.len() || text[..*end].ends_with([';', ':', ',']));
+    text.split_at(best.unwrap_or(0))
 }

@@ -28,6 +28,8 @@ pub use report::{
     BehaviourResults, CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference,
     ScenarioComparison,
 };
+#[doc(hidden)]
+pub use run::compare_or_stop;
 pub use run::{
     CompareCompletion, CompareOptions, CompareProgress, CompareResult, check_behaviours, compare,
 };

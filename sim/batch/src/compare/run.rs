@@ -114,6 +114,15 @@ pub fn compare(
     options: &CompareOptions,
     observer: &mut impl ProgressListener<CompareProgress>,
 ) -> Result<CompareResult, Error> {
+    Ok(compare_or_stop(options, observer)?.0)
+}
+
+/// Like [`compare`], but a stopped comparison also reports its finished seeds, if it has any.
+#[doc(hidden)]
+pub fn compare_or_stop(
+    options: &CompareOptions,
+    observer: &mut impl ProgressListener<CompareProgress>,
+) -> Result<(CompareResult, Option<CompareReport>), Error> {
     check_behaviours(&options.behaviours)?;
     let of = count_runs(
         &options.seeds,
@@ -134,20 +143,24 @@ pub fn compare(
     };
     let result = run_scenarios(options, &mut collector);
     collector.checkpointer.save(collector.observer);
-    let checkpointer = collector.checkpointer;
+    let mut checkpointer = collector.checkpointer;
     result?;
     let runs = checkpointer.state.runs();
-    let outcome = if runs < of {
-        CompareCompletion::Stopped { runs, of }
+    let saved = checkpointer.finish();
+    if runs < of {
+        checkpointer.state.drop_unstarted();
+    }
+    let plans = options.plans.iter().map(|plan| Some(&**plan));
+    let report = checkpointer.state.report(MODEL, &options.behaviours, plans);
+    let (outcome, partial) = if runs < of {
+        (
+            CompareCompletion::Stopped { runs, of },
+            (runs > 0).then_some(report),
+        )
     } else {
-        let plans = options.plans.iter().map(|plan| Some(&**plan));
-        let report = checkpointer.state.report(MODEL, &options.behaviours, plans);
-        CompareCompletion::Done(Box::new(report))
+        (CompareCompletion::Done(Box::new(report)), None)
     };
-    Ok(CompareResult {
-        outcome,
-        saved: checkpointer.finish(),
-    })
+    Ok((CompareResult { outcome, saved }, partial))
 }
 
 fn run_scenarios<O: ProgressListener<CompareProgress>>(

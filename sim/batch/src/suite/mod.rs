@@ -168,6 +168,7 @@ impl TestOptions {
             changes: Vec::new(),
             execution: None,
             reused: 0,
+            decisive_run: None,
             scenario: None,
             worst: None,
             failures: Vec::new(),
@@ -298,5 +299,17 @@ pub fn test(
         work,
         listener,
     )?;
-    Ok((state.report(), ended))
+    let mut report = state.report();
+    for (index, program) in report.programs.iter_mut().enumerate() {
+        for row in program.failovers.iter_mut().filter(|it| it.worst.is_some()) {
+            let scenario = row
+                .findings()
+                .map(|it| &it.scenario)
+                .chain(&row.scenario)
+                .next();
+            row.decisive_run =
+                scenario.and_then(|it| options.case(index, it, row.failover.name()).ok());
+        }
+    }
+    Ok((report, ended))
 }

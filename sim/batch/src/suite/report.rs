@@ -16,6 +16,7 @@ use serde_json::Value;
 use super::DiscoveryMode;
 use super::opened_files::OpenedFiles;
 use crate::baseline::FindingBaselineStatus;
+use crate::verify::RunSpec;
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -108,6 +109,9 @@ pub struct FailoverResult {
     /// The number of runs that came from the checkpoint.
     #[serde(skip)]
     pub reused: u64,
+    /// The run of the first finding, or else that of `scenario`, for the chart on a page.
+    #[serde(skip)]
+    pub decisive_run: Option<RunSpec>,
     /// The scenario of the placement with the longest outage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,

@@ -10,6 +10,7 @@ mod histogram;
 mod intervals;
 mod run;
 mod share;
+mod strips;
 mod time_series;
 
 use strum::IntoStaticStr;
@@ -25,6 +26,7 @@ pub use histogram::{HistogramAxes, HistogramBin, HistogramSeries, histogram, ran
 pub use intervals::{ForestPlotRow, intervals};
 pub use run::{run_figure, run_image};
 pub use share::{BarSegment, share_bar};
+pub use strips::outage_strips;
 pub use time_series::{TimeSeriesChartData, time_series};
 
 /// The two widths at which a chart is drawn.

@@ -14,10 +14,14 @@ pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use percent_encoding::utf8_percent_encode;
 use rebound_batch::baseline::FindingWithStatus;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::{Finding, RedirectChainHop};
 use rebound_sim::scenario::programs::ProgramReport;
+use rebound_view::TimeWindow;
 
 use super::baseline;
+use crate::exit::Failure;
+use crate::render::html::chart::run_figure;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
@@ -61,6 +65,27 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
     ];
     let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
     timeline::page(&title, body, timelines.into_iter())
+}
+
+/// Executes a run, and renders the chart and the explanation for a row of another page.
+pub fn excerpt(case: &RunSpec) -> Result<Markup, Failure> {
+    let run = capture(
+        &case.recorded()?,
+        TimeWindow {
+            from: 0,
+            until: Some(0),
+        },
+    )?;
+    let details = run.details.as_ref().map_err(Failure::usage)?;
+    let caption = markup!("Seed {}. Faults are shaded.", case.seed);
+    let chart = (!details.chart.is_empty())
+        .then(|| run_figure(&details.chart, &run.report.scenario, caption));
+    // The row of a program already lists the phases of its outage.
+    let explanation = match case.plan.programs() {
+        Some(_) => summary::story(&details.story),
+        None => summary::outages(&run),
+    };
+    Ok(markup!("{}{}", chart, explanation))
 }
 
 /// Renders the note that says how to see the nodes that have no lane.

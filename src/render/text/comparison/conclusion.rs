@@ -10,7 +10,7 @@ use rebound_batch::compare::{
 };
 use rebound_sim::results::VerdictCounts;
 
-use super::rows::{ComparisonRow, against_first, change, spread, sum};
+use super::rows::{ComparisonRow, against_first, change, mean, spread, sum};
 use crate::render::text::format::{count, counts, grouped};
 use crate::render::text::summary::step_count;
 
@@ -51,7 +51,27 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     checks(scenario).into_iter().map(row).collect()
 }
 
-/// Says which behaviours are clean, and which checks flag the others.
+/// Words the largest significant change of an outage, for better or worse. One seed shows none.
+pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
+    let (first, others) = scenario.behaviours.split_first()?;
+    let real = (others
+        .iter()
+        .cartesian_product([Metric::ReadOutage, Metric::WriteOutage]))
+    .filter(|(column, metric)| column.verdicts.total() > 1 && matters(*metric, column, first));
+    let (column, metric, by) = real
+        .filter_map(|(column, metric)| Some((column, metric, against_first(column, metric)?)))
+        .max_by_key(|(.., by)| by.mean.abs() as u64)?;
+    Some(format!(
+        "Under {}, the {} of a run is {} {} than under {}.",
+        column.behaviour,
+        metric.words(),
+        mean(metric.unit(), by.mean.abs()),
+        if by.mean < 0.0 { "shorter" } else { "longer" },
+        first.behaviour
+    ))
+}
+
+/// Gives the [`largest_change`], the behaviours that are clean, and the checks that flag the others.
 pub fn conclusion(scenario: &ScenarioComparison) -> String {
     let names = |select: fn(&VerdictCounts) -> bool| {
         let columns = scenario.behaviours.iter().filter(|it| select(&it.verdicts));
@@ -77,7 +97,10 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
         failed.map(move |step| format!("Under {}: {}", column.behaviour, step_count(step)))
     });
     sentences.extend(steps.take(1));
-    sentences.join(" ")
+    largest_change(scenario)
+        .into_iter()
+        .chain(sentences)
+        .join(" ")
 }
 
 /// Returns each behaviour's name with a summary of its problems and costs.
@@ -181,6 +204,9 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
         (difference.mean > 0.0 && matters(*metric, column, first)).then(|| {
             let more = change(*metric, difference.mean);
             match metric.unit() {
+                MetricUnit::Count if *metric == Metric::BusiestNode => {
+                    format!("peak load {more} requests per 10 ms")
+                }
                 MetricUnit::Runs | MetricUnit::Nanos => format!("{} {more}", metric.words()),
                 MetricUnit::Count => format!("{} {more} per run", metric.words()),
             }
@@ -193,7 +219,9 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
     let fixed = findings_only_in(first, column).join(", ");
     match (costs.is_empty(), fixed.is_empty()) {
         (false, _) => format!("Its cost relative to {against}: {}", costs.join(", ")),
-        (true, false) => format!("No cost is significant. Only {against} has {fixed}"),
-        (true, true) => format!("Its cost relative to {against}: none measured"),
+        (true, false) => format!(
+            "No figure is significantly worse than under {against}, which alone has {fixed}"
+        ),
+        (true, true) => format!("No figure is significantly worse than under {against}"),
     }
 }
