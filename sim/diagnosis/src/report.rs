@@ -199,7 +199,9 @@ impl ClientRemedy {
             (_, Cause::ByClient) => Some(ReuseConnections),
             // A client owns these only if it mishandled a redirect, or ignored a switch.
             (CheckId::Bounce, _) | (_, Cause::Error("REDIRECT")) => Some(FollowRedirects),
-            (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => Some(AskSentinelAgain),
+            (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => {
+                plan.sentinel.as_ref().map(|_| AskSentinelAgain)
+            }
             _ if error.is_some_and(|text| text.starts_with("NOSCRIPT")) => Some(ReloadScripts),
             _ => None,
         };

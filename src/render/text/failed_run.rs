@@ -180,7 +180,7 @@ fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<(&'static str, 
     let followed = diagnosis.followed_ns.map(short_span);
     facts.extend(followed.map(|time| {
         (
-            "later",
+            "rerun",
             format!("In a longer run, the program had not recovered after {time} either."),
         )
     }));

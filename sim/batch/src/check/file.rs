@@ -183,6 +183,7 @@ impl RegressionEntry {
         };
         self.test.clone().unwrap_or(KeptTestResult {
             failures: checks(),
+            doubts: BTreeSet::new(),
             harms: checks()
                 .into_iter()
                 .chain([NO_RECOVERY.to_owned()])

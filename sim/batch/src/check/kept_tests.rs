@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use rebound_sim::results::{CheckOutcome, Owner, Verdict};
-use rebound_trial::judge::{OUTAGE, PAUSED};
+use rebound_trial::judge::{OUTAGE, PAUSED, TrialResult};
 use rebound_trial::limits::HarmLimits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,6 +26,9 @@ pub(crate) struct KeptTestResult {
     pub failures: BTreeSet<String>,
     /// The checks that show harm for which the program is not to blame, and `no-recovery`.
     pub harms: BTreeSet<String>,
+    /// The checks and limits that are undecided beside a failure.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub doubts: BTreeSet<String>,
 }
 
 impl KeptTestResult {
@@ -42,6 +45,7 @@ impl KeptTestResult {
         KeptTestResult {
             failures: checks(&row.failures),
             harms,
+            doubts: checks(&row.doubts),
         }
     }
 
@@ -86,14 +90,19 @@ impl RegressionTask {
         let is_decided = row.verdict != Verdict::Inconclusive;
         // The findings of an earlier release's entry include those that do not fail a test.
         let is_fixed = is_decided && entry.test.is_some() && found.failures != expected.failures;
+        // An expected failure must not hide a new doubt.
+        let has_new_doubt = entry.test.is_some() && !found.doubts.is_subset(&expected.doubts);
         let outcome = if found.has_more_than(&expected) || is_fixed {
             CheckOutcome::Failed
-        } else if !is_decided || entry.verdict == Verdict::Inconclusive {
+        } else if !is_decided || has_new_doubt || entry.verdict == Verdict::Inconclusive {
             CheckOutcome::NotJudged
         } else {
             CheckOutcome::Passed
         };
-        let mut text = if is_decided {
+        let mut text = if row.result() == TrialResult::Harm && found.harms.is_empty() {
+            // An entry does not pin the length of an outage, but a long one is not "ok".
+            format!("harm ({})", row.harm().join(", "))
+        } else if is_decided {
             found.to_string()
         } else {
             row.result().word().to_owned()

@@ -86,6 +86,10 @@ pub(crate) fn describe_step(item: &Value) -> String {
     };
     let when = match (item.get("at"), item.get("when").and_then(Value::as_object)) {
         (Some(at), _) => format!("at {}", text(at)),
+        (None, Some(when)) if when.contains_key("request") => {
+            let stage = String::from_iter(when.get("stage").map(|it| format!(" ({})", text(it))));
+            format!("when the program sends {}{stage}", text(&when["request"]))
+        }
         (None, Some(when)) => {
             let node = when.get("node").map_or_else(|| "Sentinel".to_owned(), text);
             let rest = when.iter().filter(|(field, _)| *field != "node");

@@ -105,7 +105,7 @@ impl FailoverResult {
             (self.accepted)
                 .extend(list.extract_if(.., |it| own.clone().any(|value| covers(value, it))));
         }
-        self.settle();
+        self.update_verdict();
         // A row that is undecided, or that fails for another reason, may hide the accepted failure.
         if self.result() <= TrialResult::Accepted {
             let unused = own.filter(|value| !self.accepted.iter().any(|it| covers(value, it)));
@@ -116,8 +116,12 @@ impl FailoverResult {
     /// A doubt that has become a failure is a new failure.
     fn knows(&self, finding: &TestFinding, is_failure: bool) -> bool {
         let doubts = self.doubts.iter().filter(|_| !is_failure);
+        let accepted = self
+            .accepted
+            .iter()
+            .filter(|it| !(is_failure && it.is_doubt));
         // Release `4180439` stored neither a result nor causes.
-        let mut all = self.failures.iter().chain(&self.accepted).chain(doubts);
+        let mut all = self.failures.iter().chain(accepted).chain(doubts);
         all.any(|it| it.is_like(finding) || self.result.is_none() && it.check == finding.check)
     }
 
@@ -163,7 +167,7 @@ impl TestReport {
     pub fn accept(&mut self, values: &[AcceptedFailure]) {
         let rows = self.programs.iter_mut().flat_map(|it| &mut it.failovers);
         rows.for_each(|row| row.accept(values));
-        self.settle();
+        self.update_verdict();
     }
 
     /// Labels the failures and doubts by comparing them with `earlier` reports, oldest first.
@@ -224,6 +228,14 @@ mod tests {
                 "{failures}; {doubts}; {value}"
             );
         }
+    }
+
+    #[test]
+    fn an_accepted_doubt_is_no_known_failure() {
+        let mut last = row("", "lost-write");
+        last.doubts[0].is_doubt = true;
+        last.accept(&["crash:lost-write".parse().unwrap()]);
+        assert_eq!(row("lost-write", "").changes_since(&[&last])[0].status, New);
     }
 
     #[test]

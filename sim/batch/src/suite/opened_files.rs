@@ -30,7 +30,7 @@ fn hash_file(path: &str) -> Option<u64> {
 
 impl OpenedFiles {
     pub(super) fn of_control(paths: &BTreeSet<PathBuf>) -> OpenedFiles {
-        let hashes = OpenedFiles::default().beyond(paths.iter()).hashes;
+        let hashes = OpenedFiles::default().further_files(paths.iter()).hashes;
         let contents = BTreeSet::from_iter(hashes.values().flatten());
         let bytes = Vec::from_iter(contents.into_iter().flat_map(|it| it.to_le_bytes()));
         OpenedFiles {
@@ -40,7 +40,10 @@ impl OpenedFiles {
     }
 
     /// Returns the files of a placement, given those of its control.
-    pub(super) fn beyond<'a>(&self, paths: impl Iterator<Item = &'a PathBuf>) -> OpenedFiles {
+    pub(super) fn further_files<'a>(
+        &self,
+        paths: impl Iterator<Item = &'a PathBuf>,
+    ) -> OpenedFiles {
         let stored = paths.filter(|it| !["/proc", "/sys"].iter().any(|live| it.starts_with(live)));
         let further = stored
             .map(|it| it.to_string_lossy())

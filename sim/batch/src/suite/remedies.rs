@@ -113,9 +113,7 @@ pub(super) fn sentences(
     run: &TrialRun,
     placement: &Placement<'_>,
 ) -> Vec<String> {
-    let finding = (run.report.findings.iter())
-        .find(|it| it.check.name() == remark.check && remark.why.ends_with(&it.why));
-    let mut remedies = finding.map_or(Vec::new(), |it| {
+    let mut remedies = remark.finding.as_ref().map_or(Vec::new(), |it| {
         ClientRemedy::of_finding(it, &run.plan, &run.outages)
     });
     let is_about_time = [
@@ -125,7 +123,10 @@ pub(super) fn sentences(
         "--max-failed-calls",
     ]
     .contains(&remark.check);
-    let has_got_readonly = remark.why.contains("READONLY")
+    let has_got_readonly = run
+        .executions()
+        .flat_map(|it| &it.last_message)
+        .any(|it| it.contains("READONLY"))
         || run
             .report
             .findings

@@ -158,6 +158,9 @@ pub struct TestFinding {
     /// It tells failures with one cause apart.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
+    /// True if it may not be the program's fault. This tells the entries of `accepted` apart.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_doubt: bool,
     /// The affected request, or else the one at which the failover was placed.
     pub request: String,
     /// The explanation.
@@ -209,7 +212,7 @@ impl TestReport {
     }
 
     /// Derives the verdict from the rows.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn update_verdict(&mut self) {
         let failed = self
             .results()
             .map(|(_, it)| it.verdict)
@@ -230,7 +233,7 @@ impl TestReport {
 
 impl FailoverResult {
     /// Derives the verdict from the findings.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn update_verdict(&mut self) {
         self.verdict = self.result().verdict();
         self.result = self.result.and(Some(self.result()));
     }

@@ -38,7 +38,7 @@ impl FailoverResult {
         if let Some(reason) = &trial.not_judged {
             *self.not_judged.entry(reason.clone()).or_default() += 1;
         }
-        self.settle();
+        self.update_verdict();
     }
 }
 
@@ -56,7 +56,7 @@ impl TestCheckpointState {
                     .for_each(|trial| result.add(trial));
             }
         }
-        report.settle();
+        report.update_verdict();
         report
     }
 }

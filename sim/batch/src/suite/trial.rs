@@ -111,7 +111,8 @@ impl Placement<'_> {
         let is_placed = self.failover != FailoverKind::Drill;
         Ok(TestFinding {
             check: remark.check.to_owned(),
-            cause: remark.cause,
+            cause: remark.cause().to_owned(),
+            is_doubt: remark.result == TrialResult::Inconclusive,
             subject: String::new(),
             remedies: Vec::new(),
             diagnosis: None,
@@ -214,7 +215,7 @@ impl Placement<'_> {
     fn opened_files(&self, options: &TestOptions, runs: &[TrialRun]) -> Option<OpenedFiles> {
         let control = self.control.files.as_ref()?;
         let executions = runs.iter().flat_map(TrialRun::executions);
-        let mut files = control.beyond(executions.flat_map(|it| &it.dependencies.files));
+        let mut files = control.further_files(executions.flat_map(|it| &it.dependencies.files));
         if (self.round, self.failover) == (0, options.failovers[0]) {
             files.include(control);
         }
@@ -322,7 +323,7 @@ impl Placement<'_> {
             let run = &measured.runs[remark.run];
             let subject = self.subject(&remark, run);
             if list.iter().all(|it| {
-                (&*it.check, &it.cause, &it.subject) != (remark.check, &remark.cause, &subject)
+                (&*it.check, &*it.cause, &it.subject) != (remark.check, remark.cause(), &subject)
             }) {
                 list.push(TestFinding {
                     remedies: remedies::sentences(&remark, run, self),

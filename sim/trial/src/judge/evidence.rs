@@ -169,7 +169,7 @@ impl TrialRun {
         };
         Some(TrialRemark {
             summary,
-            cause: finding.cause.clone(),
+            finding: Some(finding.clone()),
             request: self.request_of(finding),
             ..TrialRemark::new(result, check.name(), &*finding.why)
         })

@@ -4,7 +4,7 @@ mod evidence;
 
 use rebound_diagnosis::words::short_span;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{CheckId, Verdict};
+use rebound_scenario::results::{CheckId, Finding, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -74,8 +74,8 @@ pub struct TrialRemark {
     pub result: TrialResult,
     /// The name of a check or of a rule below, or the option of a limit.
     pub check: &'static str,
-    /// The cause of a check's finding. It is empty for the rules of trials.
-    pub cause: String,
+    /// The finding of that check. The rules of trials have none.
+    pub finding: Option<Finding>,
     /// Sentences, or for [`MISSED`] a clause that follows "because".
     pub why: String,
     /// The harm in a few words, unless the figures state it.
@@ -87,11 +87,15 @@ pub struct TrialRemark {
 }
 
 impl TrialRemark {
+    pub fn cause(&self) -> &str {
+        self.finding.as_ref().map_or("", |it| &it.cause)
+    }
+
     pub fn new(result: TrialResult, check: &'static str, why: impl Into<String>) -> TrialRemark {
         TrialRemark {
             result,
             check,
-            cause: String::new(),
+            finding: None,
             why: why.into(),
             summary: None,
             request: None,
@@ -165,9 +169,10 @@ impl MeasuredTrial {
                 .any(|it| (it.result, it.check) == (Failed, check.name()))
         };
         let has_exited = first.fails_during_load() || !self.figures.recovered;
-        let mut is_halted = fails(CheckId::StuckClient) && !self.figures.recovered
+        let mut is_stuck_or_dead = fails(CheckId::StuckClient) && !self.figures.recovered
             || fails(CheckId::ProgramFailed) && has_exited;
-        let has_stayed = !is_halted && first.report.stopped.is_none() && !first.fails_during_load();
+        let has_stayed =
+            !is_stuck_or_dead && first.report.stopped.is_none() && !first.fails_during_load();
         // A service that stops without an error has no failed request to show for it.
         if let Some(at) = left_at
             .filter(|at| has_stayed && !criteria.is_at_start && Some(*at) < criteria.works_until)
@@ -177,7 +182,7 @@ impl MeasuredTrial {
                  fail then. Without a fault, it goes on working."
             );
             remarks.push(TrialRemark::new(Failed, STOPPED_EARLY, why));
-            is_halted = true;
+            is_stuck_or_dead = true;
         } else if has_stayed && self.figures.recovered {
             let silences = self.silences.iter();
             remarks.extend(silences.map(|(request, it)| judge_silence(request, *it, criteria)));
@@ -188,7 +193,7 @@ impl MeasuredTrial {
             .limits
             .unmet_by(&self.figures)
             .into_iter()
-            .filter(|it| it.is_exceeded || is_tested || is_halted)
+            .filter(|it| it.is_exceeded || is_tested || is_stuck_or_dead)
         {
             let result = if unmet.is_exceeded {
                 Failed
@@ -199,7 +204,7 @@ impl MeasuredTrial {
         }
         if is_tested {
             remarks.extend(self.missing_failover(has_passed));
-            if !is_halted && remarks.iter().all(|it| it.result != NotTested) {
+            if !is_stuck_or_dead && remarks.iter().all(|it| it.result != NotTested) {
                 remarks.extend(self.unknown_figure(has_passed, criteria));
             }
         }
