@@ -74,6 +74,10 @@ impl RolloutPod {
 }
 
 impl RolloutWorkload {
+    fn has_servers(&self) -> bool {
+        (self.pods.iter()).any(|pod| !pod.server.name.starts_with("sentinel/"))
+    }
+
     /// Stops all processes at once, and starts them when the last one has exited.
     fn all_at_once(&self, version: Option<&str>) -> Vec<StepSpec> {
         let sidecars = self.pods.iter().flat_map(|pod| &pod.sidecars);
@@ -96,6 +100,8 @@ impl RolloutWorkload {
 
     /// Replaces each pod once the previous one is ready, unless they stop together.
     fn update(&self, version: Option<&str>) -> Vec<StepSpec> {
+        // Sentinels keep their version, as they do in a server's pod.
+        let version = version.filter(|_| self.has_servers());
         if self.stops_together {
             return self.all_at_once(version);
         }
@@ -132,13 +138,18 @@ impl Rollout<'_> {
 
     /// Returns the order of an update, as a phrase that follows "restarted".
     pub(crate) fn describe_order(&self) -> String {
-        match &self.workloads[..] {
+        let servers = Vec::from_iter(self.workloads.iter().filter(|it| it.has_servers()));
+        let mut order = match &servers[..] {
             [only] if only.stops_together => "all at once".to_owned(),
             [RolloutWorkload { pods, .. }] => {
                 let name = pods.last().map_or("", |pod| &pod.server.name);
                 format!("one at a time, beginning with {name}")
             }
             all => format!("in {} workloads at the same time", all.len()),
+        };
+        if servers.len() < self.workloads.len() {
+            order.push_str(", while the Sentinels restart too");
         }
+        order
     }
 }

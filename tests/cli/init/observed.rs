@@ -169,3 +169,51 @@ fn an_unrelated_server_is_not_taken_for_a_replica() {
     }
     assert!(warnings(&init(&lab, "sentinel")).contains("cache"));
 }
+
+#[test]
+fn a_fault_that_the_replies_show_is_an_unknown() {
+    let (lab, pair) = (lab(), "observed-pair.txt");
+    for (file, old, new, expected) in [
+        (pair, "online", "wait_bgsave", "state wait_bgsave"),
+        (pair, "lag=0", "lag=55", "lag 55"),
+        (
+            pair,
+            "role:",
+            "aof_last_write_status:err\nrole:",
+            "status err",
+        ),
+        (pair, "slaves => 1", "slaves => 0", "does not reach"),
+        (
+            "failed-node.txt",
+            " master ",
+            " master,fail ",
+            "may be down",
+        ),
+    ] {
+        lab.write("state", &lab.read(file).replacen(old, new, 1));
+        let unknowns = init(&lab, "state")["scenario"]["unknowns"].to_string();
+        assert!(unknowns.contains(expected), "{new}: {unknowns}");
+    }
+}
+
+#[test]
+fn a_replica_has_the_priority_in_its_own_info() {
+    let lab = lab();
+    let replica = "10.0.0.2:6379> INFO\nrole:slave\nslave_priority:0\n";
+    lab.write("state", &(lab.read("observed-pair.txt") + replica));
+    let nodes = &init(&lab, "state")["scenario"]["nodes"];
+    assert_eq!(nodes[1]["config"]["replica-priority"], 0);
+}
+
+#[test]
+fn a_sentinel_at_the_address_of_a_server_shares_its_machine() {
+    let lab = lab();
+    let file = "sentinel monitor m 10.0.0.1 6379 2\nsentinel known-sentinel m 10.0.0.1 26379 abc";
+    let replies = lab.read("observed-pair.txt").replace("0.3:", "0.1:");
+    for input in [file, replies.as_str()] {
+        lab.write("input", input);
+        let scenario = &init(&lab, "input --drill host-loss")["scenario"];
+        assert_eq!(scenario["nodes"][0]["machine"], "10.0.0.1");
+        assert_eq!(scenario["sentinel"]["instances"][0]["machine"], "10.0.0.1");
+    }
+}

@@ -142,3 +142,43 @@ fn an_upgrade_keeps_the_product_unless_the_user_names_another() {
         assert!(text.contains(expected), "{options}: {text}");
     }
 }
+
+#[test]
+fn a_workload_of_sentinels_rolls_by_its_own_strategy() {
+    let lab = lab();
+    let scenario = |kind: &str, field: &str| {
+        let head = "\nmetadata: {name: watch}\nspec:";
+        let (old, new) = (
+            format!("StatefulSet{head}"),
+            format!("{kind}{head}\n  {field}"),
+        );
+        lab.write("pods", &lab.read("after-failover.yaml").replace(&old, &new));
+        init(&lab, "pods --from 8.1 --to 9.1")["scenario"].take()
+    };
+    let rolled = scenario("StatefulSet", "");
+    let steps = || rolled["timeline"].as_array().unwrap().iter();
+    assert!(steps().any(|it| it["do"]["terminate"]["node"] == "sentinel/2" && it["at"] == "10s"));
+    assert!(steps().any(|it| it["do"]["restart"] == json!({"node": "sentinel/0"})));
+    let recreated = scenario("Deployment", "strategy: {type: Recreate}");
+    assert_eq!(recreated["sentinel"]["volume"], false);
+    assert!(
+        scenario("Deployment", "")["unknowns"]
+            .to_string()
+            .contains("strategy")
+    );
+}
+
+#[test]
+fn a_probe_that_only_mentions_a_state_is_an_unknown() {
+    let lab = lab();
+    for probe in [
+        "info | grep -e role:master -e master_link_status",
+        "info | grep -e role:master -e master_link_status:up || true",
+        "ping && valkey-cli role | grep master",
+    ] {
+        let manifest = lab.read("after-failover.yaml");
+        lab.write("pods", &manifest.replace("ping | grep -q PONG", probe));
+        let unknowns = &init(&lab, "pods --drill rolling-restart")["scenario"]["unknowns"];
+        assert!(unknowns.to_string().contains("readinessProbe"), "{probe}");
+    }
+}

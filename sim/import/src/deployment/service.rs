@@ -31,6 +31,8 @@ pub struct MonitoredPrimary {
     pub sentinel_count: Option<usize>,
     /// The number of those that are down.
     pub sentinels_down: usize,
+    /// The addresses that the inputs show for the others, with repetitions.
+    pub(crate) sentinel_addresses: Vec<String>,
 }
 
 impl MonitoredPrimary {
@@ -98,6 +100,11 @@ impl MonitoredPrimary {
                 .sentinel_count
                 .max((!sentinel.peers.is_empty()).then(|| sentinel.peers.len() + 1));
             self.replicas.extend(sentinel.replicas.clone());
+            for peer in &sentinel.peers {
+                if let [host, port, ..] = peer.split(' ').collect_vec()[..] {
+                    self.sentinel_addresses.extend(node_name(host, port));
+                }
+            }
             self.sentinels.push(sentinel);
         }
         if files.iter().any(|it| it.container.is_some()) || self.sentinels.len() < files.len() {
@@ -112,6 +119,8 @@ impl MonitoredPrimary {
             .filter(|it| it.is_primary())
             .partition(|it| it.get("name") == self.name);
         for (index, entry) in ours.into_iter().enumerate() {
+            let sender = entry.place().server.as_deref();
+            self.sentinel_addresses.extend(sender.map(str::to_owned));
             let peers = entry.get("num-other-sentinels").parse::<u16>().ok();
             observed_count = observed_count.max(peers.map(|count| usize::from(count) + 1));
             self.sentinel_count = observed_count.or(self.sentinel_count);
@@ -179,6 +188,10 @@ impl MonitoredPrimary {
             };
             if entry.is_sentinel() {
                 peers.push(entry);
+                let address = node_name(entry.get("ip"), entry.get("port"));
+                let known = &mut self.sentinel_addresses;
+                known.retain(|it| Some(it) != address.as_ref());
+                known.extend(address.filter(|_| !entry.has_flag("s_down")));
             } else if !entry.is_replica() {
                 notes.error(
                     entry.place(),
@@ -204,7 +217,7 @@ impl MonitoredPrimary {
         };
         if entry.has_flag("s_down") || entry.get("primary-link-status") == "err" {
             notes.warn(format!(
-                "The replica {name} is down or does not replicate, so the drill leaves it out. \
+                "The replica {name} is down or does not replicate, so Sentinel may not promote it. \
                  Repair it, or remove it with SENTINEL RESET."
             ));
             self.replicas.retain(|it| *it != name);

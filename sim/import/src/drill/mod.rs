@@ -104,6 +104,7 @@ pub fn build(
         grace_periods: servers.grace_periods(),
         containers: containers.clone(),
         sidecar_sentinels: servers.sidecar_sentinels(),
+        rolled_sentinels: servers.rolled_sentinels(),
         sentinels_down: deployment.service.sentinels_down,
         has_one_host: servers.has_one_host(),
         pace: options.pace,

@@ -43,7 +43,8 @@ pub fn of_deployment<'a>(
     let is_rolling = drill.is_rolling();
     let sentinels = (0..running_sentinels(plan, parameters))
         .map(|it| format!("sentinel/{it}"))
-        .filter(|name| !is_rolling && parameters.sidecar_sentinels.iter().all(|it| it.1 != *name));
+        .filter(|name| !is_rolling || parameters.rolled_sentinels.contains(name))
+        .filter(|name| parameters.sidecar_sentinels.iter().all(|it| it.1 != *name));
     let nodes = plan.nodes.iter().map(|it| (it.name.clone(), it));
     let mut members = nodes
         .chain(sentinels.map(|name| (name, &plan.nodes[0])))

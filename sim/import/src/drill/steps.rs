@@ -35,6 +35,8 @@ pub struct DrillParameters {
     pub containers: Vec<(String, ContainerFacts)>,
     /// Each node with a Sentinel that is replaced together with it.
     pub sidecar_sentinels: Vec<(String, String)>,
+    /// The Sentinels that a controller of their own replaces.
+    pub rolled_sentinels: Vec<String>,
 }
 
 /// The timeline of a drill.

@@ -225,9 +225,13 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
         [node(primary, None)].into_iter().chain(replicas).collect()
     };
     let shards: Vec<Vec<ImportedNode>> = primaries.into_iter().map(shard).collect();
-    for suspect in members.iter().filter(|it| it.has_flag("fail?")) {
+    // A failed member still owns slots, so its failover has not happened.
+    for suspect in members
+        .iter()
+        .filter(|it| it.has_flag("fail?") || it.has_flag("fail"))
+    {
         notes.unknown(format!(
-            "{} may be down, but runs in the drill. Ask again once the cluster has decided.",
+            "{} may be down, but runs in the drill. Ask again once it is up or replaced.",
             name(suspect)
         ));
     }
@@ -240,10 +244,7 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
             count(omitted as u64, "node")
         ));
     }
-    if members
-        .iter()
-        .any(|it| it.is_migrating || it.has_flag("fail"))
-    {
+    if members.iter().any(|it| it.is_migrating) {
         let text = "The cluster starts healthy: every slot's owner is up, and no slot is \
             migrating.";
         notes.assume(text);

@@ -1,10 +1,45 @@
 //! Checks that the replies describe one deployment, by their roles and replication IDs.
 
 use itertools::Itertools;
+use rebound_host::info::member;
 
 use super::ImportedNode;
+use crate::deployment::ImportedDeployment;
 use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
+
+/// The values of `INFO` with which a server may refuse writes, or a Sentinel starts no failover.
+const FAULTS: [(&str, &str); 3] = [
+    ("aof_last_write_status", "err"),
+    ("rdb_last_bgsave_status", "err"),
+    ("sentinel_tilt", "1"),
+];
+/// The default of `min-replicas-max-lag`, in seconds. A healthy replica acknowledges every second.
+const MAX_LAG: u64 = 10;
+
+/// Notes an unknown for each fault that `INFO` shows, because a drill starts with healthy processes.
+pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
+    let (servers, sentinels) = (&deployment.server_infos, &deployment.sentinel_infos);
+    for info in servers.iter().chain(sentinels) {
+        let mut faults = FAULTS.to_vec();
+        faults.retain(|it| info.get(it.0) == Some(it.1));
+        for replica in info.list("slave") {
+            let is_long = |lag: &&str| lag.parse::<u64>().is_ok_and(|it| it > MAX_LAG);
+            let state = member(replica, "state").filter(|it| *it != "online");
+            faults.extend(state.map(|it| ("state", it)));
+            faults.extend(member(replica, "lag").filter(is_long).map(|it| ("lag", it)));
+        }
+        for (field, value) in faults {
+            if !notes.is_ignored(field) {
+                notes.unknown(format!(
+                    "The INFO of {} shows {field} {value}, but a drill starts healthy and in sync. \
+                     Ask again once that has ended, or pass --ignore {field}.",
+                    info.server().unwrap_or("a process")
+                ));
+            }
+        }
+    }
+}
 
 fn is_unlinked(info: &InfoOutput) -> bool {
     info.get("master_link_status") == Some("down")

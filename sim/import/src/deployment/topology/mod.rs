@@ -72,7 +72,13 @@ pub fn nodes(
         {
             node.settings.overlay(settings);
         }
-        for (_, shown) in own {
+        for (info, shown) in own {
+            // Unlike the other settings in `INFO`, a priority says nothing about other servers.
+            let priority = info.server().and(info.get("slave_priority"));
+            if let Some(priority) = priority.filter(|it| *it != "100") {
+                let config = &mut node.settings.config;
+                config.insert("replica-priority".to_owned(), priority.into());
+            }
             node.settings.config.extend(shown.config.clone());
             node.settings
                 .server_config
@@ -81,5 +87,17 @@ pub fn nodes(
     }
     let is_cluster = mode == DeploymentMode::Cluster;
     consistency::check(&nodes, &deployment.server_infos, is_cluster, notes);
+    consistency::check_health(deployment, notes);
+    // Sentinel promotes only a replica that it reaches, whatever the primary lists.
+    let service = &deployment.service;
+    let reached = service
+        .replica_count
+        .map(|it| it.max(service.replicas.len()));
+    if observed.is_some() && reached.is_some_and(|it| it + 1 < nodes.len()) {
+        notes.unknown(
+            "The drill has a replica that the primary lists, but that a Sentinel does not reach. \
+             Check its announced address and its password, or ask again.",
+        );
+    }
     Ok(nodes)
 }

@@ -9,19 +9,31 @@ use crate::notes::ImportNotes;
 use crate::options::HostPlacement;
 use crate::variation::Variation;
 
+fn host_in(address: &str) -> Option<&str> {
+    Some(address.rsplit_once(':')?.0.trim_matches(['[', ']']))
+}
+
 impl DrillServers {
     /// Returns the machine of each node and then of each Sentinel, if another process shares it.
     pub fn shared_machines(&self) -> Vec<Option<String>> {
+        // A Sentinel at a server's address fails with it, and can take the quorum along.
+        let mut hosts = self.nodes.iter().map(|it| host_in(&it.name)).collect_vec();
+        for host in hosts.clone().into_iter().unique() {
+            let sentinels = self
+                .sentinel_addresses
+                .iter()
+                .unique()
+                .map(|it| host_in(it));
+            hosts.extend(sentinels.filter(|it| *it == host));
+        }
         let machines = self
-            .named()
-            .map(|(name, settings)| match &settings.container {
+            .settings()
+            .zip(hosts.into_iter().chain(std::iter::repeat(None)))
+            .map(|(settings, host)| match &settings.container {
                 Some(facts) => Some(facts.network_namespace().to_owned()),
-                None => name
-                    .rsplit_once(':')
-                    .map(|(host, _)| host.trim_matches(['[', ']']).to_owned())
-                    .filter(|host| {
-                        !is_loopback(host) && self.placement != Some(HostPlacement::SeparateHosts)
-                    }),
+                None => host.map(str::to_owned).filter(|host| {
+                    !is_loopback(host) && self.placement != Some(HostPlacement::SeparateHosts)
+                }),
             })
             .collect_vec();
         // `--replicas` and `--set sentinel:count` add copies of a container, which run elsewhere.

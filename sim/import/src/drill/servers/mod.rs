@@ -18,7 +18,7 @@ use crate::files::InfoOutput;
 use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
-use crate::process::{ContainerFacts, SigtermReceiver};
+use crate::process::{ContainerFacts, SigtermReceiver, UpdateStrategy};
 use crate::variation::Variation;
 
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
@@ -30,6 +30,8 @@ pub const ZONES: [&str; 3] = ["a", "b", "c"];
 pub struct DrillServers {
     nodes: Vec<ImportedNode>,
     sentinels: Vec<ImportedSentinel>,
+    /// The known addresses of running Sentinels, in no particular order.
+    sentinel_addresses: Vec<String>,
     mode: DeploymentMode,
     /// The value of `--placement`.
     placement: Option<HostPlacement>,
@@ -47,6 +49,7 @@ impl DrillServers {
         let mut servers = DrillServers {
             nodes,
             sentinels: Vec::new(),
+            sentinel_addresses: deployment.service.sentinel_addresses.clone(),
             mode,
             placement: options.placement,
         };
@@ -136,6 +139,17 @@ impl DrillServers {
             .collect()
     }
 
+    /// Returns the Sentinels of workloads without servers. An update of the manifests replaces them too.
+    pub fn rolled_sentinels(&self) -> Vec<String> {
+        let rolls = |facts: &ContainerFacts| {
+            let mut servers = self.nodes.iter().flat_map(|it| &it.settings.container);
+            facts.update != UpdateStrategy::Manual
+                && servers.all(|it| it.workload != facts.workload)
+        };
+        let containers = self.containers().into_iter();
+        Vec::from_iter(containers.filter(|it| rolls(&it.1)).map(|it| it.0))
+    }
+
     /// Returns the seconds that each node has for its shutdown.
     pub fn grace_periods(&self) -> Vec<u64> {
         let grace = |facts: &ContainerFacts| {
@@ -190,6 +204,9 @@ impl DrillServers {
             }
             if restarts::loses_data(&node.settings, drill, notes) {
                 entry["config"]["persistence"] = "no-volume".into();
+                if entries.is_empty() {
+                    self.check_membership(drill, notes);
+                }
             }
             entries.push(entry);
         }
@@ -279,7 +296,7 @@ impl DrillServers {
             entry["quorum"] = sentinel.quorum().unwrap_or(count as u64 / 2 + 1).into();
             entry["server_config"] = sentinel.settings.server_config.clone().into();
             if restarted[self.nodes.len() + entries.len()]
-                && restarts::loses_identity(&sentinel.settings, drill, notes)
+                && restarts::loses_identity(&sentinel.settings, drill, count, notes)
             {
                 entry["volume"] = false.into();
             }
@@ -301,7 +318,10 @@ impl DrillServers {
         if entries.iter().any(|it| *it != json!({})) {
             section["instances"] = entries.into();
         }
-        if drill.is_rolling() && self.sidecar_sentinels().is_empty() {
+        if drill.is_rolling()
+            && self.sidecar_sentinels().is_empty()
+            && self.rolled_sentinels().is_empty()
+        {
             notes.assume("The Sentinels keep running, and keep their version.");
         }
         section

@@ -91,6 +91,21 @@ impl DrillServers {
                 .or_else(|| Some(find_by_name(&settings, host)?.0))
         };
         let mut targets = proxy.servers.iter().filter_map(find).unique().collect_vec();
+        // A wrong address of a replica goes unnoticed until that replica is promoted.
+        let names_containers = targets.iter().any(|it| settings[*it].container.is_some());
+        for (host, port) in proxy.servers.iter().filter(|_| names_containers) {
+            let listens = |it: &&ImportedSettings| {
+                let found = find_by_name(&[*it], host);
+                found
+                    .is_some_and(|(_, is_forwarded)| is_forwarded || it.network.may_listen_on(port))
+            };
+            if !host.is_empty() && !settings.iter().any(listens) && !notes.is_ignored(host) {
+                notes.unknown(format!(
+                    "{place}: no server of the drill listens at {host}:{port}. Correct the address, \
+                     or pass --ignore {host} if it leads to one."
+                ));
+            }
+        }
         let mut others = (0..self.nodes.len())
             .filter(|index| !targets.contains(index))
             .collect_vec()

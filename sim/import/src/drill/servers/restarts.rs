@@ -6,17 +6,19 @@ use rebound_sim::scenario::Plan;
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
-use crate::options::{FailoverKind, ImportOptions};
-use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver};
+use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
+use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver, UpdateStrategy};
 
 impl DrillServers {
     /// Returns whether `drill` can restart each process. The nodes come first.
     pub(super) fn restarted(&self, drill: FailoverKind) -> Vec<bool> {
         use FailoverKind::{AllPodsRestart, Crash, QuickRestart, SilentHost, ZoneLoss};
-        let machines = self.shared_machines();
+        let (machines, rolled) = (self.shared_machines(), self.rolled_sentinels());
         let is_restarted = |index: usize| {
             if drill.is_rolling() {
-                index < self.nodes.len() || machines[index].is_some()
+                index < self.nodes.len()
+                    || machines[index].is_some()
+                    || rolled.contains(&format!("sentinel/{}", index - self.nodes.len()))
             } else if drill == SilentHost {
                 index == 0
                     || self.has_one_host()
@@ -29,6 +31,22 @@ impl DrillServers {
             }
         };
         (0..machines.len()).map(is_restarted).collect()
+    }
+
+    /// Reports a failed primary that returns without `nodes.conf`. Its replica serves the clients, so
+    /// no figure shows the missing node, unless the drill replaces all pods.
+    pub(super) fn check_membership(&self, drill: FailoverKind, notes: &mut ImportNotes) {
+        if self.mode == DeploymentMode::Cluster
+            && self.restarted(drill)[0]
+            && !UnknownScope::Shutdown.includes(drill)
+            && !notes.is_ignored("nodes.conf")
+        {
+            notes.unknown(format!(
+                "{} returns without nodes.conf, outside the cluster, and no check judges whether it \
+                 rejoins. If something adds it again, pass --ignore nodes.conf.",
+                self.nodes[0].name
+            ));
+        }
     }
 
     /// Reports the probes of pods that a healthy server of `plan` may fail.
@@ -187,6 +205,7 @@ pub(super) fn loses_data(
 pub(super) fn loses_identity(
     settings: &ImportedSettings,
     drill: FailoverKind,
+    sentinels: usize,
     notes: &mut ImportNotes,
 ) -> bool {
     let Some(facts) = settings
@@ -197,10 +216,13 @@ pub(super) fn loses_identity(
         return false;
     };
     let (place, name) = (&facts.place, &facts.workload);
-    if drill != FailoverKind::AllPodsRestart {
+    // In such a rollout, no peer keeps the state.
+    let stops_all =
+        drill.is_rolling() && (sentinels == 1 || facts.update == UpdateStrategy::Recreate);
+    if drill != FailoverKind::AllPodsRestart && !stops_all {
         notes.assume(format!(
             "A restarted Sentinel of {name} has lost its state, and gets it back from its peers. \
-             Only all-pods-restart simulates the loss."
+             Only a drill that stops all Sentinels simulates the loss."
         ));
         return false;
     }

@@ -7,8 +7,9 @@ use crate::source::join_lines;
 
 /// The words that a probe looks for, the strongest first. `valkey-cli ping` alone succeeds even if the
 /// reply is an error such as `LOADING`.
-const EVIDENCE: [(&[&str], ProbedState); 7] = [
-    (&["master_link_status"], ProbedState::InSync),
+const EVIDENCE: [(&[&str], ProbedState); 8] = [
+    (&["master_link_status", "up"], ProbedState::InSync),
+    (&["master_link_status", "down"], ProbedState::InSync),
     (&["role", "connected"], ProbedState::InSync),
     (&["cluster_state"], ProbedState::ClusterHealthy),
     (&["pong"], ProbedState::Loaded),
@@ -23,6 +24,18 @@ fn has_word(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(start, _)| {
         !text[..start].ends_with(is_in_word) && !text[start + word.len()..].starts_with(is_in_word)
     })
+}
+
+/// Returns whether the rest of a probe casts doubt on the `state` that its words suggest. A final
+/// alternative can hide a failure, and a test of the role alone can keep replicas from being ready.
+fn is_doubtful(text: &str, state: ProbedState) -> bool {
+    let alternative = text.rsplit_once("||").map_or("", |it| it.1.trim());
+    let always_passes = !alternative.contains(['\n', ';', '&', '|'])
+        && ["true", ":", "echo", "exit 0"]
+            .iter()
+            .any(|it| alternative.starts_with(*it));
+    always_passes && state > ProbedState::Listening
+        || has_word(text, "role") && state < ProbedState::InSync
 }
 
 impl PodReadiness {
@@ -64,6 +77,7 @@ impl PodReadiness {
             match EVIDENCE
                 .iter()
                 .find(|(words, _)| words.iter().all(|word| has_word(&text, word)))
+                .filter(|(_, state)| !is_doubtful(&text, *state))
             {
                 Some((_, state)) => self.state = self.state.max(*state),
                 None => self.opaque_probe = Some(lines[0].place.clone()),

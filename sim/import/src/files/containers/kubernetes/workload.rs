@@ -127,12 +127,11 @@ impl<'m> KubernetesWorkload<'m> {
         let first = number(self.object, "ordinals.start").unwrap_or(0);
         let count = number(self.object, "replicas").unwrap_or(1);
         let grace = number(self.template, "terminationGracePeriodSeconds").unwrap_or(DEFAULT_GRACE);
-        let (mut has_servers, earlier) = (false, found.processes.len());
+        let mut has_servers = false;
         for ordinal in first..first + count {
             has_servers |= found.add(self.pod(ordinal, grace), external, notes);
         }
-        let has_nodes = found.processes[earlier..].iter().any(|it| !it.is_sentinel);
-        if let (true, Err(key)) = (has_nodes, self.update_strategy()) {
+        if let (true, Err(key)) = (has_servers, self.update_strategy()) {
             notes.unread(UnreadKind::Field, self.object.at("spec").place(), key);
         }
         if has_servers {
