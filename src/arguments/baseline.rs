@@ -129,7 +129,7 @@ fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
 pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfReport, Failure> {
     match document {
         ReportDocument::Run(run) => Ok((&run.report).into()),
-        ReportDocument::Sweep(report, _) => Ok((&**report).into()),
+        ReportDocument::Sweep(report, ..) => Ok((&**report).into()),
         ReportDocument::SideBySide(_)
         | ReportDocument::Compare(_)
         | ReportDocument::Check(_)

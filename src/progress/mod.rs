@@ -30,7 +30,7 @@ mod minutely;
 mod title_bar;
 
 /// The progress bar of a sweep or a search.
-const SEEDS_TEMPLATE: &str = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
+const SEEDS_TEMPLATE: &str = "{bar:8} {human_pos}/{human_len} seeds ETA {eta}  {wide_msg}";
 
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
 pub fn sweep(options: &SweepOptions, out: &Output) -> Result<(SweepResult, OwnerTally), Failure> {

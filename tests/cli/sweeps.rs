@@ -329,3 +329,52 @@ fn an_unwritable_checkpoint_does_not_lose_the_report() {
     let data = std::fs::metadata("/dev/full").expect("the device");
     assert!(!data.is_file(), "the device is still one");
 }
+
+#[test]
+fn text_and_page_name_the_worst_seeds() {
+    let lab = Lab::empty();
+    let scenario = serde_json::json!({
+        "name": "lossy",
+        "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+        "clients": [{"name": "app", "count": 2}],
+        "timeline": [
+            {"at": "1s", "do": {"command": {"node": "new", "run": ["REPLICAOF NO ONE"]}}},
+            {"at": "1500ms", "do": {"command": {"node": "old", "run": ["REPLICAOF new 6379"]}}}
+        ]
+    });
+    lab.write("s.json", &scenario.to_string());
+    let text = lab
+        .shell("rebound sweep s.json --seeds 0..3 --html s.html")
+        .stdout;
+    let page = lab.read("s.html");
+    // `max_by_key` returns the last maximum, and so the lowest seed.
+    let runs = ["2", "1", "0"].map(|seed| (seed, lab.json(&["run", "s.json", "--seed", seed]).1));
+    let outages = [
+        "/groups/0/reads/longest_outage_ns",
+        "/groups/0/writes/longest_outage_ns",
+    ];
+    for (label, fields) in [
+        ("worst outage", &outages[..]),
+        ("worst loss", &["/writes/lost"][..]),
+    ] {
+        let harm = |run: &Value| {
+            fields
+                .iter()
+                .filter_map(|it| run.pointer(it)?.as_u64())
+                .max()
+        };
+        let (seed, _) = runs.iter().max_by_key(|(_, run)| harm(run)).unwrap();
+        for output in [&text, &page] {
+            let line = output.lines().find(|line| line.contains(label)).unwrap();
+            assert!(line.contains(&format!(", in seed {seed}")), "{line}");
+        }
+    }
+    assert!(text.contains("\nTo see the events of seed "), "{text}");
+    let parts = [
+        "names no version",
+        "Seed 0 (owner: ",
+        "Longest outage per client",
+        "<dt>digest",
+    ];
+    assert!(parts.map(|part| page.find(part).expect(part)).is_sorted());
+}

@@ -145,7 +145,7 @@ fn report_sweep(
             plan,
             behaviour,
             seeds: state.seeds.clone(),
-            owners: state.tally.owners().clone(),
+            owners: state.tally.owners_and_notable_runs(),
             verify: state.verify,
             detail: state.detail,
         },

@@ -20,7 +20,7 @@ pub fn default_stem(document: &ReportDocument) -> String {
             let of = &beside.runs[0].report;
             format!("{}-{}-seed-{}", of.scenario, runs.join("-"), of.seed)
         }
-        ReportDocument::Sweep(sweep, _) => format!(
+        ReportDocument::Sweep(sweep, ..) => format!(
             "{}-{}-seeds-{}-{}",
             sweep.scenario, sweep.behaviour, sweep.seeds.from, sweep.seeds.to
         ),

@@ -17,6 +17,7 @@ use crate::progress;
 use crate::render::report::CheckReport;
 use crate::render::report::ReportDocument;
 use crate::render::report::run::{RunPageData, SideBySideRuns, capture_verified};
+use crate::render::text::summary::warnings::{SimulatedVersions, default_version};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
 pub fn run(
@@ -62,7 +63,16 @@ fn sweep_document(
         ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
     let (swept, owners) = progress::sweep(&options, out)?;
-    Ok(ReportDocument::Sweep(Box::new(swept.report), owners))
+    let versions = SimulatedVersions {
+        simulated: &[behaviour],
+        requested: arguments.behaviour.behaviour.as_slice(),
+    };
+    let warning = default_version(&options.plan, versions);
+    Ok(ReportDocument::Sweep(
+        Box::new(swept.report),
+        Box::new(owners),
+        warning,
+    ))
 }
 
 fn comparison_document(

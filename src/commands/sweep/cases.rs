@@ -15,6 +15,7 @@ use crate::render::text::format::model_notice;
 use crate::render::text::format::{RunOrSweepMetrics, count, grouped, share};
 use crate::render::text::summary::model_limits;
 use crate::render::text::summary::step_count;
+use crate::render::text::summary::warnings::default_version;
 
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report.heading = format!(
@@ -31,7 +32,13 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report
         .figures
         .splice(..0, warning.map(|warning| ("warning", warning)));
-    let report = ReportDocument::Sweep(Box::new(finished.report.clone()), finished.owners.clone());
+    let report = ReportDocument::Sweep(
+        Box::new(finished.report.clone()),
+        Box::new(finished.owners.clone()),
+        finished
+            .plan
+            .and_then(|it| default_version(it, finished.versions())),
+    );
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
     let checks = judged_checks(

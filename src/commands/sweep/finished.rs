@@ -18,6 +18,7 @@ use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::report::PrintedSweepReport;
 use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
+use crate::render::text::summary::warnings::SimulatedVersions;
 
 /// A sweep's result, with its inputs.
 pub struct FinishedSweep<'a> {
@@ -92,6 +93,13 @@ impl<'a> FinishedSweep<'a> {
         match self.plan {
             Some(plan) => plan.arguments_of_variant(path),
             None => shell_path(&path.to_string_lossy()),
+        }
+    }
+
+    pub fn versions(&self) -> SimulatedVersions<'_> {
+        SimulatedVersions {
+            simulated: std::slice::from_ref(&self.behaviour),
+            requested: self.requested.as_slice(),
         }
     }
 

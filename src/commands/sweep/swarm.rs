@@ -284,6 +284,7 @@ fn render_commands(
     let mut text = "\n".to_owned();
     match &arguments.swarm.keep {
         Some(folder) => {
+            text.push_str("To reproduce each finding:\n");
             for (find, way) in finds
                 .iter()
                 .filter_map(|(_, find)| Some((find, find.ways.first()?)))
@@ -298,6 +299,7 @@ fn render_commands(
             }
         }
         None => {
+            text.push_str("To save a scenario for each finding:\n");
             let path = scenario_arguments(&finished.path(), &finished.report.overrides);
             let (behaviour, budget) = (finished.behaviour.options(), arguments.swarm.budget);
             text.push_str(&format!(

@@ -23,8 +23,8 @@ use crate::render::text::format::{
 use crate::render::text::programs;
 use crate::render::text::summary::Abbreviations;
 use crate::render::text::summary::owners::{excuse, folded_text, is_folded, owner_names};
-use crate::render::text::summary::warnings::{self, SimulatedVersions};
-use crate::render::text::summary::{SummaryOpening, outages, paragraph};
+use crate::render::text::summary::warnings;
+use crate::render::text::summary::{SummaryOpening, findings, outages, paragraph};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::{baseline, latency, width};
@@ -51,7 +51,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     }
     if let Some(seed) = featured_seed(finished) {
         if !out.quiet() {
-            text.push('\n');
+            text += &format!("\nTo see the events of seed {seed}:\n");
         }
         text.push_str(&finished.replay(seed));
         text.push('\n');
@@ -107,11 +107,7 @@ pub fn render_warnings(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let Some(plan) = finished.plan else {
         return String::new();
     };
-    let versions = SimulatedVersions {
-        simulated: &[finished.behaviour],
-        requested: finished.requested.as_slice(),
-    };
-    let mut all = warnings::of_scenario(plan, versions);
+    let mut all = warnings::of_scenario(plan, finished.versions());
     all.extend(warnings::of_result(
         plan,
         &finished.report.groups,
@@ -308,6 +304,9 @@ fn render_findings(out: &Output, report: &SweepReport, owners: &OwnerTally) -> S
     text += &folded_text(folded.iter().map(|(check, _)| check));
     let mut lists = seed_row("flagged", &report.flagged_seeds);
     lists.push_str(&seed_row("inconclusive", &report.inconclusive_seeds));
+    for (label, seed, harm) in findings::worst_runs(&owners.notable) {
+        lists += &wrapped_row(label, &format!("{harm}, in seed {seed}"));
+    }
     if let Some(worst) = worst(report).filter(|_| out.verbose()) {
         lists.push_str(&wrapped_row("worst", &worst));
     }

@@ -14,7 +14,8 @@ pub enum ReportDocument {
     Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
-    Sweep(Box<SweepReport>, OwnerTally),
+    /// A sweep, with a warning if its scenario names no version.
+    Sweep(Box<SweepReport>, Box<OwnerTally>, Option<String>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),
@@ -35,7 +36,7 @@ impl ReportDocument {
         match self {
             ReportDocument::Run(run) => &run.report.model,
             ReportDocument::SideBySide(_) => MODEL,
-            ReportDocument::Sweep(report, _) => &report.model,
+            ReportDocument::Sweep(report, ..) => &report.model,
             ReportDocument::Compare(report) => &report.model,
             ReportDocument::Check(report) => &report.model,
             ReportDocument::Test(report) => &report.model,

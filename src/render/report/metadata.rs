@@ -61,7 +61,7 @@ impl ReportIndexColumns {
                     behaviours: reports().map(|run| run.behaviour.clone()).collect(),
                 }
             }
-            ReportDocument::Sweep(report, _) => ReportIndexColumns {
+            ReportDocument::Sweep(report, ..) => ReportIndexColumns {
                 kind,
                 verdict: Some(sweep::verdict(report)),
                 result: sweep_result(report),

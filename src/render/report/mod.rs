@@ -46,7 +46,9 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
-        ReportDocument::Sweep(report, owners) => sweep::page(report, owners, followed),
+        ReportDocument::Sweep(report, owners, warning) => {
+            sweep::page(report, owners, warning.as_slice(), followed)
+        }
         ReportDocument::Compare(report) => compare::page(report),
         ReportDocument::Test(report) => suite::page(report),
         ReportDocument::Audit(report) => audit::page(report),

@@ -145,7 +145,7 @@ pub fn sweep_with_owners(
     let checkpointer = collector.checkpointer;
     result?;
     reproduce(&work, &checkpointer.state.tally, threads)?;
-    let owners = checkpointer.state.tally.owners().clone();
+    let owners = checkpointer.state.tally.owners_and_notable_runs();
     let result = SweepResult {
         report: (checkpointer.state).report(MODEL, options.behaviour, Some(&options.plan)),
         progress,

@@ -10,6 +10,7 @@ mod finding_detail;
 mod identity;
 mod judged;
 mod latencies;
+mod notable;
 mod owner;
 mod real_servers;
 mod resyncs;
@@ -51,6 +52,8 @@ pub use identity::FindingIdentity;
 #[doc(hidden)]
 pub use judged::JudgedExtent;
 pub use latencies::{LatencyHistogram, LatencyReport};
+#[doc(hidden)]
+pub use notable::{NotableRuns, SeedFinding, SeedMaximum};
 #[doc(hidden)]
 pub use owner::{OwnedCause, Owner, OwnerTally};
 pub use real_servers::{RealServersReport, can_judge};

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-use super::{CheckId, Finding, RunReport, StepReport, Verdict};
+use super::{CheckId, Finding, NotableRuns, RunReport, StepReport, Verdict};
 
 /// The party that is responsible for a finding, or for a part of an outage.
 #[doc(hidden)]
@@ -113,15 +113,20 @@ pub struct OwnedCause {
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
-pub struct OwnerTally(Vec<OwnedCause>);
+pub struct OwnerTally {
+    causes: Vec<OwnedCause>,
+    /// The worst runs, for which the report has no field either. Files store them separately.
+    #[serde(skip)]
+    pub notable: NotableRuns,
+}
 
 impl OwnerTally {
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.causes.is_empty()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &OwnedCause> {
-        self.0.iter()
+        self.causes.iter()
     }
 
     /// Returns the owners of a check's findings, or of those with one of its causes.
@@ -154,18 +159,21 @@ impl OwnerTally {
     }
 
     pub(super) fn merge(&mut self, other: OwnerTally) {
-        other.0.into_iter().for_each(|entry| self.insert(entry));
+        other
+            .causes
+            .into_iter()
+            .for_each(|entry| self.insert(entry));
     }
 
     fn insert(&mut self, more: OwnedCause) {
         let key = (more.owner, more.check, &more.cause);
         match self
-            .0
+            .causes
             .binary_search_by_key(&key, |entry| (entry.owner, entry.check, &entry.cause))
         {
-            Err(index) => self.0.insert(index, more),
+            Err(index) => self.causes.insert(index, more),
             Ok(index) => {
-                let known = &mut self.0[index];
+                let known = &mut self.causes[index];
                 known.runs = known.runs.saturating_add(more.runs);
                 if more.first_seed.parse::<u64>().ok() < known.first_seed.parse().ok() {
                     known.first_seed = more.first_seed;

@@ -21,7 +21,7 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-use super::{CheckId, OwnerTally, RealServersReport};
+use super::{CheckId, NotableRuns, OwnerTally, RealServersReport};
 
 /// The maximum length of each list of seeds.
 const MAX_LISTED: usize = 10;
@@ -68,6 +68,8 @@ pub struct SweepTally {
     crashes: BTreeMap<String, (u64, u64)>,
     #[serde(default, skip_serializing_if = "OwnerTally::is_empty")]
     owners: OwnerTally,
+    #[serde(default, skip_serializing_if = "NotableRuns::is_empty")]
+    notable: NotableRuns,
 }
 
 /// A seed and the hash of its run's trace.
@@ -124,6 +126,7 @@ impl SweepTally {
         }
         self.causes.add(seed, run);
         self.owners.add(seed, run);
+        self.notable.add(seed, run);
         for site in run
             .real_servers
             .iter()
@@ -165,6 +168,7 @@ impl SweepTally {
         }
         self.causes.merge(other.causes);
         self.owners.merge(other.owners);
+        self.notable.merge(other.notable);
         StepSweepSummary::merge_all(&mut self.steps, other.steps);
         self.add_limits(other.stopped, &other.checks_off);
         self.add_hops(&other.hops, &other.bounces);
@@ -263,6 +267,17 @@ impl SweepTally {
     #[doc(hidden)]
     pub fn owners(&self) -> &OwnerTally {
         &self.owners
+    }
+
+    /// Returns the owners with the worst runs. Those are unknown if some runs come from the
+    /// checkpoint of a release that did not record them.
+    #[doc(hidden)]
+    pub fn owners_and_notable_runs(&self) -> OwnerTally {
+        let mut owners = self.owners.clone();
+        if self.notable.runs == self.verdicts.total() {
+            owners.notable.clone_from(&self.notable);
+        }
+        owners
     }
 
     /// Returns the number of runs with each verdict.

@@ -37,20 +37,6 @@ pub fn powers(min: u64, max: u64) -> Vec<u64> {
         .collect()
 }
 
-/// Returns the ticks of a logarithmic axis: powers of ten, plus their multiples by 2 and 5 if there
-/// are fewer than three.
-pub fn logarithmic(min: u64, max: u64) -> Vec<u64> {
-    let tens = powers(min, max);
-    if tens.len() >= 3 {
-        return tens;
-    }
-    powers(1, max)
-        .into_iter()
-        .flat_map(|power| [power, power.saturating_mul(2), power.saturating_mul(5)])
-        .filter(|tick| (min.max(1)..=max).contains(tick))
-        .collect()
-}
-
 /// Formats a tick value compactly, such as `25k` or `2.5s`.
 pub fn label(unit: AxisUnit, value: f64) -> String {
     match unit {
@@ -70,7 +56,7 @@ fn trim_decimals(value: f64) -> String {
 }
 
 /// The minimum gap between two labels.
-const GAP: f64 = 8.0;
+pub const GAP: f64 = 8.0;
 
 /// Draws the ticks of a horizontal axis and those labels that do not overlap. `right` is the right
 /// edge of the chart.
@@ -115,8 +101,6 @@ mod tests {
         assert_eq!(linear(0.0, 4), [0.0]);
         assert_eq!(linear(f64::NAN, 4), [0.0]);
         assert_eq!(powers(3, 1_000), [10, 100, 1_000]);
-        assert_eq!(logarithmic(3, 1_000), [10, 100, 1_000]);
-        assert_eq!(logarithmic(3, 60), [5, 10, 20, 50]);
     }
 
     #[test]

@@ -1,8 +1,10 @@
-//! Log-log histogram with a separate bar for zero.
+//! A histogram with bars of equal width and logarithmic height.
+
+use itertools::Itertools;
 
 use super::ChartWidth;
 use super::axis::{self, AxisUnit};
-use crate::render::html::svg::{Svg, TextAnchor};
+use crate::render::html::svg::{Svg, TextAnchor, text_width};
 use crate::render::text::format::{grouped, short_span};
 
 /// A histogram bin for the values in `from..to`.
@@ -32,8 +34,6 @@ pub struct HistogramAxes<'a> {
     pub x_label: &'a str,
     /// The unit of the horizontal axis.
     pub unit: AxisUnit,
-    /// The tick label of the zero bar.
-    pub zero_label: &'a str,
     /// The label of the vertical axis.
     pub y_label: &'a str,
 }
@@ -43,8 +43,6 @@ const PLOT: f64 = 170.0;
 const BELOW: f64 = 42.0;
 const LEFT: f64 = 50.0;
 const RIGHT: f64 = 6.0;
-/// The width of the zero bar and the gap after it.
-const ZERO_BAR: f64 = 36.0;
 
 /// Draws a histogram. The series stand side by side in each bin.
 pub fn histogram(
@@ -72,40 +70,36 @@ pub fn histogram(
     axis::draw_x_name(&mut svg, floor, right, axes.x_label);
     svg.line("axis", (LEFT, floor), (right, floor));
 
-    let above = || all().filter(|column| column.from > 0);
-    let low = above().map(|column| column.from).min().unwrap_or(1);
-    let high = above().map(|column| column.to).max().unwrap_or(10);
-    let (low, high) = (low as f64, (high as f64).max(low as f64 * 10.0));
-    let begin = LEFT + ZERO_BAR;
-    let x = |value: f64| {
-        let share = (value.max(low) / low).ln() / (high / low).ln();
-        begin + share.clamp(0.0, 1.0) * (right - begin)
-    };
+    let slots = slots(all());
+    let slot_width = (right - LEFT) / slots.len().max(1) as f64;
+    let middle = |slot: usize| LEFT + (slot as f64 + 0.5) * slot_width;
+    let bar_width = (slot_width * 0.8 / series.len() as f64).min(40.0);
     for (index, kind) in series.iter().enumerate() {
-        for column in &kind.columns {
-            if column.count == 0 {
-                continue;
-            }
-            let (left, end) = match column.from {
-                0 => (LEFT + 4.0, LEFT + ZERO_BAR - 10.0),
-                from => (x(from as f64), x(column.to as f64) - 1.0),
-            };
-            let part = ((end - left) / series.len() as f64).max(1.0);
+        let offset = (index as f64 - series.len() as f64 / 2.0) * bar_width;
+        for column in kind.columns.iter().filter(|column| column.count > 0) {
+            let slot = slots.partition_point(|slot| slot.from < column.from);
             let high = height(column.count);
             svg.rect(
                 kind.class,
-                (left + part * index as f64, floor - high),
-                (part, high),
+                (middle(slot) + offset, floor - high),
+                (bar_width, high),
                 &tooltip(axes, kind.name, column),
             );
         }
     }
-    let mut ticks = vec![(LEFT + (ZERO_BAR - 6.0) / 2.0, axes.zero_label.to_owned())];
-    for power in axis::logarithmic(low as u64, high as u64) {
-        ticks.push((x(power as f64), axis::label(axes.unit, power as f64)));
-    }
-    axis::draw_x_ticks(&mut svg, floor, right, &ticks);
+    let labels = || slots.iter().map(|slot| range(axes.unit, slot));
+    let widest = labels().map(|it| text_width(&it)).fold(0.0, f64::max);
+    let step = ((widest + axis::GAP) / slot_width) as usize + 1;
+    let ticks = (0..slots.len()).map(middle).zip(labels()).step_by(step);
+    axis::draw_x_ticks(&mut svg, floor, right, &ticks.collect_vec());
     svg
+}
+
+/// Returns the ranges of the horizontal axis: one for each bin, and one for each gap between bins.
+fn slots<'a>(bins: impl Iterator<Item = &'a HistogramBin>) -> Vec<HistogramBin> {
+    let edges = bins.flat_map(|bin| [bin.from, bin.to]).sorted().dedup();
+    let slot = |(from, to): (u64, u64)| HistogramBin { from, to, count: 0 };
+    edges.tuple_windows().map(slot).collect()
 }
 
 fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &HistogramBin) -> String {
@@ -129,6 +123,13 @@ pub fn range(unit: AxisUnit, column: &HistogramBin) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn series_share_slots_and_a_gap_takes_one() {
+        let of = |from, to| HistogramBin { from, to, count: 0 };
+        let bins = [of(1, 2), of(8, 12), of(1, 2)];
+        assert_eq!(slots(bins.iter()), [of(1, 2), of(2, 8), of(8, 12)]);
+    }
 
     #[test]
     fn a_column_says_which_values_it_has() {

@@ -43,8 +43,8 @@ pub fn chains(report: &SweepReport) -> Markup {
         Some(detail) => (
             "Redirects and bounces per command",
             "redirects, bounces of one command",
-            "Commands that ended, by number of redirects and by number of bounces; both scales \
-             are logarithmic.",
+            "Commands that ended, by number of redirects and by number of bounces, if they \
+             had any. Heights are logarithmic.",
             vec![
                 ("redirects", "hops", histogram_bins(&detail.chains)),
                 ("bounces", "bounces", histogram_bins(&detail.bounces)),
@@ -53,7 +53,7 @@ pub fn chains(report: &SweepReport) -> Markup {
         None => (
             "Redirects per command",
             "redirects of one command",
-            "Commands by number of redirects; both scales are logarithmic, and the last column \
+            "Commands by number of redirects. Heights are logarithmic, and the last column \
              includes all higher counts.",
             vec![("redirects", "hops", from_histogram(report))],
         ),
@@ -61,7 +61,6 @@ pub fn chains(report: &SweepReport) -> Markup {
     let axes = HistogramAxes {
         x_label,
         unit: AxisUnit::Count,
-        zero_label: "0",
         y_label: "commands",
     };
     let figure = histogram_figure(name, caption, axes, &kinds);
@@ -81,7 +80,6 @@ pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Markup {
     let axes = HistogramAxes {
         x_label: "longest outage of a client",
         unit: AxisUnit::Nanos,
-        zero_label: "none",
         y_label: "clients",
     };
     let caption = "Clients of all runs by the longest time in which their reads, or their writes, \
@@ -126,13 +124,15 @@ fn histogram_figure(
             )
         })
         .collect();
+    // A bar for the commands without a bounce would look like the most bounces.
+    let is_drawn = |bin: &HistogramBin| bin.from > 0 || axes.unit == AxisUnit::Nanos;
     let series = kinds.iter().map(|(name, class, columns)| HistogramSeries {
         name: match axes.unit {
             AxisUnit::Count => "commands",
             AxisUnit::Nanos => name,
         },
         class,
-        columns: columns.clone(),
+        columns: columns.iter().copied().filter(is_drawn).collect(),
     });
     let series: Vec<HistogramSeries<'_>> = series.collect();
     let frame = ChartTitleAndCaption {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_batch::SweepProgress;
-use rebound_sim::results::{OwnerTally, SweepReport};
+use rebound_sim::results::{NotableRuns, OwnerTally, SweepReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +20,9 @@ pub struct PrintedSweepReport {
     /// The owners of the findings. Missing if no run was flagged.
     #[serde(default, skip_serializing_if = "OwnerTally::is_empty")]
     pub owners: OwnerTally,
+    /// The worst runs. Missing if an earlier release ran some of the seeds.
+    #[serde(default, skip_serializing_if = "NotableRuns::is_empty")]
+    pub notable_runs: NotableRuns,
     /// Wall time of this process's share of the sweep, in nanoseconds; only with `--timing`.
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_ns: Option<u64>,
@@ -49,6 +52,7 @@ impl PrintedSweepReport {
         PrintedSweepReport {
             report: report.clone(),
             owners: owners.clone(),
+            notable_runs: owners.notable.clone(),
             unsupported_calls: BTreeSet::new(),
             wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
             events_per_s: timing.map(|timing| rate(timing.events, timing)),

@@ -9,11 +9,17 @@ use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::{OwnerTally, SweepReport};
 
 use super::{assets, baseline};
+use crate::render::html;
 pub use json::PrintedSweepReport;
 pub use summary::verdict;
 
 /// Renders the page.
-pub fn page(report: &SweepReport, owners: &OwnerTally, since: &[FindingWithStatus]) -> String {
+pub fn page(
+    report: &SweepReport,
+    owners: &OwnerTally,
+    warnings: &[String],
+    since: &[FindingWithStatus],
+) -> String {
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(report, detail),
@@ -25,14 +31,16 @@ pub fn page(report: &SweepReport, owners: &OwnerTally, since: &[FindingWithStatu
     };
     let body = [
         summary::heading(report),
+        html::caveats(warnings),
+        summary::notable(report, &owners.notable),
         baseline::section(since),
         charts::verdicts(report),
         summary::findings(report, owners),
-        summary::facts(report),
         summary::worst(report),
         flagged_vs_clean::section(report),
         charts::chains(report),
         spread,
+        html::section("Totals", &summary::facts(report)),
     ];
     let map = report.detail.as_ref().map(|detail| &detail.redirects);
     let data = map.and_then(|map| charts::map_data(report, map));

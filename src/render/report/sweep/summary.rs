@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_engine::CompactSort;
-use rebound_sim::results::{OwnerTally, SweepReport, TruncatedSeedList, Verdict};
+use rebound_sim::results::{NotableRuns, OwnerTally, SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -10,6 +10,7 @@ use crate::render::text::format::{
     RunOrSweepMetrics, abridged, grouped, has_unjudged_parts, not_judged, share, unvalidated,
 };
 use crate::render::text::programs;
+use crate::render::text::summary::findings::worst_runs;
 use crate::render::text::summary::owners::owner_names;
 use crate::render::text::summary::{SummaryOpening, step_count};
 
@@ -38,6 +39,28 @@ pub fn heading(report: &SweepReport) -> Markup {
     let answer = SummaryOpening::of_sweep(report);
     html.push(html::answer(&answer.caveats, &answer.impact));
     html
+}
+
+/// Explains the most important finding, and names the seeds that did the most harm.
+pub fn notable(report: &SweepReport, runs: &NotableRuns) -> Markup {
+    let replay = |seed: &str| command(&replay_line(report, seed));
+    let mut facts = Vec::new();
+    if let Some(found) = &runs.finding {
+        let (seed, owner) = (&found.seed, found.owner.name());
+        let text = format!("Seed {seed} (owner: {owner}): {}", found.why);
+        facts.push((
+            found.check.name(),
+            markup!("{}<br>Replay: {}", text, replay(seed)),
+        ));
+    }
+    for (label, seed, harm) in worst_runs(runs) {
+        let text = markup!("{}, in seed {}<br>Replay: {}", harm, seed, replay(seed));
+        facts.push((label, text));
+    }
+    if facts.is_empty() {
+        return Markup::default();
+    }
+    html::section("What happened", &html::facts(&facts))
 }
 
 /// Returns the overall verdict. An unfinished sweep is never clean, since any missing seed could be

@@ -1,8 +1,8 @@
 //! The heading of a finding, which the terminal and the pages share.
 
-use rebound_sim::results::{CheckId, Finding};
+use rebound_sim::results::{CheckId, Finding, NotableRuns};
 
-use crate::render::text::format::{affected, short_span};
+use crate::render::text::format::{affected, count, short_span};
 use crate::render::text::summary::short_time;
 
 /// Returns the start and the end of the state that a finding reports, in nanoseconds. Its own time
@@ -38,4 +38,12 @@ pub fn when(finding: &Finding) -> String {
 /// Returns the part of a heading after the check's name, such as `at 1.61s, app/3, GET #7`.
 pub fn circumstances(finding: &Finding) -> String {
     affected(finding).fold(when(finding), |text, part| format!("{text}, {part}"))
+}
+
+/// Returns a label, the seed and the harm for a sweep's worst outage and its worst loss.
+pub fn worst_runs(runs: &NotableRuns) -> Vec<(&'static str, &str, String)> {
+    let (outage, loss) = (runs.outage.iter(), runs.loss.iter());
+    let outage = outage.map(|it| ("worst outage", &*it.seed, short_span(it.value)));
+    let loss = loss.map(|it| ("worst loss", &*it.seed, count(it.value, "write")));
+    outage.chain(loss).collect()
 }

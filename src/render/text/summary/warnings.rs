@@ -172,7 +172,8 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
     })
 }
 
-fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
+/// Warns if neither the scenario nor the command line chose the version.
+pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
     let is_default = plan.written["behaviour"].is_null()
         && versions.requested.is_empty()
         && versions.simulated == [plan.behaviour]

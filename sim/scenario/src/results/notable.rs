@@ -1,0 +1,91 @@
+//! The runs of a sweep that did the most harm.
+
+use std::cmp::Reverse;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{CheckId, Owner, RunReport};
+
+/// The worst runs of a sweep. The lowest seed wins a tie.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct NotableRuns {
+    /// The number of runs that were compared.
+    pub runs: u64,
+    /// The longest outage of a client, in nanoseconds.
+    pub outage: Option<SeedMaximum>,
+    /// The most lost writes in one run.
+    pub loss: Option<SeedMaximum>,
+    /// The most important finding, by its owner and then by its harm.
+    pub finding: Option<SeedFinding>,
+}
+
+/// The run with the highest value of a figure.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SeedMaximum {
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The value.
+    pub value: u64,
+}
+
+/// A finding of one run.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SeedFinding {
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The check.
+    pub check: CheckId,
+    /// The owner.
+    pub owner: Owner,
+    /// The explanation.
+    pub why: String,
+}
+
+impl NotableRuns {
+    pub fn is_empty(&self) -> bool {
+        self.runs == 0
+    }
+
+    pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
+        let maximum = |value: u64| {
+            (value > 0).then(|| SeedMaximum {
+                seed: seed.to_string(),
+                value,
+            })
+        };
+        let services = run.groups.iter().flat_map(|it| [it.reads, it.writes]);
+        let outage = services.map(|it| it.longest_outage_ns).max();
+        let mut findings = run.worst_first().into_iter();
+        let finding = findings.find(|it| !it.check.is_inconclusive());
+        self.merge(NotableRuns {
+            runs: 1,
+            outage: outage.and_then(maximum),
+            loss: maximum(run.writes.lost),
+            finding: finding.map(|it| SeedFinding {
+                seed: seed.to_string(),
+                check: it.check,
+                owner: it.owner(),
+                why: it.why.clone(),
+            }),
+        });
+    }
+
+    pub(super) fn merge(&mut self, other: NotableRuns) {
+        let number = |seed: &str| seed.parse::<u64>().ok();
+        self.runs = self.runs.saturating_add(other.runs);
+        for (ours, theirs) in [
+            (&mut self.outage, other.outage),
+            (&mut self.loss, other.loss),
+        ] {
+            let both = ours.take().into_iter().chain(theirs);
+            *ours = both.min_by_key(|it| (Reverse(it.value), number(&it.seed)));
+        }
+        let both = self.finding.take().into_iter().chain(other.finding);
+        self.finding =
+            both.min_by_key(|it| (it.owner, it.check.description().harm, number(&it.seed)));
+    }
+}
