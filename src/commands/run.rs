@@ -426,6 +426,16 @@ fn add_causes(
     if !finding.check.description().follows_outage {
         add_outages(layout, out, context);
     }
+    let longest = outages::notable(&context.explanation).first();
+    if let Some(text) = longest.and_then(|outage| owners::contrast(finding, outage)) {
+        layout.optional(7, paragraph(&text, ""));
+    }
+    // Only `--verbose` lists the steps that each further finding depends on.
+    let explain_briefly = |finding: &Finding| {
+        let origin = context.explanation.origin_of(finding, report);
+        let origin = origin.map(|it| paragraph(&context.names.apply(&it.why), "  "));
+        self::explain(out, finding, &context.names) + &origin.unwrap_or_default()
+    };
     let mut explained_checks = BTreeSet::from([finding.check]);
     let mut others = Vec::from_iter(others);
     // Lost writes matter whoever caused them, so only warnings outrank their explanation.
@@ -446,7 +456,9 @@ fn add_causes(
         let name = format!("{another}{} ({})", worst.check.name(), worst.cause);
         (
             name,
-            explained_checks.insert(worst.check).then(|| explain(worst)),
+            explained_checks
+                .insert(worst.check)
+                .then(|| explain_briefly(worst)),
         )
     });
     layout.further_findings(5, further);

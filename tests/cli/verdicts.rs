@@ -458,6 +458,12 @@ fn the_answer_comes_first_and_fits_a_screen() {
     let answer = "13 of 35 clients were bounced between old and new for 2s (up to 6,921 redirects \
                   for one command).";
     assert_says(&text, 5, &["seed 1: flagged", answer, "No writes lost."]);
+    assert!(text.lines().count() <= 40, "{text}");
+    assert_says(
+        &text,
+        usize::MAX,
+        &["for 2.32s, from 1.00s.", "The servers own the bounce"],
+    );
     assert!(!text.contains(" 0 lost") && !text.contains("p99"), "{text}");
     let verbose = lab.run(&["run", SLOW, "--verbose"]).stdout;
     assert_says(&verbose, usize::MAX, &[answer, "0 lost", "p99", "BOUNCE"]);

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::builder::{CandidateDiagramRow, DiagramBuilder, DiagramEntryContent, UnplacedArrow};
 use super::columns::ColumnSubject;
-use super::{ArrowOutcome, ArrowStyle};
+use super::{ArrowOutcome, ArrowStyle, NoteStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
 use rebound_engine::{CompactSort, Duration, Time};
@@ -104,11 +104,15 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
             .map(CondensedDiagramItem::Entry)
             .collect();
     }
+    let mut notable = slow_commands(entries);
+    if builder.run.plan().programs().is_some() {
+        notable.extend(commands_at_faults(entries));
+    }
     let mut folder = DiagramCondenser {
         builder,
         items: Vec::new(),
         open_folds: BTreeMap::new(),
-        slow: slow_commands(entries),
+        notable,
         last_shown: None,
     };
     for index in indices {
@@ -126,12 +130,29 @@ fn slow_commands(entries: &[CandidateDiagramRow]) -> BTreeSet<(ClientId, u32)> {
     slow.filter_map(CandidateDiagramRow::command).collect()
 }
 
+/// Returns each client's latest command at each fault or failover step. Such a command can
+/// succeed and still do the harm, as a pop does that never reaches a replica.
+pub(super) fn commands_at_faults(entries: &[CandidateDiagramRow]) -> BTreeSet<(ClientId, u32)> {
+    let mut latest: BTreeMap<ClientId, u32> = BTreeMap::new();
+    let mut found = BTreeSet::new();
+    for entry in entries {
+        latest.extend(entry.command());
+        if let DiagramEntryContent::Note { look, .. } = &entry.content
+            && matches!(look, NoteStyle::Fault | NoteStyle::Operator)
+        {
+            found.extend(std::mem::take(&mut latest));
+        }
+    }
+    found
+}
+
 struct DiagramCondenser<'r> {
     builder: &'r DiagramBuilder,
     items: Vec<CondensedDiagramItem>,
     /// Folds that can still grow, as indices into `items`.
     open_folds: BTreeMap<DiagramFoldReason, usize>,
-    slow: BTreeSet<(ClientId, u32)>,
+    /// The commands that are shown even if they were served.
+    notable: BTreeSet<(ClientId, u32)>,
     /// The latest entry shown, and the length of its run of identical arrows.
     last_shown: Option<(usize, u32)>,
 }
@@ -184,8 +205,8 @@ impl DiagramCondenser<'_> {
         };
         if let Some(((client, number), command)) = entry.command().and_then(summary) {
             let served = command.outcome == Some(CommandOutcome::Served);
-            let slow = self.slow.contains(&(client, number));
-            if served && command.hops == 0 && !command.was_postponed && !slow {
+            let is_notable = self.notable.contains(&(client, number));
+            if served && command.hops == 0 && !command.was_postponed && !is_notable {
                 return DiagramFoldDecision::Fold(DiagramFoldReason::Served(client), number);
             }
             let middle = entry.hops_before >= REDIRECTS_SHOWN

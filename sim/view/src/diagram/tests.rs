@@ -353,3 +353,24 @@ fn a_host_that_is_cut_off_has_one_row() {
         ]
     );
 }
+
+#[test]
+fn only_the_latest_command_meets_a_fault() {
+    drawn(|fixture| {
+        for command in 0..3 {
+            fixture.issue(command);
+            fixture.ask(OLD, command);
+            fixture.served(OLD, command, 0);
+            if command == 1 {
+                fixture.record(Event::Fault {
+                    kind: FaultKind::Cut,
+                    of: FaultKind::Cut,
+                    from: OLD,
+                    to: NEW,
+                });
+            }
+        }
+        let found = row_folding::commands_at_faults(&fixture.builder.entries);
+        assert_eq!(Vec::from_iter(found), [(CLIENT, 1)]);
+    });
+}

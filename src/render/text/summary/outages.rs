@@ -211,19 +211,19 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
         );
     }
     if !outage.ended {
-        let part =
-            client_part(outage).filter(|_| outage.owned_ns(Owner::Client) >= MIN_EXPLAINED_NS);
+        let part = client_part(outage, MIN_EXPLAINED_NS)
+            .filter(|_| outage.owned_ns(Owner::Client) >= MIN_EXPLAINED_NS);
         let part = part.map_or(String::new(), |part| {
-            format!(" It lasted {length}, of which {part} after the servers had recovered.")
+            format!(" It lasted {length}, including {part} after the servers had recovered.")
         });
         return format!("{subject} never recovered from an outage that began at {since}.{part}");
     }
     let is_exact = outages.iter().all(|other| length_of(other) == length);
     let bound = if is_exact { "" } else { "up to " };
-    let part = client_part(outage)
+    let part = client_part(outage, MIN_EXPLAINED_NS)
         .filter(|_| scope.is_empty())
         .map_or(String::new(), |part| {
-            format!(", of which {part} after the servers had recovered")
+            format!(", including {part} after the servers had recovered")
         });
     format!("{subject} were unavailable for {bound}{length}{scope}, from {since}{part}.")
 }

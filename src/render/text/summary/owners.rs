@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use itertools::Itertools;
 use rebound_batch::explain::ExplainedOutage;
-use rebound_sim::results::{CheckId, FindingsOfCause, Owner, RunReport, Verdict};
+use rebound_sim::results::{CheckId, Finding, FindingsOfCause, Owner, RunReport, Verdict};
 
 use super::paragraph;
 use crate::render::text::format::short_span;
@@ -67,17 +67,35 @@ pub fn excuse(fail_on: Option<&[Owner]>, verdict: Verdict, deciding: Verdict) ->
     })
 }
 
-/// Returns the part of an outage in which a correct client would have been served, if it is known.
-pub fn client_part(outage: &ExplainedOutage) -> Option<String> {
+/// Returns the part of an outage in which a correct client would have been served, if it is known
+/// and lasts at least `min_ns`.
+pub fn client_part(outage: &ExplainedOutage, min_ns: u64) -> Option<String> {
     outage.phases.first()?.owner?;
     Some(
         match (
             outage.owned_ns(Owner::Client),
             outage.owned_ns(Owner::Unknown),
         ) {
-            (0, 0) => "none".to_owned(),
+            (certain, unknown) if certain + unknown < min_ns => return None,
             (certain, 0) => short_span(certain),
             (certain, unknown) => format!("up to {}", short_span(certain + unknown)),
         },
     )
+}
+
+/// Explains why the servers own a finding, if the scenario owns the outage in which it occurred.
+pub fn contrast(finding: &Finding, outage: &ExplainedOutage) -> Option<String> {
+    let imposed = outage
+        .owned_ns(Owner::Scenario)
+        .saturating_sub(outage.idle_ns());
+    let differ = finding.owner() == Owner::Servers
+        && (outage.since_ns..=outage.until_ns).contains(&finding.at_ns)
+        && imposed > outage.length_ns() / 2;
+    differ.then(|| {
+        format!(
+            "The scenario owns most of the longest outage, because its steps left no usable node. \
+             The servers own the {} finding: correct servers would avoid it.",
+            finding.check.name()
+        )
+    })
 }
