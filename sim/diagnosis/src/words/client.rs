@@ -17,7 +17,7 @@ use crate::diagnosis::obstacle::{
 use crate::diagnosis::redirects::{DiagnosedLeg, LegReason};
 use crate::state::ReplicaOfSender;
 
-fn hopeless_wait(name: &str, awaited: &str, lacks_timeout: bool) -> PhaseClause {
+fn unanswered_wait(name: &str, awaited: &str, lacks_timeout: bool) -> PhaseClause {
     let why = only_if(lacks_timeout, ", because it has no timeout");
     clause!("{name} waited for {awaited}{why}").governed_by("command_timeout")
 }
@@ -51,9 +51,9 @@ impl Wording<'_> {
     }
 
     /// Says what a host did in `attempts` attempts.
-    fn deed(self, failure: &AttemptFailure, attempts: u64) -> String {
+    fn failure_predicate(self, failure: &AttemptFailure, attempts: u64) -> String {
         use AttemptFailure::*;
-        let deed = match failure {
+        let predicate = match failure {
             Refused(_) => "refused the connection".to_owned(),
             NotAccepted(_) | Unanswered(_) => return "did not answer".to_owned(),
             Disconnected(_) => "disconnected".to_owned(),
@@ -62,14 +62,14 @@ impl Wording<'_> {
             Looped(_) => "a redirect loop".to_owned(),
             Unsent => "a command failed".to_owned(),
         };
-        deed + only_if(attempts > 1, &format!(" {}", times(attempts)))
+        predicate + only_if(attempts > 1, &format!(" {}", times(attempts)))
     }
 
     fn failure(self, failure: &AttemptFailure, attempts: u64) -> String {
-        let deed = self.deed(failure, attempts);
+        let predicate = self.failure_predicate(failure, attempts);
         match (failure, &failure.hosts(self.0)[..]) {
-            (AttemptFailure::Looped(_), _) | (_, []) => deed,
-            (_, [host, ..]) => format!("{} {deed}", self.host(*host)),
+            (AttemptFailure::Looped(_), _) | (_, []) => predicate,
+            (_, [host, ..]) => format!("{} {predicate}", self.host(*host)),
         }
     }
 
@@ -151,7 +151,7 @@ impl Wording<'_> {
             .governed_by("dial_timeout"),
             Retransmitting { to, lacks_timeout } => {
                 let awaited = format!("TCP to resume with {}", self.node(to));
-                hopeless_wait(name, &awaited, lacks_timeout)
+                unanswered_wait(name, &awaited, lacks_timeout)
             }
         }
     }
@@ -170,7 +170,7 @@ impl Wording<'_> {
             DiallingSilent(old) => clause!("{name} was still connecting to {}", silent(old))
                 .governed_by("dial_timeout"),
             AwaitingSilent { old, lacks_timeout } => {
-                hopeless_wait(name, &silent(old), lacks_timeout)
+                unanswered_wait(name, &silent(old), lacks_timeout)
             }
             Held(id, reason) => {
                 let state = reason.map_or("", |reason| match reason {
@@ -200,7 +200,9 @@ impl Wording<'_> {
             } => {
                 let old = called(old);
                 let start = match (evidence, reason) {
-                    (Some((failure, total)), _) => self.habit(name, &old, failure, *total),
+                    (Some((failure, total)), _) => {
+                        self.repeated_failure(name, &old, failure, *total)
+                    }
                     (None, Some(StayReason::OldSlotMap(ignored))) => {
                         return old_slot_map(*ignored).after(name);
                     }
@@ -212,7 +214,13 @@ impl Wording<'_> {
         }
     }
 
-    fn habit(self, name: &str, old: &str, failure: &AttemptFailure, total: FailureCount) -> String {
+    fn repeated_failure(
+        self,
+        name: &str,
+        old: &str,
+        failure: &AttemptFailure,
+        total: FailureCount,
+    ) -> String {
         let activity = match total.all {
             1 => "had last used",
             _ if failure.is_dial() => "kept connecting to",
@@ -220,8 +228,8 @@ impl Wording<'_> {
             all if all == total.reads => "kept reading from",
             _ => "kept using",
         };
-        let deed = self.deed(failure, total.all);
-        format!("{name} {activity} {old}, which {deed}")
+        let predicate = self.failure_predicate(failure, total.all);
+        format!("{name} {activity} {old}, which {predicate}")
     }
 
     fn stay_reason(self, old: &str, reason: &StayReason) -> PhaseClause {
@@ -308,7 +316,7 @@ impl Wording<'_> {
 
     fn leg(self, name: &str, diagnosed: &DiagnosedLeg) -> String {
         let (leg, node) = (diagnosed.leg, self.node(diagnosed.leg.from));
-        let answer = self.deed(&AttemptFailure::Redirected(leg), 1);
+        let answer = self.failure_predicate(&AttemptFailure::Redirected(leg), 1);
         let text = match diagnosed.reason {
             LegReason::Migrating => format!("{node} was migrating the slot, and {answer}"),
             LegReason::Replica(None) => format!("{node}, a replica, {answer}"),

@@ -118,7 +118,7 @@ impl Wording<'_> {
         use Candidacy::*;
         let sentences = replicas.iter().map(|(id, candidacy)| {
             let name = self.node(*id);
-            let deed = match candidacy {
+            let predicate = match candidacy {
                 Down => "was down".to_owned(),
                 RestartedAsPrimary(at) => format!("came back as a primary at {at}"),
                 OptedOut => "is not allowed to fail over (cluster-replica-no-failover)".to_owned(),
@@ -132,7 +132,7 @@ impl Wording<'_> {
                     Vec::from_iter(results).join(&format!(". {name} ")) + only_if(*later > 0, &more)
                 }
             };
-            format!(" {name} {deed}.")
+            format!(" {name} {predicate}.")
         });
         String::from_iter(sentences) + only_if(replicas.is_empty(), " It has no replica.")
     }
