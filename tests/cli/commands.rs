@@ -158,7 +158,7 @@ fn the_story_of_a_bounce_is_short_and_complete() {
         " more redirects of ",
         "FAILOVER (\"take over\") from old",
         "new         promotes itself",
-        "served at once until",
+        "served without delay until",
     ] {
         assert!(out.contains(part), "{part}: {out}");
     }

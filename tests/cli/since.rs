@@ -18,7 +18,7 @@ fn nights() -> Lab {
     lab
 }
 
-const FINDING: &str = "bounce by hand-over, redirected by A B A";
+const FINDING: &str = "bounce (hand-over), redirects A → B → A";
 
 #[test]
 fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {

@@ -101,3 +101,14 @@ fn only_a_client_that_kept_trying_has_never_recovered() {
         assert_eq!(report.to_string().contains("not_retried"), !kept_trying);
     }
 }
+
+#[test]
+fn check_says_that_a_passing_seed_is_still_flagged() {
+    let lab = Lab::empty();
+    lab.write("s.json", &Lab::new().read(crate::program::CANARY));
+    let text = lab.shell("rebound check s.json --bless --seed 1").stdout;
+    assert!(
+        text.contains("Still flagged, as recorded: 1 seed."),
+        "{text}"
+    );
+}

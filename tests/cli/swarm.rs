@@ -29,7 +29,7 @@ fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
     for part in [
         "searched with seeds 0..20: flagged",
         "  coverage ",
-        "  needs ",
+        "  trigger: ",
     ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }

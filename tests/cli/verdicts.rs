@@ -292,10 +292,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             case("coordinated-on-8.1"),
             ["Sentinels ran as 9.0", "\"version\""],
         ),
-        (
-            case("no-version"),
-            ["release candidate", "Set \"behaviour\""],
-        ),
+        (case("no-version"), ["release candidate", "Set \"version\""]),
         (
             case("orphaned-replicas"),
             ["7.2.4 is simulated as 7.2.7", "rebound behaviours"],

@@ -3,12 +3,12 @@
 use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
 use rebound_batch::check::SkippedFile;
-use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult};
+use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, Verdict};
 use rebound_sim::scenario::escape;
 
 use crate::output::{Output, Style};
 use crate::render::report::CheckReport;
-use crate::render::text::format::check_totals;
+use crate::render::text::format::{check_totals, count};
 
 /// Returns whether an item is a seed whose run has tested nothing.
 pub fn is_untested(item: &ScenarioTestResult) -> bool {
@@ -64,6 +64,15 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     }
     text.push_str(&check_totals(&report.totals));
     text.push('\n');
+    let still_flagged = report.items.iter().filter(|it| {
+        (it.kind, it.outcome) == (ScenarioTestKind::Regression, CheckOutcome::Passed)
+            && it.found.starts_with(Verdict::Flagged.name())
+    });
+    let still_flagged = still_flagged.count() as u64;
+    if still_flagged > 0 && !out.quiet() {
+        let seeds = count(still_flagged, "seed");
+        text += &format!("Still flagged, as recorded: {seeds}. That counts as passed.\n");
+    }
     text
 }
 

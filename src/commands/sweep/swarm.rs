@@ -23,6 +23,7 @@ use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::text::format::server_options;
 use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
+use crate::render::text::summary::findings::signature_text;
 use crate::render::text::summary::owners::{folded_text, is_folded};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
@@ -262,7 +263,7 @@ fn render_findings(finds: &[(Owner, &FaultSearchFinding)]) -> String {
         table.push([
             grouped(find.runs),
             find.first_seed.clone(),
-            format!("{} (owner: {})", find.same, owner.name()),
+            format!("{} (owner: {})", signature_text(&find.same), owner.name()),
         ]);
     }
     let triggers = finds
@@ -316,9 +317,12 @@ fn render_commands(
 fn describe_triggers(ways: &[MinimalFaultSet]) -> String {
     let single = ways.iter().filter(|way| way.needs.len() <= 1).count();
     let shown = single.max(3).min(ways.len());
-    let names = ways[..shown].iter().map(MinimalFaultSet::name).join(" or ");
+    let names = ways[..shown]
+        .iter()
+        .map(MinimalFaultSet::name)
+        .join(", or ");
     match ways.len() - shown {
-        0 => format!("needs {names}"),
-        more => format!("needs {names} ({})", count(more as u64, "more way")),
+        0 => format!("trigger: {names}"),
+        more => format!("trigger: {names} ({})", count(more as u64, "more way")),
     }
 }

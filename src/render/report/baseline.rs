@@ -4,6 +4,7 @@ use rebound_batch::baseline::FindingWithStatus;
 
 use crate::render::html::{self, Cell, Markup, Table};
 use crate::render::text::baseline;
+use crate::render::text::summary::findings::signature_text;
 
 /// Renders the section, which is empty if there is no earlier report.
 pub fn section(followed: &[FindingWithStatus]) -> Markup {
@@ -16,7 +17,7 @@ pub fn section(followed: &[FindingWithStatus]) -> Markup {
         .text("How often");
     for finding in followed {
         table.row(vec![
-            Cell::text(&finding.same.to_string()),
+            Cell::text(&signature_text(&finding.same)),
             Cell::text(finding.course.name()),
             Cell::text(&baseline::frequency(finding)),
         ]);

@@ -4,6 +4,7 @@ use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::scenario::escape;
 
 use super::format::{count, grouped, labelled};
+use super::summary::findings::signature_text;
 
 /// Describes the number of runs that have the finding or, if it is resolved, had it.
 pub fn frequency(finding: &FindingWithStatus) -> String {
@@ -20,7 +21,11 @@ pub fn frequency(finding: &FindingWithStatus) -> String {
 
 /// Returns a finding and its frequency on one line.
 pub fn line(finding: &FindingWithStatus) -> String {
-    escape(&format!("{}: {}", finding.same, frequency(finding)))
+    escape(&format!(
+        "{}: {}",
+        signature_text(&finding.same),
+        frequency(finding)
+    ))
 }
 
 /// Returns the section for a terminal, which is empty without earlier reports.

@@ -121,7 +121,9 @@ impl Wording<'_> {
                 self.host(host),
                 error_code(error)
             ),
-            OnlyHandshakes => clause!("{name} sent only handshakes and queries"),
+            OnlyHandshakes => {
+                clause!("{name} was only setting up connections or asking about the servers")
+            }
         }
     }
 

@@ -172,8 +172,13 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
         .flatten()
         .find(|word| names.contains(word))
         .unwrap_or(found);
+    let example = if (found, meant) == ("failover", "command") {
+        r#". A failover is a command: {"command": {"node": "NAME", "run": ["FAILOVER"]}}"#
+    } else {
+        ""
+    };
     Some(format!(
-        "unknown {kind} {}{}",
+        "unknown {kind} {}{}{example}",
         rebound_server::text::quoted(found),
         hint(plural, meant, &names)
     ))

@@ -1,6 +1,6 @@
 //! Shortens a sequence diagram by collapsing repetitive rows.
 //!
-//! Commands that are served at once become one row. So do the middle of a redirect chain and
+//! Commands that are served without delay become one row. So do the middle of a redirect chain and
 //! repetitions of one arrow. Routine messages are dropped unless they are slow or never arrive.
 //! Unlike a story, a diagram is folded after the run, when every command's outcome is known.
 
@@ -58,7 +58,7 @@ enum DiagramFoldDecision {
 enum DiagramFoldReason {
     /// The redirects of a command.
     Chain(ClientId, u32),
-    /// One client's commands that were served at once.
+    /// One client's commands that were served without delay.
     Served(ClientId),
     /// Repetitions of one arrow.
     Repeats,
@@ -304,7 +304,10 @@ impl DiagramCondenser<'_> {
                 CondensedDiagramItem::Fold(mut fold) => {
                     fold.label = match fold.kind {
                         DiagramFoldReason::Served(_) => {
-                            format!("… {} served at once", format::count(fold.count, "command"))
+                            format!(
+                                "… {} served without delay",
+                                format::count(fold.count, "command")
+                            )
                         }
                         DiagramFoldReason::Chain(..) => {
                             let how = if fold.bounces { " back and forth" } else { "" };

@@ -227,7 +227,7 @@ fn commands_that_are_served_at_once_are_folded() {
             fixture.served(OLD, command, 0);
         }
     });
-    assert_eq!(rows, ["… 3 commands served at once"]);
+    assert_eq!(rows, ["… 3 commands served without delay"]);
 }
 
 #[test]

@@ -317,7 +317,7 @@ impl RepeatedEventCondenser {
                     "… {} served {} until {}",
                     format::count(served.count, "command"),
                     if served.slowest < SLOW {
-                        "at once".to_owned()
+                        "without delay".to_owned()
                     } else {
                         format!("within {}", served.slowest)
                     },

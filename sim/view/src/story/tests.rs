@@ -304,24 +304,24 @@ fn commands_that_are_served_at_once_are_counted() {
     }
     assert_eq!(
         story_of(&events),
-        ["app/0 … 5 commands served at once until 0.015000s"]
+        ["app/0 … 5 commands served without delay until 0.015000s"]
     );
     // A command that is open when another line is shown is not folded.
     events.insert(4, role(OLD, Role::Primary, None, LinkState::None));
     assert_eq!(
         story_of(&events),
         [
-            "app/0 … 1 command served at once until 0.003000s",
+            "app/0 … 1 command served without delay until 0.003000s",
             "app/0 issues GET #1",
             "old starts as a primary (replid-0, offset 1000)",
             "old handles GET #1 from app/0: it passes all gates (old is a primary)",
             "app/0 GET #1 is served, 3ms after it was issued",
-            "app/0 … 3 commands served at once until 0.016000s",
+            "app/0 … 3 commands served without delay until 0.016000s",
         ]
     );
 }
 
-/// Thirty seconds on a silent connection are not "at once".
+/// Thirty seconds on a silent connection are not "without delay".
 #[test]
 fn a_slow_command_is_not_folded() {
     let mut events = vec![issued(9, CommandKind::Get)];

@@ -1,6 +1,6 @@
 //! The heading of a finding, which the terminal and the pages share.
 
-use rebound_sim::results::{CheckId, Finding, NotableRuns};
+use rebound_sim::results::{CheckId, Finding, FindingSignature, NotableRuns};
 
 use crate::render::text::format::{affected, count, short_span};
 use crate::render::text::summary::short_time;
@@ -46,4 +46,13 @@ pub fn worst_runs(runs: &NotableRuns) -> Vec<(&'static str, &str, String)> {
     let outage = outage.map(|it| ("worst outage", &*it.seed, short_span(it.value)));
     let loss = loss.map(|it| ("worst loss", &*it.seed, count(it.value, "write")));
     outage.chain(loss).collect()
+}
+
+/// Names a kind of finding for a reader. Stored files use the signature's own text.
+pub fn signature_text(signature: &FindingSignature) -> String {
+    let mut text = format!("{} ({})", signature.check.name(), signature.cause);
+    if let Some(hops) = &signature.hops {
+        text += &format!(", redirects {}", hops.replace(' ', " → "));
+    }
+    text
 }

@@ -260,7 +260,7 @@ pub fn rows(outage: &ExplainedOutage, most: Option<usize>) -> Vec<(u64, String)>
         }
         let setting = phase.setting.as_ref();
         let mut text = phase.why.clone();
-        text.extend((periods > 1).then(|| format!(", in {}", count(periods, "period"))));
+        text.extend((periods > 1).then(|| format!(", on {}", count(periods, "occasion"))));
         text.extend(setting.map(|setting| format!(" ({setting})")));
         rows.push((nanos, text));
     }

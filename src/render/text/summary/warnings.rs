@@ -181,7 +181,7 @@ pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<S
     is_default.then(|| {
         format!(
             "The scenario names no version, so it ran as {}, a release candidate with a known \
-             failover bug. Set \"behaviour\" to your version, such as \"8.1\".",
+             failover bug. Set \"version\" to the one that you run, such as \"9.1\".",
             plan.behaviour.name
         )
     })

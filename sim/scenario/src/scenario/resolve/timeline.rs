@@ -526,6 +526,12 @@ fn parse_commands(
     let commands = (run.iter().enumerate())
         .map(|(index, text)| {
             codec::parse(text, context.addresses)
+                .map_err(|message| {
+                    // A list of single words is probably one command that was split.
+                    let is_split = run.len() > 1 && !run.iter().any(|it| it.contains(' '));
+                    let hint = ". Each item is a whole command, as in [\"FAILOVER TO new 6379\"]";
+                    message + if is_split { hint } else { "" }
+                })
                 .and_then(|command| {
                     check_mode(command, context.names.is_cluster())?;
                     Ok(command)

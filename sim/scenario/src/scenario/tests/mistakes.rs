@@ -73,6 +73,8 @@ fn names_that_do_not_exist() {
         /timeline/- | {"at": "1s", "do": {"crush": {"node": "old"}}} | timeline[0].do | unknown value "crush" & nearest: "crash"
         /timeline/- | {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVR"]}}} | timeline[0].do.command.run[0] | nearest: "FAILOVER"
         /timeline/- | {"when": {"node": "old", "failover_state": "in-progress"}, "do": {"restart": {"node": "old"}}} | timeline[0].when.failover_state | unknown value "in-progress" & failover-in-progress
+        /timeline/- | {"at": "1s", "do": {"failover": {}}} | timeline[0].do | A failover is a command
+        /timeline/- | {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER", "TO", "new"]}}} | timeline[0].do.command.run[1] | no command "TO" & a whole command
         /checks | {"bouce": {}} | checks.bouce | nearest: "bounce"
         /expect/- | {"verdict": "flagged", "findings": ["bounces"]} | expect[0].findings[0] | nearest: "bounce"
         /expect/- | {"verdict": "flaged"} | expect[0].verdict | nearest: "flagged"
