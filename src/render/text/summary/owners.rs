@@ -88,8 +88,9 @@ pub fn contrast(finding: &Finding, outage: &ExplainedOutage) -> Option<String> {
     let imposed = outage
         .owned_ns(Owner::Scenario)
         .saturating_sub(outage.idle_ns());
+    let began = finding.chain.first().map_or(finding.at_ns, |it| it.at_ns);
     let differ = finding.owner() == Owner::Servers
-        && (outage.since_ns..=outage.until_ns).contains(&finding.at_ns)
+        && (outage.since_ns..=outage.until_ns).contains(&began)
         && imposed > outage.length_ns() / 2;
     differ.then(|| {
         format!(
