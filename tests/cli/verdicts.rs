@@ -292,10 +292,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             case("coordinated-on-8.1"),
             ["Sentinels ran as 9.0", "\"version\""],
         ),
-        (
-            case("no-version"),
-            ["release candidate", "Set \"behaviour\""],
-        ),
+        (case("no-version"), ["release candidate", "Set \"version\""]),
         (
             case("orphaned-replicas"),
             ["7.2.4 is simulated as 7.2.7", "rebound behaviours"],
@@ -458,6 +455,12 @@ fn the_answer_comes_first_and_fits_a_screen() {
     let answer = "13 of 35 clients were bounced between old and new for 2s (up to 6,921 redirects \
                   for one command).";
     assert_says(&text, 5, &["seed 1: flagged", answer, "No writes lost."]);
+    assert!(text.lines().count() <= 40, "{text}");
+    assert_says(
+        &text,
+        usize::MAX,
+        &["for 2.32s, from 1.00s.", "The servers own the bounce"],
+    );
     assert!(!text.contains(" 0 lost") && !text.contains("p99"), "{text}");
     let verbose = lab.run(&["run", SLOW, "--verbose"]).stdout;
     assert_says(&verbose, usize::MAX, &[answer, "0 lost", "p99", "BOUNCE"]);

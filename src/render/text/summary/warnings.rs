@@ -172,7 +172,8 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
     })
 }
 
-fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
+/// Warns if neither the scenario nor the command line chose the version.
+pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
     let is_default = plan.written["behaviour"].is_null()
         && versions.requested.is_empty()
         && versions.simulated == [plan.behaviour]
@@ -180,7 +181,7 @@ fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<Strin
     is_default.then(|| {
         format!(
             "The scenario names no version, so it ran as {}, a release candidate with a known \
-             failover bug. Set \"behaviour\" to your version, such as \"8.1\".",
+             failover bug. Set \"version\" to the one that you run, such as \"9.1\".",
             plan.behaviour.name
         )
     })
