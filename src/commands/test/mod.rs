@@ -85,10 +85,10 @@ pub struct Arguments {
     /// The longest acceptable outage
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse, help_heading = LIMITS)]
     max_outage: Option<Duration>,
-    /// The most failed calls in one run, as the program reports them in REBOUND_CALLS
+    /// The most failed calls in one failover, as the program reports them in REBOUND_CALLS
     #[arg(long, value_name = "N", help_heading = LIMITS)]
     max_failed_calls: Option<u64>,
-    /// The most lost writes in one run
+    /// The most lost writes in one failover
     #[arg(long, value_name = "N", help_heading = LIMITS)]
     max_lost_writes: Option<u64>,
     #[command(flatten)]

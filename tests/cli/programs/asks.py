@@ -131,6 +131,25 @@ def kept_connection():
     send("INCR a")
 
 
+def never_reconnects():
+    with socket.create_connection((rebound.host, rebound.port)) as link:
+        rebound.failover("crash")
+        rebound.wait_recovered()
+        link.sendall(b"SET a 1\r\n")
+        time.sleep(20)
+
+
+def deaf_subscriber():
+    with socket.create_connection((rebound.host, rebound.port)) as link:
+        link.sendall(b"SUBSCRIBE news\r\n")
+        link.recv(99)
+        rebound.failover("silent-host")
+        rebound.wait_recovered()
+        for number in range(2):
+            assert send(f"PUBLISH news {number}")[1] == 0
+            time.sleep(30)
+
+
 def refused():
     rebound.failover("crash")
     assert socket.socket().connect_ex((rebound.host, rebound.port)) != 0

@@ -191,6 +191,14 @@ fn a_failover_that_misses_the_test_is_not_tested() {
             "before the failover affected it",
         ),
         (
+            "'FAILOVER lagging-replica a' 'data LPOP a' RESET",
+            "before the failover affected it",
+        ),
+        (
+            "'data INCR a' 'FAILOVER slot-migration d' WAIT-RECOVERED 'data GET b'",
+            "old owner",
+        ),
+        (
             "'FAILOVER crash AFTER INCR' 'data INCR a'",
             "before the failover affected it",
         ),
@@ -206,6 +214,22 @@ fn a_failover_that_misses_the_test_is_not_tested() {
             &["not tested", why],
         );
     }
+}
+
+#[test]
+fn a_client_that_stays_with_the_dead_primary_meets_no_limit() {
+    assert_prints(
+        "--max-outage 5s",
+        "never_reconnects",
+        1,
+        &["the limit is 5s"],
+    );
+    assert_prints(
+        "--max-outage 5s",
+        "deaf_subscriber",
+        3,
+        &["missed 2 of 2 messages"],
+    );
 }
 
 #[test]

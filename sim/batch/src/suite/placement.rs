@@ -177,7 +177,7 @@ pub(super) fn kinds(
         let timely = alike
             .into_iter()
             .filter(|request| !is_late(request.sent_at));
-        match timely.min_by_key(|request| (request.sent_at < started, request.is_fruitless)) {
+        match timely.min_by_key(|request| (request.sent_at < started, request.failed_or_empty)) {
             None => late.push(pattern),
             Some(example) => kinds.push(RequestKind {
                 pattern,
@@ -189,7 +189,13 @@ pub(super) fn kinds(
             }),
         }
     }
-    kinds.compact_sort_by_key(|kind| (kind.is_setup, kind.example.is_fruitless, kind.example.risk));
+    kinds.compact_sort_by_key(|kind| {
+        (
+            kind.is_setup,
+            kind.example.failed_or_empty,
+            kind.example.risk,
+        )
+    });
     (kinds, late)
 }
 
@@ -218,7 +224,7 @@ impl<'a> Placement<'a> {
             .iter()
             .flat_map(|stage| control.kinds.iter().map(move |kind| (kind, *stage)));
         let possible = pairs.filter(|(kind, stage)| {
-            *stage == RequestStage::BeforeExecution || !kind.example.is_fruitless
+            *stage == RequestStage::BeforeExecution || !kind.example.failed_or_empty
         });
         let mut all = Vec::from_iter(possible.map(|(kind, stage)| Placement {
             program,

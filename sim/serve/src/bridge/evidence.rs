@@ -25,8 +25,12 @@ pub(super) fn write_evidence(
             (reply.kind, &*reply.text),
             (b':' | b'*' | b'%' | b'~', b"0")
         );
-    // `HSET` counts only the new fields in its reply, but it stores all.
-    if args[0].is_keyword("hset") || args[0].is_keyword("hmset") {
+    // `HSET` counts only the new fields in its reply, but it stores all. `FLUSHALL` may save a
+    // snapshot, which resets the server's count of changes.
+    if ["hset", "hmset", "flushall"]
+        .iter()
+        .any(|it| args[0].is_keyword(it))
+    {
         return Some(WriteEvidence::Certain);
     }
     if !WriteEvidence::is_in_reply(kind) {

@@ -43,7 +43,7 @@ pub(super) enum ControlError {
     },
     #[error("{} happens between a request and its reply: expected DURING", .0.name())]
     Stage(FailoverKind),
-    #[error("{} was armed for {}, but no request has matched", .0.name(), quoted(.1))]
+    #[error("{} was armed for {}, but no request has matched (topology queries do not count)", .0.name(), quoted(.1))]
     NotFired(FailoverKind, String),
     #[error(
         "the failovers of the previous test are still in effect: send RESET, and run one test at a time"

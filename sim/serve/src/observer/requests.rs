@@ -152,7 +152,11 @@ impl TrafficObserver {
             node: self.connection(attempt.connection).node,
             slot: attempt.slot,
             risk,
-            is_fruitless: !matches!(
+            is_refused: matches!(
+                attempt.outcome,
+                AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(_)
+            ),
+            failed_or_empty: !matches!(
                 attempt.outcome,
                 AttemptOutcome::Served | AttemptOutcome::Unanswered
             ) || (risk == RequestRisk::Consumes && attempt.writes.is_empty()),

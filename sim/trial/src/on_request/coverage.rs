@@ -2,7 +2,7 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::programs::control::FailoverTarget;
-use rebound_scenario::scenario::programs::requests::ProgramRequest;
+use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 
 use super::{ControlledRun, shard_of};
 use crate::catalogue::FailoverKind;
@@ -30,11 +30,13 @@ impl ControlledRun<'_> {
         };
         let own =
             Vec::from_iter(later.filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none())));
-        // The old primary has refused a request, or another node has served one.
-        let is_rerouted = own
-            .iter()
-            .any(|it| (it.node == Some(failover.primary)) == it.is_fruitless);
         let down = failover.downtime.clone().unwrap_or_default();
+        // The old primary has refused a request, or another node has served one. A replica serves
+        // reads without any failover.
+        let is_rerouted = own.iter().any(|it| {
+            (it.node == Some(failover.primary)) == it.is_refused
+                && (it.is_refused || it.risk != RequestRisk::Reads || down.start <= it.sent_at)
+        });
         let is_held_up = self
             .outages_of(number, index)
             .iter()
@@ -55,8 +57,10 @@ impl ControlledRun<'_> {
                 "The test used only other shards. Pass one of its keys to FAILOVER, with any prefix."
             }
             _ if is_rerouted || failover.name == FailoverKind::LostReply.name() => return None,
-            _ if failover.name == FailoverKind::SlotMigration.name() && !own.is_empty() => {
-                "The slot's old owner served every request. Use the slot while or after it moves."
+            _ if failover.name == FailoverKind::SlotMigration.name()
+                && !self.requests.is_empty() =>
+            {
+                "No request had to leave the slot's old owner. Use the slot while or after it moves."
             }
             _ if outlasts || is_held_up || dials_in_vain => return None,
             _ => "The test ended before the failover affected it. Send WAIT-RECOVERED first.",

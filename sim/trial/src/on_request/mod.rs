@@ -203,6 +203,12 @@ impl ControlledRun<'_> {
                 remarks.push(remark(Inconclusive, format!("{name} ended, but {why}.")));
             }
         }
+        remarks.extend(self.requests.is_empty().then(|| {
+            remark(
+                TrialResult::Ok,
+                "The command sent no data request, so the figures are those of the servers alone.",
+            )
+        }));
         // The program has got these errors, and may have expected them.
         remarks.extend(
             log.refusals
@@ -271,6 +277,23 @@ impl ControlledRun<'_> {
                 "The test ended before a request like the failed one was served.",
             ));
         }
+        if limits.failed_calls.is_some() && !figures.outage().ends() {
+            remarks.push(remark(
+                Inconclusive,
+                "The outage did not end by itself, so more calls may fail.",
+            ));
+        }
+        // A subscriber sends no request, so the figures may lack the time for which it got nothing.
+        let missed = (self.findings.iter()).find(|it| {
+            it.check == CheckId::LostMessage && self.is_latest(number, index, Time(it.at_ns))
+        });
+        remarks.extend(missed.map(|it| remark(Harm, &*it.why)));
+        if limits.outage.is_some() && missed.is_some_and(|it| it.owner() != Owner::Scenario) {
+            remarks.push(remark(
+                Inconclusive,
+                "The subscriber's outage may exceed --max-outage.",
+            ));
+        }
         remarks.extend(
             self.why_untested(number, index)
                 .map(|why| remark(NotTested, why)),
@@ -307,12 +330,18 @@ impl ControlledRun<'_> {
     fn measure(&self, number: usize, index: usize) -> (FailoverFigures, Vec<RequestRemark>) {
         let (test, whole) = (&self.log.tests[number], self.run.figures());
         let failover = &test.failovers[index];
-        let is_own = |at| self.test_at(at) == number && failover_at(test, at) == index;
+        // A test without a failover can still suffer from the latest one, as on a kept connection.
+        let is_inherited = |at| {
+            self.log.tests[self.test_at(at)].failovers.is_empty()
+                && self.is_latest(number, index, at)
+        };
+        let is_own =
+            |at| self.test_at(at) == number && failover_at(test, at) == index || is_inherited(at);
         let lost = Vec::from_iter(self.findings.iter().filter(|it| {
             let (node, at) = (it.data.as_ref().and_then(|data| data.node), Time(it.at_ns));
             it.check == CheckId::LostWrite
-                && self.test_at(at) == number
-                && failover_of_loss(test, node, at) == index
+                && (self.test_at(at) == number && failover_of_loss(test, node, at) == index
+                    || is_inherited(at))
         }));
         let with_cause = |cause: Cause| {
             self.findings

@@ -67,7 +67,9 @@ pub struct ProgramRequest {
     pub slot: Option<HashSlot>,
     pub risk: RequestRisk,
     /// True if it failed, or found a queue empty. Nothing then depends on its reply.
-    pub is_fruitless: bool,
+    pub failed_or_empty: bool,
+    /// True if it was redirected, or failed as it would not on a healthy primary.
+    pub is_refused: bool,
 }
 
 impl ProgramRequest {
@@ -102,7 +104,7 @@ impl RequestTrigger {
         })
         .is_some()
             && self.node.is_none_or(|wanted| wanted == node)
-            && (self.stage == RequestStage::BeforeExecution || !request.is_fruitless)
+            && (self.stage == RequestStage::BeforeExecution || !request.failed_or_empty)
     }
 }
 

@@ -128,6 +128,7 @@ impl OutagePeriodFinder<'_> {
         periods.retain(|period| {
             let healthy = facts.healthy_latency(facts.attempt(period.example).connection);
             (period.has_ended && period.failed_attempts > 0)
+                || self.has_failed_in_test(period)
                 || (period.until.since(period.since) > healthy && !period.is_without_demand)
         });
         periods
@@ -225,7 +226,7 @@ impl OutagePeriodFinder<'_> {
             let mut left = self.all.departures[self.all.owner_of(example)]
                 .at
                 .max(period.until);
-            if self.has_given_up(gap, &period) {
+            if self.has_given_up(gap, &period) || self.has_failed_in_test(&period) {
                 left = left.max(self.all.present_until(example));
             }
             // A client that reconnects before each failed attempt has not recovered by reconnecting.
@@ -251,6 +252,11 @@ impl OutagePeriodFinder<'_> {
                 && period.until.since(at) > MAX_RESEND_DELAY
                 && node.is_some_and(|node| self.can_serve(node, at))
         })
+    }
+
+    /// A test on request sends few requests, so its silence after a failed one shows no recovery.
+    fn has_failed_in_test(&self, period: &UnservedPeriod) -> bool {
+        self.plan.extensions().control.is_some() && period.failed_attempts > 0
     }
 
     /// Returns true if a busy client stayed silent after a period, although the load went on.
