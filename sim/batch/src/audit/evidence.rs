@@ -67,9 +67,10 @@ impl SeedComparison {
         self.agree >= threshold + Self::PENALTY * self.disagree
     }
 
-    /// Returns whether further seeds are unlikely to make the difference significant.
-    fn is_futile(self, is_guarantee: bool) -> bool {
-        let seeds_per_hit = if is_guarantee { 6 } else { 3 };
+    /// Returns whether further seeds are unlikely to make the difference significant. Trying more
+    /// seeds for a symptom that `matters_if_rare` keeps the error rate within its bound.
+    fn is_futile(self, matters_if_rare: bool) -> bool {
+        let seeds_per_hit = if matters_if_rare { 6 } else { 3 };
         self.tried >= MAX_SEEDS.min(seeds_per_hit * (self.agree + 1))
             || self.agree < Self::PENALTY * self.disagree
     }
@@ -329,7 +330,10 @@ impl BuildPair<'_> {
         };
         let is_severe = symptom.is_severe();
         let mut seeds = SeedComparison::default();
-        while !(seeds.is_significant(is_severe) || seeds.is_futile(is_severe) || stop.is_set()) {
+        while !(seeds.is_significant(is_severe)
+            || seeds.is_futile(symptom.matters_if_rare())
+            || stop.is_set())
+        {
             let seed = suspect.seed.wrapping_add(seeds.tried + 1);
             let difference = compare(&plan, seed)?;
             seeds.add(difference);
@@ -466,21 +470,24 @@ impl BuildPair<'_> {
 #[cfg(test)]
 mod tests {
     use rebound_generate::Draw;
+    use rebound_sim::results::CheckId;
 
     use super::*;
 
     /// Returns how many of 2,000 tests confirm a difference, if the seeds agree and disagree with
     /// these percentages.
-    fn confirmations(agree: u64, disagree: u64, is_guarantee: bool) -> usize {
+    fn confirmations(agree: u64, disagree: u64, symptom: &Symptom) -> usize {
         let confirms = |test: &u64| {
             let (mut draw, mut seeds) = (Draw::of(*test, "test"), SeedComparison::default());
-            while !seeds.is_significant(is_guarantee) && !seeds.is_futile(is_guarantee) {
+            while !seeds.is_significant(symptom.is_severe())
+                && !seeds.is_futile(symptom.matters_if_rare())
+            {
                 let drawn = draw.between(0, 99);
                 seeds.tried += 1;
                 seeds.agree += u64::from(drawn < agree);
                 seeds.disagree += u64::from(drawn >= 100 - disagree);
             }
-            seeds.is_significant(is_guarantee)
+            seeds.is_significant(symptom.is_severe())
         };
         (0..2_000).filter(confirms).count()
     }
@@ -488,10 +495,23 @@ mod tests {
     #[test]
     fn chance_is_rarely_confirmed_and_a_frequent_difference_usually_is() {
         for share in [10, 25, 50] {
-            assert!(confirmations(share, share, false) <= 8, "{share}");
-            assert!(confirmations(share, share, true) <= 52, "{share}");
+            assert!(
+                confirmations(share, share, &Symptom::WriteOutage) <= 8,
+                "{share}"
+            );
+            assert!(
+                confirmations(share, share, &Symptom::RunError) <= 52,
+                "{share}"
+            );
         }
-        assert!(confirmations(70, 0, false) > 1_900);
-        assert!(confirmations(40, 0, true) > 1_800);
+        assert!(confirmations(70, 0, &Symptom::WriteOutage) > 1_900);
+        assert!(confirmations(40, 0, &Symptom::RunError) > 1_800);
+    }
+
+    #[test]
+    fn a_build_that_never_recovers_in_three_of_eight_seeds_is_confirmed() {
+        let symptom = Symptom::NoRecovery(CheckId::NoPrimary);
+        assert!(confirmations(37, 0, &symptom) > 1_750);
+        assert!(confirmations(25, 25, &symptom) <= 12);
     }
 }

@@ -49,7 +49,8 @@ pub struct AuditReport {
     pub regressions: Vec<AuditFinding>,
     /// The confirmed ways in which the baseline is worse. Their evidence is of the baseline.
     pub improvements: Vec<AuditFinding>,
-    /// Broken guarantees and run errors of only the audited build, in too few seeds to rule out chance.
+    /// Broken guarantees, run errors and failures to recover of only the audited build, in too
+    /// few seeds to rule out chance.
     pub unconfirmed: Vec<AuditFinding>,
     /// Without a baseline: broken guarantees that look like known hazards.
     pub known: Vec<AuditFinding>,
@@ -231,7 +232,9 @@ impl AuditCheckpointState {
             improvements: self.findings_in_direction(better, |it| it.is_confirmed(better)),
             unconfirmed: self.findings_in_direction(worse, |it| {
                 let is_one_sided = it.comparison(worse, 0).disagree == 0;
-                it.is_severe() && is_one_sided && !it.is_confirmed(worse)
+                (it.is_severe() || it.repeatedly_fails_to_recover())
+                    && is_one_sided
+                    && !it.is_confirmed(worse)
             }),
             known: self
                 .findings_in_direction(worse, |it| self.baseline.is_none() && it.hazard.is_some()),

@@ -73,6 +73,18 @@ impl SymptomTally {
                 .any(|symptom| symptom.name() == self.name)
     }
 
+    /// Returns whether only the audited build has failed to recover, in at least three seeds.
+    /// Chance explains fewer, because a run can end in the middle of a failover.
+    pub(super) fn repeatedly_fails_to_recover(&self) -> bool {
+        let all = self.comparison(AuditDirection::Worse, 0);
+        let evidence = self.evidence.get(&AuditDirection::Worse);
+        self.check
+            .is_some_and(|check| Symptom::NoRecovery(check).name() == self.name)
+            && evidence.is_some_and(|it| {
+                it.seeds.agree + all.agree >= 3 && it.seeds.disagree + all.disagree == 0
+            })
+    }
+
     /// Compares the builds over all `finished` seeds of the audit.
     pub(super) fn comparison(&self, direction: AuditDirection, finished: u64) -> SeedComparison {
         let seeds = |direction| self.seeds.get(&direction).copied().unwrap_or(0);

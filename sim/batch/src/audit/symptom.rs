@@ -137,6 +137,12 @@ impl Symptom {
         self.is_guarantee() || *self == Symptom::RunError
     }
 
+    /// Returns whether the symptom is worth confirming even if most seeds lack it. A deployment
+    /// that never recovers needs an operator, and the usual cause is a race, such as a split vote.
+    pub(super) fn matters_if_rare(&self) -> bool {
+        self.is_severe() || matches!(self, Symptom::NoRecovery(_))
+    }
+
     fn is_consequence(&self) -> bool {
         matches!(
             self,
