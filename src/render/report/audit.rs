@@ -68,13 +68,20 @@ fn render_finding(finding: &AuditFinding) -> Markup {
     if let Some(stories) = &evidence.stories {
         let [server, baseline] = wording::STORY_HEADINGS;
         let mut table = Table::new("The logs from where they diverge")
+            .text("line")
             .text(server)
             .text(baseline);
-        for row in wording::story_rows(stories) {
-            table.row(
-                row.map(|line| Cell::html(markup!("<code>{}</code>", line)))
-                    .into(),
-            );
+        for (index, row) in wording::story_rows(stories).enumerate() {
+            // Each story begins with the last line that the builds share.
+            let label = ["before", "first difference", "later"][index.min(2)];
+            let [ours, theirs] = row.map(|line| {
+                Cell::html(if index == 1 && !line.is_empty() {
+                    markup!("<mark><code>{}</code></mark>", line)
+                } else {
+                    markup!("<code>{}</code>", line)
+                })
+            });
+            table.row(vec![Cell::text(label), ours, theirs]);
         }
         body.push(table.render());
     }

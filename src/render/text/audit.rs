@@ -13,6 +13,9 @@ use super::format::{abridged, count, counts, grouped, share};
 /// The most commands, scenarios or line ranges that a row lists, unless all are wanted.
 const LISTED: usize = 12;
 
+/// The longest description of a scenario that is printed, in bytes: about a dozen lines.
+const MAX_OUTLINE: usize = 1_000;
+
 /// Returns the result as a verdict, which selects the colour and the exit code, and as text.
 pub fn verdict(report: &AuditReport) -> (Verdict, &'static str) {
     if report.verdict == AuditVerdict::NothingFound {
@@ -132,17 +135,30 @@ pub fn frequency(finding: &AuditFinding) -> String {
     text
 }
 
-/// Describes the settings and the steps of a finding's scenario.
+/// Describes the settings and the steps of a finding's scenario, or names its file if it is long.
 pub fn steps(finding: &AuditFinding) -> String {
     let steps = match &finding.evidence.steps()[..] {
         [] if finding.evidence.suite_command.is_some() => "the test suite".to_owned(),
         [] => "no step and no fault".to_owned(),
         steps => steps.join("; "),
     };
-    match &finding.evidence.settings()[..] {
+    let mut text = match &finding.evidence.settings()[..] {
         [] => steps,
         settings => format!("with {}: {steps}", settings.join(", ")),
+    };
+    if text.len() > MAX_OUTLINE {
+        text = count(finding.evidence.steps().len() as u64, "step");
+        text.extend(
+            finding
+                .file
+                .iter()
+                .map(|file| format!(", in {}", escape(file))),
+        );
     }
+    if finding.evidence.unshrunk {
+        text += " (not fully shrunk)";
+    }
+    text
 }
 
 /// Returns the labelled rows that say what the audit covered. With `all`, no list is abridged.
@@ -353,5 +369,33 @@ mod tests {
         assert_eq!(verdict(&report).0, Verdict::Clean);
         (report.verdict, report.regressions) = (AuditVerdict::Worse, report.unconfirmed.clone());
         assert_eq!(headline(&report), verdict(&report).1);
+    }
+
+    #[test]
+    fn a_long_scenario_is_named_by_its_file_and_an_unshrunk_one_says_so() {
+        use serde_json::json;
+        let describe = |length: usize, unshrunk: bool| {
+            let step = json!({"at": "1s", "do": {"crash": {"node": "a"}}});
+            let timeline = vec![step; length];
+            let seeds = json!({"tried": 6, "agree": 6, "disagree": 0});
+            let evidence = json!({
+                "why": "", "confirmed": true, "seeds": seeds, "first_seed": "0", "run_seed": "0",
+                "scenario": {"timeline": timeline}, "unshrunk": unshrunk, "options": "", "log": [],
+            });
+            let finding = json!({
+                "symptom": "server-crash", "breaks_guarantee": true, "seeds": seeds,
+                "evidence": evidence, "file": "a.json",
+            });
+            steps(&serde_json::from_value(finding).unwrap())
+        };
+        assert_eq!(
+            describe(510, true),
+            "510 steps, in a.json (not fully shrunk)"
+        );
+        let short = describe(1, false);
+        assert!(
+            short.contains("crash") && !short.contains("shrunk"),
+            "{short}"
+        );
     }
 }

@@ -80,6 +80,10 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     assert!(results.iter().any(|result| result["ruleId"] == "worse"));
     assert!(read("a.html").contains("from where they diverge"));
     assert!(read("a.html").contains("full resync"));
+    let page = read("a.html");
+    let marked = page.lines().find(|line| line.contains("<td><mark>"));
+    assert!(marked.unwrap().contains("lack of backlog"));
+    assert_eq!(evidence["unshrunk"], Value::Null);
     let replica = &evidence["diagram"]["processes"][1];
     for build in ["server", "baseline"] {
         let states = replica[build]

@@ -93,6 +93,10 @@ pub struct AuditEvidence {
     pub run_seed: String,
     /// The scenario. That of a confirmed regression is shrunk.
     pub scenario: Value,
+    /// `true` if the audit did not shrink the scenario, or was stopped while it did. Missing otherwise.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unshrunk: bool,
     /// The options of `rebound replay` that select the build with the symptom.
     pub options: String,
     /// Log lines of that build, each with its virtual time and its process.
@@ -272,10 +276,12 @@ impl BuildPair<'_> {
         }
         // The findings page already has a small example of each known hazard.
         let is_known = self.other.is_none() && symptom.known_hazard().is_some();
+        let mut unshrunk = true;
         if confirmed && !is_known && self.direction == AuditDirection::Worse {
             // With one seed, the shrinker could drift to a scenario that differs only by chance.
             showing.truncate(if symptom.is_severe() { 1 } else { 2 });
             scenario = self.shrink(scenario, symptom, &showing, stop)?;
+            unshrunk = stop.is_set();
         }
         let Some(SymptomExplanation {
             why,
@@ -297,6 +303,7 @@ impl BuildPair<'_> {
             first_seed: scope.audit_seed.to_string(),
             run_seed: seed.to_string(),
             scenario,
+            unshrunk,
             options: self.suspected.options(),
             suite_command: None,
             diagram,

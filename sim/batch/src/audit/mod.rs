@@ -62,6 +62,12 @@ use setups::AuditSetups;
 use state::AuditTally;
 use test_suite::SuiteAudit;
 
+/// Returns the part of a time limit in which an audit starts new runs. The rest is reserved for
+/// confirming and shrinking a late finding, which can have hundreds of steps.
+fn search_time(limit: Duration) -> Duration {
+    limit - (limit / 5).min(Duration::from_secs(600))
+}
+
 /// The options of [`audit`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -218,6 +224,7 @@ pub fn audit(
         options,
         setups,
         lowest_seed_by_evidence: Mutex::new(state.tally.known_evidence()),
+        stop_examining: StopFlag::default(),
         live: LiveAuditProgress {
             runs: state.tally.runs.into(),
             first_regression: OnceLock::new(),
@@ -232,6 +239,7 @@ pub fn audit(
         unfinished: None,
         corpus,
         live: &context.live,
+        stop_examining: &context.stop_examining,
         options,
         observer,
         began: Instant::now(),
@@ -257,6 +265,7 @@ struct AuditCollector<'a, O> {
     corpus: Option<AuditCorpus>,
     options: &'a AuditOptions,
     live: &'a LiveAuditProgress,
+    stop_examining: &'a StopFlag,
     observer: &'a mut O,
     progress: AuditProgress,
     began: Instant,
@@ -337,7 +346,25 @@ impl<O: ProgressListener<AuditProgress>> JobResultCollector<SearchedSeed>
         self.update_progress();
         self.progress.elapsed = self.began.elapsed();
         self.interrupted |= self.observer.progress(&self.progress).is_break();
-        let is_late = (self.options.max_time).is_some_and(|most| self.progress.elapsed >= most);
-        break_if(is_late || self.interrupted || self.has_answer())
+        let (elapsed, limit) = (
+            self.progress.elapsed,
+            self.options.max_time.unwrap_or(Duration::MAX),
+        );
+        if elapsed >= limit || self.interrupted || self.has_answer() {
+            self.stop_examining.set();
+        }
+        break_if(elapsed >= search_time(limit) || self.stop_examining.is_set())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fifth_of_the_time_but_at_most_ten_minutes_is_reserved() {
+        let seconds =
+            [0, 600, 36_000].map(|limit| search_time(Duration::from_secs(limit)).as_secs());
+        assert_eq!(seconds, [0, 480, 35_400]);
     }
 }

@@ -43,6 +43,8 @@ pub(super) struct AuditContext<'a> {
     /// The lowest seed that has each kind of evidence. The report has only the evidence of the
     /// lowest seed, so a higher one can skip that work without changing the result.
     pub(super) lowest_seed_by_evidence: Mutex<BTreeMap<EvidenceKey, u64>>,
+    /// Ends confirmation and shrinking, which continue after the pool's flag has ended the search.
+    pub(super) stop_examining: StopFlag,
     pub(super) live: LiveAuditProgress,
 }
 
@@ -101,6 +103,8 @@ impl AuditContext<'_> {
             }
         };
         search.run(&self.live, stop)?;
+        let is_search_cut = stop.is_set();
+        let stop = &self.stop_examining;
         let mut tally = search.tally;
         // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
         let mut differences = search.suspects.keys();
@@ -145,7 +149,7 @@ impl AuditContext<'_> {
                 }
             }
         }
-        let stopped = stop.is_set();
+        let stopped = is_search_cut || stop.is_set();
         Ok(SearchedSeed {
             tally,
             runs: search.runs,
