@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::{
-    FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerSubstitute,
+    FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerProfile, ServerSubstitute,
     TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
 };
 use rebound_kernel::{FileId, KernelError, KernelOutput};
@@ -27,6 +27,16 @@ pub(crate) const SERVER_NAMES: &[&str] = &[
     "redis-server",
     "redis-sentinel",
 ];
+
+/// The servers that a test suite starts.
+const SUITE_SERVERS: ServerProfile = ServerProfile {
+    names: SERVER_NAMES,
+    // With this file, Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than double a
+    // suite's cost.
+    hidden_file: "/proc/cpuinfo",
+    // `monotonicInit_x86linux` (9.1.2) then warns, and Sentinel's tests fail on any output.
+    muted_warning: "monotonic: x86",
+};
 
 const FILE_POLICY: FilePolicy = FilePolicy {
     is_unlisted: holds_only_reports,
@@ -184,6 +194,7 @@ impl ProgramMachine {
                 &[]
             },
         })?;
+        kernel.server_profile = options.is_self_contained.then_some(&SUITE_SERVERS);
         if let Some(substitute) = substitute {
             kernel.substitute_servers(substitute);
         }

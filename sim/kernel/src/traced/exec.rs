@@ -196,7 +196,7 @@ impl TracedKernel {
             ProcessChange::Executed(arguments),
         ));
         self.discard_old_image()?;
-        self.process_mut().role = role;
+        self.assign_role(role, &image.real_path);
         self.prepare_image(&program, image.path)?;
         Ok(CallDisposition::Reschedule)
     }

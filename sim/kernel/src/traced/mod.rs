@@ -48,7 +48,7 @@ use self::scheduler::CallCostMeter;
 use self::shared_segments::SharedSegments;
 use self::standard_output::StandardOutputReader;
 use self::substitution::Substitution;
-pub use self::substitution::{ServerSubstitute, SubstituteEvent};
+pub use self::substitution::{ServerProfile, ServerSubstitute, SubstituteEvent};
 use self::threads::TracedThread;
 use self::timers::{KernelTimer, KernelTimerId};
 use self::tracer::Tracer;
@@ -166,6 +166,7 @@ pub struct TracedKernel {
     costs: CallCostMeter,
     host_name: String,
     intercepted_programs: &'static [&'static str],
+    pub server_profile: Option<&'static ServerProfile>,
     substitution: Option<Substitution>,
     output: Vec<TracedOutput>,
     pub unsupported_calls: BTreeSet<String>,
@@ -236,6 +237,7 @@ impl TracedKernel {
             host_name: options.host_name.to_owned(),
 
             intercepted_programs: options.intercepted_programs,
+            server_profile: None,
             substitution: None,
             output: Vec::new(),
             unsupported_calls: BTreeSet::new(),

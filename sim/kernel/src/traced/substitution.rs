@@ -15,22 +15,26 @@ use crate::memory::Address;
 
 const INT3: u8 = 0xcc;
 
-/// A build, and the programs that it replaces.
-pub struct ServerSubstitute {
+/// The programs that count as servers on a machine, and the ways in which it differs for them.
+pub struct ServerProfile {
     /// The file names of those programs.
     pub names: &'static [&'static str],
-    /// The build's absolute path.
-    pub program: PathBuf,
-    /// True if `program` is a wrapper, which executes the server.
-    pub is_wrapper: bool,
-    /// Changes the servers' random bytes, process IDs and addresses.
-    pub salt: u64,
-    /// The distances of one-shot breakpoints from the entry point.
-    pub breakpoints: Vec<i64>,
     /// The absolute path of a file that does not exist for the servers.
     pub hidden_file: &'static str,
     /// The start of a message that is dropped if a server writes it to its standard error.
     pub muted_warning: &'static str,
+}
+
+/// A build that replaces the programs of the machine's [`ServerProfile`].
+pub struct ServerSubstitute {
+    /// The build's absolute path.
+    pub program: PathBuf,
+    /// The canonical path of the server that `program` executes, if that is a wrapper.
+    pub wrapped_server: Option<PathBuf>,
+    /// Changes the servers' random bytes, process IDs and addresses.
+    pub salt: u64,
+    /// The distances of one-shot breakpoints from the entry point.
+    pub breakpoints: Vec<i64>,
 }
 
 /// An event on a machine with a [`ServerSubstitute`].
@@ -49,7 +53,7 @@ pub enum SubstituteEvent {
     Reached(usize),
 }
 
-/// The relation of a process's image to the substitute. A forked child inherits it.
+/// The relation of a process's image to the servers. A forked child inherits it.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum ImageRole {
     Unrelated,
@@ -83,20 +87,45 @@ impl TracedKernel {
 
     /// Returns the program that the current process gets if it executes `program`.
     pub(super) fn choose_image(&self, program: &Path) -> (PathBuf, ImageRole) {
+        let names = self.server_profile.map_or(&[][..], |profile| profile.names);
+        let is_server = names.iter().any(|name| program.ends_with(name));
         match self.substitution.as_ref().map(|state| &state.substitute) {
             Some(_) if self.process().role == ImageRole::Wrapper => {
-                (program.to_owned(), ImageRole::Server)
+                (program.to_owned(), ImageRole::Wrapper)
             }
-            Some(substitute) if substitute.names.iter().any(|name| program.ends_with(name)) => {
-                let role = if substitute.is_wrapper {
+            Some(substitute) if is_server => {
+                let role = if substitute.wrapped_server.is_some() {
                     ImageRole::Wrapper
                 } else {
                     ImageRole::Server
                 };
                 (substitute.program.clone(), role)
             }
+            None if is_server => (program.to_owned(), ImageRole::Server),
             Some(_) | None => (program.to_owned(), ImageRole::Unrelated),
         }
+    }
+
+    /// Gives the current process the chosen `role`, once it has loaded the image at `real_path`.
+    ///
+    /// A wrapper may run other programs, such as `env`, before it executes the server, either
+    /// directly or through a dynamic loader.
+    pub(super) fn assign_role(&mut self, role: ImageRole, real_path: &Path) {
+        let state = self
+            .substitution
+            .as_ref()
+            .filter(|_| role == ImageRole::Wrapper);
+        let name = real_path.file_name().unwrap_or_default().to_string_lossy();
+        let is_server = state.is_some_and(|state| {
+            name.starts_with("ld-")
+                || real_path.canonicalize().ok() == state.substitute.wrapped_server
+        });
+        self.process_mut().role = if is_server { ImageRole::Server } else { role };
+    }
+
+    fn current_profile(&self) -> Option<&'static ServerProfile> {
+        self.server_profile
+            .filter(|_| self.process().role == ImageRole::Server)
     }
 
     pub(super) fn is_in_server(&self) -> bool {
@@ -111,13 +140,13 @@ impl TracedKernel {
 
     /// Returns whether the current process is a server that must not find `path`.
     pub(super) fn is_hidden_from_server(&self, path: &Path) -> bool {
-        self.current_server()
+        self.current_profile()
             .is_some_and(|server| path.as_os_str() == server.hidden_file)
     }
 
     /// Returns the length of the current call's message, if it is a server's muted warning.
     pub(super) fn muted_length(&mut self) -> Option<u64> {
-        let prefix = self.current_server()?.muted_warning.as_bytes();
+        let prefix = self.current_profile()?.muted_warning.as_bytes();
         let registers = self.thread().registers;
         let [fd, buffer, count, ..] = registers.arguments();
         let is_muted = (registers.orig_rax, fd) == (Sysno::write.id() as u64, 2)

@@ -17,9 +17,7 @@ use rebound_sim::real::test_suite::{SuiteRecording, SuiteRun};
 use self::boundaries::TestBoundaries;
 use self::traffic::SuiteTraffic;
 use super::launch::binary::VerifiedServerBinary;
-use crate::programs::{
-    ProgramCommand, ProgramError, ProgramMachine, ProgramMachineOptions, SERVER_NAMES,
-};
+use crate::programs::{ProgramCommand, ProgramError, ProgramMachine, ProgramMachineOptions};
 
 /// The virtual time after which a suite counts as hung.
 const TIME_LIMIT: Duration = Duration::secs(2 * 3_600);
@@ -38,19 +36,14 @@ fn start(binary: &VerifiedServerBinary, run: SuiteRun<'_>) -> Result<ProgramMach
             .map(|index| i64::from(lines.offsets[*index]) + lines.event_loop_offset)
     });
     let substitute = ServerSubstitute {
-        names: SERVER_NAMES,
         program: binary.program.clone(),
-        is_wrapper: binary
+        wrapped_server: binary
             .program
             .canonicalize()
-            .is_ok_and(|path| path != binary.executable),
+            .is_ok_and(|path| path != binary.executable)
+            .then(|| binary.executable.clone()),
         salt: run.salt,
         breakpoints: breakpoints.collect(),
-        // With this file, Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than
-        // double a suite's cost.
-        hidden_file: "/proc/cpuinfo",
-        // `monotonicInit_x86linux` (9.1.2) then warns, and Sentinel's tests fail on any output.
-        muted_warning: "monotonic: x86",
     };
     ProgramMachine::start_with(&command, options, Some(substitute))
 }
