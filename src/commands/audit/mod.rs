@@ -42,7 +42,11 @@ pub struct Arguments {
     suite: Vec<String>,
     #[command(flatten)]
     builds: BuildArguments,
-    /// Stop the search after this much wall time [default: 10m, or no limit with --seeds]
+    /// Run only the test suite, with the first of --seeds, and skip the search
+    #[arg(long, requires = ProgramArguments::TRAILING, conflicts_with_all = ["scenarios", "max_time", "resume", "shard"])]
+    suite_only: bool,
+    /// Stop the search after this much wall time, of which up to a fifth is reserved for shrinking
+    /// [default: 10m, or no limit with --seeds]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<Duration>,
     /// Search these seeds, which gives the same result every time; each is a few runs of one
@@ -141,6 +145,10 @@ fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
     options.scenarios = scenarios;
     options.max_time = (arguments.max_time).or(seeds.is_none().then_some(DEFAULT_TIME));
     (options.seeds, options.part_of) = (seeds, part_of.flatten());
+    if arguments.suite_only {
+        let first = options.seeds.as_ref().map_or(0, |seeds| seeds.0.start);
+        options.seeds = Some(Seeds(first..first));
+    }
     options.suite.clone_from(&arguments.suite);
     options.corpus.clone_from(&arguments.corpus);
     options.fail_fast = arguments.fail_fast;

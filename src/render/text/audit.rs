@@ -68,6 +68,9 @@ pub fn story_rows(stories: &BuildStories) -> impl Iterator<Item = [&str; 2]> {
 pub fn subject(report: &AuditReport) -> String {
     let against = (report.baseline.iter()).map(|baseline| format!(" against {baseline}"));
     let against: String = against.collect();
+    if report.coverage.suite.is_some() && report.coverage.runs == 0 {
+        return format!("{}{against}, the test suite alone", report.server);
+    }
     format!("{}{against}, seeds {}", report.server, report.seeds)
 }
 

@@ -205,3 +205,54 @@ fn a_clock_step_lets_time_pass_within_a_command() {
     );
     assert!(!is_instant());
 }
+
+#[test]
+#[ignore = "slow: runs a test suite"]
+fn a_suite_runs_alone_through_a_wrapper_and_its_crash_is_located() {
+    let (workspace, sound) = (Workspace::new(), server("9.1.0"));
+    let wrapper = workspace.server_with(&sound, "");
+    let script = format!("#!/bin/sh\nexec env TZ=UTC '{}' \"$@\"\n", sound.display());
+    workspace.write("patched", &script);
+    let suite = include_str!("audit_suite.py").replace("terminate()", "send_signal(6)");
+    workspace.write("suite.py", &suite);
+    let mut command = workspace.command("audit --suite-only --format json", &wrapper);
+    let output = command.arg("--").args(SUITE).output().unwrap();
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(report["coverage"]["runs"], 0);
+    assert_eq!(report["coverage"]["suite"]["servers"], 1);
+    let why = report["unconfirmed"][0]["evidence"]["why"]
+        .as_str()
+        .unwrap();
+    assert!(why.starts_with("After the test \"statistics\""), "{why}");
+}
+
+#[test]
+#[ignore = "slow: runs a test suite"]
+fn a_suite_has_the_posix_clock_outside_an_audit() {
+    let workspace = sending(&[]);
+    std::os::unix::fs::symlink(server("9.1.0"), workspace.path().join("valkey-server")).unwrap();
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"));
+    command
+        .current_dir(workspace.path())
+        .env("PATH", &*crate::program::PATH);
+    // The suite itself asserts on the clock.
+    let output = command.args(["run", "--"]).args(SUITE).output().unwrap();
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+}
+
+#[test]
+#[ignore = "slow: audits a generated setup"]
+fn a_learned_value_that_looks_like_a_node_stays_text() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "suite.py",
+        &include_str!("audit_suite.py").replace("field 1", "field <id:42>"),
+    );
+    let (code, report) = audit(&workspace, "", "--seeds 5..6", &SUITE);
+    assert_eq!(
+        (code, &report["coverage"]["errors"]),
+        (Some(0), &json!(0)),
+        "{report}"
+    );
+}

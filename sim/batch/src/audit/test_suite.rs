@@ -133,13 +133,18 @@ impl SuiteComparison {
 fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
     let mut problems = BTreeMap::new();
     for test in &run.tests {
-        let violations = test
-            .violations
-            .iter()
-            .map(|(cause, why)| (Some(*cause), why.clone()));
-        let failure = test
-            .has_failed
-            .then(|| (None, "the suite reported a failure.".to_owned()));
+        let violations = test.violations.iter().map(|(cause, why)| {
+            (
+                Some(*cause),
+                format!("{}, {why}", locate_violation(run, test, *cause)),
+            )
+        });
+        let failure = test.has_failed.then(|| {
+            (
+                None,
+                format!("{}, the suite reported a failure.", place(&test.name)),
+            )
+        });
         problems.extend(
             violations
                 .chain(failure)
@@ -151,9 +156,20 @@ fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
         .as_ref()
         .filter(|_| !run.tests.iter().any(|test| test.has_failed))
     {
-        problems.insert((String::new(), None), format!("the suite {why}"));
+        problems.insert((String::new(), None), format!("The suite {why}"));
     }
     problems
+}
+
+/// Names the test and the file in which an invariant was broken.
+fn locate_violation(run: &SuiteRecording, test: &RecordedTest, cause: Cause) -> String {
+    let known = test.places.get(&cause).cloned().unwrap_or_default();
+    let name = known.test.as_ref().unwrap_or(&test.name);
+    match (known.file, &run.tests[..]) {
+        (Some(file), _) => format!("{} of {file}", place(name)),
+        (None, [.., last, _]) if name.is_empty() => format!("After the test \"{}\"", last.name),
+        (None, _) => place(name),
+    }
 }
 
 fn place(test: &str) -> String {
@@ -372,7 +388,7 @@ impl SuiteAudit<'_> {
     fn add_symptom(
         &self,
         tally: &mut AuditTally,
-        (test, cause): &TestProblem,
+        (_, cause): &TestProblem,
         why: &str,
         seeds: SeedComparison,
     ) {
@@ -387,13 +403,13 @@ impl SuiteAudit<'_> {
         let suite =
             Vec::from_iter(self.options.suite.iter().map(|word| shell_word(word))).join(" ");
         let evidence = AuditEvidence {
-            why: format!("{}, {why}", place(test)),
+            why: why.to_owned(),
             confirmed: seeds.agree == FURTHER_SEEDS,
             seeds,
             first_seed: seed.to_string(),
             run_seed: seed.to_string(),
             suite_command: Some(format!(
-                "rebound audit {builds} --seeds {seed}..{} -- {suite}",
+                "rebound audit {builds} --suite-only --seeds {seed}..{} -- {suite}",
                 seed + 1
             )),
             options,

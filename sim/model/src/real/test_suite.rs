@@ -46,10 +46,21 @@ pub struct RecordedTest {
     pub streams: BTreeMap<u64, Vec<ReplicatedCommand>>,
     /// The first explanation of each broken invariant.
     pub violations: BTreeMap<Cause, String>,
+    /// The place at which each of those invariants was broken.
+    pub places: BTreeMap<Cause, SuitePlace>,
     /// The IDs of the changed lines that ran.
     pub lines: BTreeSet<u32>,
     /// The first commands that a scenario can send too.
     pub commands: Vec<LearnedCommand>,
+}
+
+/// A position in a suite, as far as the suite has announced it.
+#[derive(Clone, Debug, Default)]
+pub struct SuitePlace {
+    /// The file, by the suite's name for it.
+    pub file: Option<String>,
+    /// The test that had begun and not ended.
+    pub test: Option<String>,
 }
 
 /// A request of a suite with its reply.

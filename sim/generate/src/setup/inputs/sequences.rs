@@ -188,6 +188,12 @@ impl SequenceReplayer<'_> {
 /// Returns a command with its keys in a slot of `node`, and the setup's nodes in place of the suite's.
 fn adapt(script: &mut SetupScript<'_>, command: &LearnedCommand, node: &str) -> Value {
     let mut words = command.words.clone();
+    // `send` would take such a word for a node, and has no escape. A suffix keeps it text.
+    for word in &mut words {
+        if (word.starts_with("<id:") || word.starts_with("<ip:")) && word.ends_with('>') {
+            word.push('_');
+        }
+    }
     let is_host = |word: &str| matches!(word, "127.0.0.1" | "localhost");
     for (index, word) in words.iter_mut().enumerate().skip(1) {
         if command.keys.contains(&index) && script.is_cluster() {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rebound_sim::real::test_suite::RecordedTest;
 
+use super::progress::SuiteProgress;
 use super::summary::{SuiteActivity, summarize};
 
 /// The most requests and replicated commands that are kept of one test. A load generator sends more.
@@ -71,11 +72,22 @@ pub(super) struct TestBoundaries {
     open: BTreeMap<u32, Vec<(u64, SuiteActivity)>>,
     activity_count: u64,
     messages: Vec<RunnerMessage>,
+    pub(super) progress: SuiteProgress,
 }
 
 impl TestBoundaries {
-    pub(super) fn add(&mut self, worker: u32, activity: SuiteActivity) {
+    pub(super) fn add(&mut self, worker: u32, mut activity: SuiteActivity) {
         let open = self.open.entry(worker).or_default();
+        if let SuiteActivity::Violation(cause, _) = &activity {
+            let place = SuiteActivity::Place(*cause, self.progress.place_of(worker));
+            open.push((self.activity_count, place));
+        } else if let SuiteActivity::Exchange(exchange) = &mut activity
+            && self.progress.is_between_tests(worker)
+            && !(exchange.may_write || exchange.reply.name == "CONFIG SET")
+        {
+            // Of a suite's set-up, a replayed test needs only the data and the settings.
+            exchange.learned = None;
+        }
         if open.len() < MAX_TRAFFIC
             || matches!(
                 activity,
@@ -100,6 +112,7 @@ impl TestBoundaries {
 
     /// Handles a line of the suite's output.
     pub(super) fn on_line(&mut self, line: &str) {
+        self.progress.on_line(line);
         let Some((name, has_failed)) = parse_result(line.trim_end()) else {
             return;
         };
@@ -163,6 +176,9 @@ impl TestBoundaries {
 
 #[cfg(test)]
 mod tests {
+    use rebound_kernel::FileId;
+    use rebound_sim::results::Cause;
+
     use super::*;
 
     #[test]
@@ -195,5 +211,31 @@ mod tests {
             .into_iter()
             .map(|test| Vec::from_iter(test.lines));
         assert_eq!(Vec::from_iter(lines), [vec![0, 1], vec![2, 3], vec![9]]);
+    }
+
+    #[test]
+    fn a_crash_has_the_file_and_the_unfinished_test_of_its_worker() {
+        let mut tests = TestBoundaries::default();
+        for (sender, socket, peer, list) in [
+            (7, 70, 71, "ready 7 0"),
+            (1, 71, 70, "run unit/wait 0"),
+            (1, 81, 80, "run unit/other 0"),
+            (7, 70, 71, "testing {WAIT blocks} 0"),
+            (7, 70, 71, "testing nested 0"),
+            (7, 70, 71, "ok nested 3"),
+        ] {
+            let packet = format!("{}\r\n{list}", list.len());
+            tests
+                .progress
+                .on_write(sender, FileId(socket), FileId(peer), packet.as_bytes());
+        }
+        tests.add(
+            7,
+            SuiteActivity::Violation(Cause::ServerCrashed, String::new()),
+        );
+        let recorded = tests.finish();
+        let place = &recorded[0].places[&Cause::ServerCrashed];
+        assert_eq!(place.file.as_deref(), Some("unit/wait"));
+        assert_eq!(place.test.as_deref(), Some("WAIT blocks"));
     }
 }

@@ -4,6 +4,7 @@
 
 mod boundaries;
 mod connection;
+mod progress;
 mod summary;
 mod traffic;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
-use rebound_sim::real::test_suite::{LearnedCommand, RecordedTest, SuiteReply};
+use rebound_sim::real::test_suite::{LearnedCommand, RecordedTest, SuitePlace, SuiteReply};
 use rebound_sim::results::Cause;
 use rebound_sim::trace::ReplicatedCommand;
 
@@ -12,6 +12,17 @@ use crate::hosted::checks::exchanges::digest;
 /// The most commands that are learned from one test, and the most with one name and length.
 const MAX_LEARNED: usize = 80;
 const MAX_ALIKE: u32 = 16;
+
+/// Returns whether suites use a command to form a deployment or to wait for its state. A setup has
+/// its own deployment and waits for nothing, so these commands would only slow its runs.
+fn is_set_up_or_status(name: &str) -> bool {
+    match name.split_once(' ') {
+        Some(("CLUSTER", "MEET" | "ADDSLOTS" | "ADDSLOTSRANGE" | "SET-CONFIG-EPOCH"))
+        | Some(("CLUSTER", "INFO" | "NODES" | "SLOTS" | "SHARDS" | "MYID"))
+        | Some(("SENTINEL", "MONITOR" | "MASTER" | "PRIMARY")) => true,
+        Some(_) | None => matches!(name, "PING" | "INFO" | "ROLE"),
+    }
+}
 
 /// An answered request.
 pub(super) struct SuiteExchange {
@@ -35,6 +46,8 @@ pub(super) enum SuiteActivity {
         command: ReplicatedCommand,
     },
     Violation(Cause, String),
+    /// The place of the violation that follows.
+    Place(Cause, SuitePlace),
     Line(u32),
 }
 
@@ -50,6 +63,7 @@ pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> Reco
                 command,
             } => streams.entry((server, replica)).or_default().push(command),
             SuiteActivity::Violation(cause, why) => _ = test.violations.entry(cause).or_insert(why),
+            SuiteActivity::Place(cause, place) => _ = test.places.entry(cause).or_insert(place),
             SuiteActivity::Line(id) => _ = test.lines.insert(id),
         }
     }
@@ -65,12 +79,21 @@ pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> Reco
         if exchange.may_write {
             polled.clear();
         }
-        if polled.insert(request) {
+        let is_repeated = !polled.insert(request);
+        if !is_repeated {
             inputs = digest((inputs, request));
         }
-        if let Some(mut command) = exchange
-            .learned
-            .filter(|_| test.commands.len() < MAX_LEARNED)
+        let is_poll = |command: &LearnedCommand| {
+            let last = test
+                .commands
+                .iter()
+                .rfind(|it| it.connection == command.connection);
+            is_repeated && last.is_some_and(|last| last.words == command.words)
+        };
+        if let Some(mut command) = exchange.learned
+            && test.commands.len() < MAX_LEARNED
+            && !is_set_up_or_status(&exchange.reply.name)
+            && !is_poll(&command)
         {
             let count = alike
                 .entry((exchange.reply.name.clone(), command.words.len()))
@@ -94,4 +117,46 @@ pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> Reco
             .insert(digest((inputs, rank(server), replica.map(rank))), commands);
     }
     test
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn set_up_and_polling_are_not_learned() {
+        let names = "CLUSTER MEET,CLUSTER NODES,INCR,INCR,GET,INFO,GET,GET,INCR,GET";
+        let exchanges = (0..).zip(names.split(',')).map(|(number, name)| {
+            SuiteActivity::Exchange(Box::new(SuiteExchange {
+                number,
+                sent_at: Time::ZERO,
+                server: 0,
+                request_digest: digest(name),
+                may_write: name == "INCR",
+                reply: SuiteReply {
+                    name: name.to_owned(),
+                    request: Vec::new(),
+                    text: Vec::new(),
+                    lines: None,
+                    digest: 0,
+                },
+                learned: Some(LearnedCommand {
+                    server: 0,
+                    connection: 0,
+                    database: 0,
+                    delay_ms: 0,
+                    words: vec![name.to_owned()],
+                    keys: Vec::new(),
+                }),
+            }))
+        });
+        let learned = summarize(exchanges)
+            .commands
+            .into_iter()
+            .flat_map(|it| it.words);
+        assert_eq!(
+            Vec::from_iter(learned),
+            ["INCR", "INCR", "GET", "INCR", "GET"]
+        );
+    }
 }

@@ -143,7 +143,15 @@ impl<'a> SuiteTraffic<'a> {
                     ..SuiteServer::default()
                 });
             }
-            (SubstituteEvent::Sent { socket, bytes, .. }, None) => {
+            (
+                SubstituteEvent::Sent {
+                    socket,
+                    peer,
+                    bytes,
+                },
+                None,
+            ) => {
+                tests.progress.on_write(process, socket, peer, &bytes);
                 tests.on_message(process, &bytes);
                 return self.connections.entry(socket).or_default().on_request(
                     &bytes,
