@@ -21,7 +21,7 @@ use super::{
     ProgramOutput, ProgramSocket,
 };
 
-pub(crate) const SERVER_NAMES: &[&str] = &[
+const SERVER_NAMES: &[&str] = &[
     "valkey-server",
     "valkey-sentinel",
     "redis-server",
@@ -31,6 +31,7 @@ pub(crate) const SERVER_NAMES: &[&str] = &[
 /// The servers that a test suite starts.
 const SUITE_SERVERS: ServerProfile = ServerProfile {
     names: SERVER_NAMES,
+    tools: &["valkey-benchmark", "redis-benchmark"],
     // With this file, Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than double a
     // suite's cost.
     hidden_file: "/proc/cpuinfo",

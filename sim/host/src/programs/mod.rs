@@ -27,8 +27,6 @@ use rebound_net::{TcpKeepalive, TcpTimeLimits};
 
 pub use command::ProgramCommand;
 pub use machine::ProgramMachine;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub(crate) use machine::SERVER_NAMES;
 
 /// The path on a program's machine to which it may append a line for each start and end of a call.
 #[doc(hidden)]

@@ -19,6 +19,8 @@ const INT3: u8 = 0xcc;
 pub struct ServerProfile {
     /// The file names of those programs.
     pub names: &'static [&'static str],
+    /// The file names of other programs to which `hidden_file` and `muted_warning` apply.
+    pub tools: &'static [&'static str],
     /// The absolute path of a file that does not exist for the servers.
     pub hidden_file: &'static str,
     /// The start of a message that is dropped if a server writes it to its standard error.
@@ -59,6 +61,7 @@ pub(super) enum ImageRole {
     Unrelated,
     Wrapper,
     Server,
+    Tool,
 }
 
 /// The state of a machine's substitute.
@@ -87,8 +90,9 @@ impl TracedKernel {
 
     /// Returns the program that the current process gets if it executes `program`.
     pub(super) fn choose_image(&self, program: &Path) -> (PathBuf, ImageRole) {
-        let names = self.server_profile.map_or(&[][..], |profile| profile.names);
-        let is_server = names.iter().any(|name| program.ends_with(name));
+        let is_among = |names: &[&str]| names.iter().any(|name| program.ends_with(name));
+        let is_server = self.server_profile.is_some_and(|it| is_among(it.names));
+        let is_tool = self.server_profile.is_some_and(|it| is_among(it.tools));
         match self.substitution.as_ref().map(|state| &state.substitute) {
             Some(_) if self.process().role == ImageRole::Wrapper => {
                 (program.to_owned(), ImageRole::Wrapper)
@@ -102,6 +106,7 @@ impl TracedKernel {
                 (substitute.program.clone(), role)
             }
             None if is_server => (program.to_owned(), ImageRole::Server),
+            _ if is_tool => (program.to_owned(), ImageRole::Tool),
             Some(_) | None => (program.to_owned(), ImageRole::Unrelated),
         }
     }
@@ -125,7 +130,7 @@ impl TracedKernel {
 
     fn current_profile(&self) -> Option<&'static ServerProfile> {
         self.server_profile
-            .filter(|_| self.process().role == ImageRole::Server)
+            .filter(|_| matches!(self.process().role, ImageRole::Server | ImageRole::Tool))
     }
 
     pub(super) fn is_in_server(&self) -> bool {
