@@ -11,7 +11,8 @@ use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{ArgGroup, Args};
 use rebound_batch::verify::RunSpec;
 
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::scenario::escape;
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{
     ClusterFocus, NarratingSink, StoryFilter, StoryKind, StoryLine, StoryLineOutput,
@@ -297,7 +298,11 @@ fn render_footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -
             grouped(omitted)
         ));
     }
-    format!("\n{}", wrap(&text, ""))
+    // A crash is easy to miss among thousands of lines, and some leave no line at all.
+    let mut findings = report.findings.iter();
+    let crash = findings.find(|finding| finding.check == CheckId::ServerCrash);
+    let crash = crash.map(|crash| wrap(&format!("server-crash: {}", escape(&crash.why)), ""));
+    format!("\n{}{}", crash.unwrap_or_default(), wrap(&text, ""))
 }
 
 type TurningPointLines = std::vec::IntoIter<StoryLine>;

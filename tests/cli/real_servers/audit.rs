@@ -7,8 +7,8 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use super::exercise::server_without;
-use super::{Workspace, server};
+use super::exercise::{server_with_code, server_without};
+use super::{Workspace, assert_has, server};
 
 /// A replica misses about 50 kB of writes, which the default backlog holds.
 const BROKEN_LINK: &str = r#"{
@@ -385,4 +385,22 @@ fn snapshot() {
         Vec::from_iter(words).join(" ")
     });
     crate::snapshots::assert_snapshot("audit", &Vec::from_iter(lines).join("\n"));
+}
+
+#[test]
+#[ignore = "slow: disassembles a server"]
+fn a_replay_shows_a_crash_in_the_final_inspection() {
+    const UD2: [u8; 2] = [0x0f, 0x0b];
+    let workspace = Workspace::new();
+    // The client only writes, so the first `GET` is that of the inspection.
+    workspace.write("link.json", BROKEN_LINK);
+    let broken = server_with_code("getCommand", &UD2, &workspace);
+    let story = workspace.text("replay link.json", &broken);
+    assert_has(
+        &story,
+        &[
+            "BUG REPORT START",
+            "server-crash: During the final inspection",
+        ],
+    );
 }

@@ -51,6 +51,11 @@ fn assert_finds(report: &Value, check: &str, text: &str) {
 /// Returns a copy of Valkey 9.1.0 in which `function` does nothing but return 1.
 pub(super) fn server_without(function: &str, workspace: &Workspace) -> PathBuf {
     const RETURN_1: [u8; 6] = [0xb8, 1, 0, 0, 0, 0xc3];
+    server_with_code(function, &RETURN_1, workspace)
+}
+
+/// Returns a copy of Valkey 9.1.0 in which `function` begins with these instructions.
+pub(super) fn server_with_code(function: &str, code: &[u8], workspace: &Workspace) -> PathBuf {
     let (original, copy) = (server("9.1.0"), workspace.path().join("server"));
     let mut objdump = Command::new("objdump");
     objdump.args(["-F", &format!("--disassemble={function}")]);
@@ -61,7 +66,7 @@ pub(super) fn server_without(function: &str, workspace: &Workspace) -> PathBuf {
     let (_, offset) = header.unwrap().split_once("File Offset: 0x").unwrap();
     let offset = usize::from_str_radix(offset.trim_end_matches([')', ':']), 16).unwrap();
     let mut bytes = std::fs::read(&original).unwrap();
-    bytes[offset..][..RETURN_1.len()].copy_from_slice(&RETURN_1);
+    bytes[offset..][..code.len()].copy_from_slice(code);
     std::fs::copy(&original, &copy).unwrap();
     std::fs::write(&copy, bytes).unwrap();
     copy

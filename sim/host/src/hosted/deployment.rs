@@ -472,6 +472,16 @@ impl RealServerDeployment {
         for _ in 0..queries.len() / 100 + 10 {
             let known = context.effects.len();
             self.run_turn(index, context)?;
+            for effect in &mut context.effects[known..] {
+                // The lines of a crash report are not hashed.
+                if let Effect::Log {
+                    text,
+                    hashed: false,
+                } = effect
+                {
+                    *effect = Effect::InspectionLog(self.servers[index].id(), std::mem::take(text));
+                }
+            }
             if (context.effects[known..].iter()).any(|effect| matches!(effect, Effect::Exited(_))) {
                 self.reap(index);
                 return Ok(None);

@@ -339,6 +339,9 @@ pub enum Effect {
     /// Add an annotation to the trace.
     #[doc(hidden)]
     Annotate(Annotation),
+    /// A line of a crash report from the final inspection, whose effects come from all processes.
+    #[doc(hidden)]
+    InspectionLog(InstanceId, String),
 }
 
 /// A node at the end of a run.

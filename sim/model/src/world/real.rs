@@ -312,7 +312,9 @@ impl ActiveRun<'_> {
         self.real_driver().final_states = finals;
         self.sink.server_coverage(&coverage);
         for effect in effects {
-            if let Some(mut found) = to_finding(effect, sched.now()) {
+            if let Effect::InspectionLog(process, _) = effect {
+                self.apply_real_effect(process, effect, sched.now(), sched);
+            } else if let Some(mut found) = to_finding(effect, sched.now()) {
                 if found.raw.cause == Cause::ServerCrashed {
                     found.raw.why.insert_str(0, "During the final inspection: ");
                 }
@@ -536,6 +538,10 @@ impl ActiveRun<'_> {
                 if hashed {
                     self.state.recorder.hash.absorb_log(now, host, &text);
                 }
+                self.sink.log(now, host, &text);
+            }
+            Effect::InspectionLog(author, text) => {
+                let host = self.host_of(author);
                 self.sink.log(now, host, &text);
             }
             Effect::Annotate(annotation) => self.annotate(now, self.host_of(process), &annotation),
