@@ -249,6 +249,18 @@ impl ServiceHistory {
         }
     }
 
+    /// Returns whether the servers lost a write by electing a replica that had never synchronized,
+    /// although a synchronized one with the write could have won. Replicas are ranked to prevent
+    /// that. `has_write` says whether a node had the write at a time.
+    #[doc(hidden)]
+    pub fn is_lost_by_election(&self, has_write: impl Fn(NodeId, Time) -> bool) -> bool {
+        self.elections.bypassed.iter().any(|it| {
+            self.state.node(it.winner).promoted_at >= it.at
+                && has_write(it.replica, it.at)
+                && !has_write(it.winner, it.at)
+        })
+    }
+
     /// Returns the owner of a redirect chain. `is_mishandled` says that the client did not go where
     /// a redirect led, or went there without `ASKING`.
     pub fn owner_of_chain(

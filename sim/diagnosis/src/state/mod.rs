@@ -7,6 +7,7 @@
 mod client;
 #[doc(hidden)]
 mod cluster;
+mod elections;
 mod health;
 mod node;
 mod pauses;

@@ -19,6 +19,7 @@ use rebound_server::valkey::{
 };
 use smallvec::{SmallVec, smallvec};
 
+use super::elections::ElectionHistory;
 use super::pauses::PauseHistory;
 use super::reconfiguration::REPLY_DELAY;
 use super::{DeploymentState, ProcessState};
@@ -145,6 +146,7 @@ pub struct ServiceHistory {
     /// The time at which the last fault of a server began or ended.
     pub last_fault_at: Time,
     pub(crate) has_node_died: bool,
+    pub(crate) elections: ElectionHistory,
 }
 
 impl ServiceHistory {
@@ -165,6 +167,7 @@ impl ServiceHistory {
             role_changes: BTreeSet::new(),
             last_fault_at: Time::ZERO,
             has_node_died: false,
+            elections: ElectionHistory::default(),
         };
         for id in plan.sentinels() {
             history.update_sentinel(Time::ZERO, id);
@@ -182,6 +185,7 @@ impl ServiceHistory {
     #[inline(never)]
     pub fn observe(&mut self, record: &Record) {
         let now = record.at;
+        self.elections.observe(&self.state, record);
         self.disturb_if(matches!(record.event, Event::Fault { .. }), now);
         match record.event {
             Event::Net(_) | Event::Client(..) | Event::Node(_, ServerEvent::Gate { .. }) => {}

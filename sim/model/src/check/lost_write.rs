@@ -167,12 +167,7 @@ impl Check for LostWriteCheck {
                 findings.lost_writes.add(acknowledged.at, 1);
                 let (group, _) = self.plan.group_of(client.0);
                 *findings.lost_writes_by_group.entry(group).or_default() += 1;
-                let owner = state.service.owner_of_lost_write(
-                    cause,
-                    Some(client),
-                    provenance.acknowledged_by,
-                    acknowledged.at,
-                );
+                let owner = provenance.owner(cause, Some(client));
                 findings.add_owned(cause, owner, || {
                     self.build_finding(cause, &acknowledged, lost, &provenance)
                 });
@@ -192,9 +187,7 @@ impl Check for LostWriteCheck {
                 };
                 let cause = provenance.cause();
                 findings.lost_writes.add(write.at, 1);
-                let owner = state
-                    .service
-                    .owner_of_lost_write(cause, None, Some(node), write.at);
+                let owner = provenance.owner(cause, None);
                 findings.add_owned(cause, owner, || {
                     let why = format!(
                         "{} acknowledged {} at {}.{}",

@@ -3,7 +3,9 @@
 
 use super::role_log::RoleTransition;
 use super::{Cause, CheckState, NodeAtEnd, RunEnd};
+use rebound_client::ClientId;
 use rebound_engine::Time;
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{DroppedWrites, NodeId, WriteId, WriteLossCause};
 
@@ -53,6 +55,24 @@ impl LostWriteAnalysis<'_> {
                 }
             }
             Some((_, _, WriteFateOnNode::Keeps)) | None => Cause::Unseen,
+        }
+    }
+
+    /// Returns the owner of the loss. `client` is the writer, if it is an application.
+    pub(super) fn owner(&self, cause: Cause, client: Option<ClientId>) -> Owner {
+        let has_write = |id: NodeId, at: Time| {
+            let node = &self.ending.nodes[usize::from(id.0)];
+            let drops_later = node
+                .dropped
+                .iter()
+                .any(|it| it.at >= at && it.has(self.write));
+            self.at <= at && (drops_later || node.data.has(self.write))
+        };
+        let service = &self.state.service;
+        if service.is_lost_by_election(has_write) {
+            Owner::Servers
+        } else {
+            service.owner_of_lost_write(cause, client, self.acknowledged_by, self.at)
         }
     }
 

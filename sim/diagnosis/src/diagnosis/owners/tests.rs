@@ -7,7 +7,7 @@ use rebound_scenario::results::Owner::{Client, Scenario, Servers, Unknown};
 use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::{SentinelEvent, SentinelId};
 use rebound_server::valkey::{
-    AddressBook, ErrorKind, LinkState, PauseKind, Redirect, RedirectKind, ReplId,
+    AddressBook, ClusterEvent, ErrorKind, LinkState, PauseKind, Redirect, RedirectKind, ReplId,
     ReplicationStatus, Role, ServerEvent,
 };
 
@@ -43,6 +43,9 @@ enum RunFact {
     /// The node accepts an operator's `REPLICAOF`.
     Assigns,
     Crashes,
+    /// The node is a replica of the first primary, and its link is down.
+    Unlinked,
+    Reports(ClusterEvent),
     Executes(Intervention),
     SentinelsSwitchTo,
 }
@@ -88,6 +91,8 @@ fn apply(history: &mut ServiceHistory, at: Time, node: NodeId, fact: RunFact) {
     let events = match fact {
         Promoted => role(Role::Primary, None, LinkState::None),
         Demoted(to) => role(Role::Replica, Some(AddressBook::of(to)), LinkState::Up),
+        RunFact::Unlinked => role(Role::Replica, Some(AddressBook::of(A)), LinkState::Down),
+        RunFact::Reports(event) => vec![Event::Node(node, ServerEvent::Cluster(event))],
         Assigns => return apply(history, at, node, Executes(Intervention::ReplicaOf)),
         Executes(it) => return history.annotate(at, host, &Annotation::Intervention(it)),
         Crashes => vec![Event::Fault {
@@ -378,5 +383,36 @@ fn owners_of_phases() {
     ] {
         let found = history.owner_of_phase(demand, &obstacle, of_span, None);
         assert_eq!(found, owner, "{obstacle:?}");
+    }
+}
+
+#[test]
+fn an_election_loses_a_write_only_if_it_bypasses_a_synchronized_candidate() {
+    use RunFact::{Reports, Unlinked};
+    const C: NodeId = NodeId(2);
+    let text = r#"{"name": "s", "cluster": {}, "nodes": [{"name": "a"},
+        {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}]}"#;
+    let plan = Arc::new(rebound_scenario::scenario::parse(text, "s.json").unwrap());
+    let stands = (B, Reports(ClusterEvent::ElectionStarted { epoch: 2 }));
+    let forced = Reports(ClusterEvent::ManualFailoverStarted { replica: C });
+    let start = [(A, Promoted), (B, Demoted(A)), (C, Unlinked), (B, Unlinked)];
+    let end = [
+        (C, Reports(ClusterEvent::ElectionWon { epoch: 3 })),
+        (C, Promoted),
+    ];
+    for (rule, facts, holder, is_lost) in [
+        ("bypassed", vec![stands], B, true),
+        ("never replicated", vec![stands], A, false),
+        ("no candidate", vec![], B, false),
+        ("dead", vec![stands, (B, Crashes)], B, false),
+        ("forced", vec![stands, (C, forced)], B, false),
+        ("both synchronized", vec![stands, (C, Demoted(A))], B, false),
+    ] {
+        let mut history = ServiceHistory::new(&plan);
+        for (seconds, &(node, fact)) in (0..).zip(start.iter().chain(&facts).chain(&end)) {
+            apply(&mut history, at(seconds), node, fact);
+        }
+        let found = history.is_lost_by_election(|node, _| node == holder);
+        assert_eq!(found, is_lost, "{rule}");
     }
 }
