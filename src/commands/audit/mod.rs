@@ -43,7 +43,8 @@ pub struct Arguments {
     #[command(flatten)]
     builds: BuildArguments,
     /// Run only the test suite, with the first of --seeds, and skip the search
-    #[arg(long, requires = ProgramArguments::TRAILING, conflicts_with_all = ["scenarios", "max_time", "resume", "shard"])]
+    #[arg(long, requires = ProgramArguments::TRAILING,
+          conflicts_with_all = ["scenarios", "max_time", "resume", "shard"])]
     suite_only: bool,
     /// Stop the search after this much wall time, of which up to a fifth is reserved for shrinking
     /// [default: 10m, or no limit with --seeds]

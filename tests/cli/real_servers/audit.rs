@@ -392,10 +392,13 @@ fn snapshot() {
 fn a_replay_shows_a_crash_in_the_final_inspection() {
     const UD2: [u8; 2] = [0x0f, 0x0b];
     let workspace = Workspace::new();
-    // The client only writes, so the first `GET` is that of the inspection.
-    workspace.write("link.json", BROKEN_LINK);
-    let broken = server_with_code("getCommand", &UD2, &workspace);
-    let story = workspace.text("replay link.json", &broken);
+    // Without a replica, only the inspection runs a script to read the keys.
+    workspace.write(
+        "one.json",
+        r#"{"name": "one", "cluster": {}, "nodes": [{"name": "a"}]}"#,
+    );
+    let broken = server_with_code("evalRoCommand", &UD2, &workspace);
+    let story = workspace.text("replay one.json", &broken);
     assert_has(
         &story,
         &[

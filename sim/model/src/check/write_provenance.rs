@@ -61,7 +61,9 @@ impl LostWriteAnalysis<'_> {
     /// Returns the owner of the loss. `client` is the writer, if it is an application.
     pub(super) fn owner(&self, cause: Cause, client: Option<ClientId>) -> Owner {
         let has_write = |id: NodeId, at: Time| {
-            let node = &self.ending.nodes[usize::from(id.0)];
+            let Some(node) = self.ending.nodes.get(usize::from(id.0)) else {
+                return false;
+            };
             let drops_later = node
                 .dropped
                 .iter()
