@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, RandomChooser, StreamId, Time};
-use rebound_kernel::{EmulatedKernel, FileId};
+use rebound_kernel::{EmulatedKernel, FileId, ProcessExit};
 use rebound_net::HostId;
 use rebound_sim::real::{
     Context, Effect, FinalNodeState, Input, ServerError, SocketId, simulated_ip,
@@ -149,6 +149,23 @@ impl RealServerDeployment {
     pub(super) fn hand_over(&mut self, finals: &mut [FinalNodeState]) {
         self.exercise.hand_over_writes(finals);
         self.checks.hand_over_results(finals);
+    }
+
+    /// Reports the servers that have begun a crash report and not exited. Valkey's signal handler
+    /// waits for the stacks of its threads, and no time passes during the final inspection.
+    pub(super) fn report_unfinished_crashes(&mut self, context: &mut Context<'_>) {
+        for index in 0..self.servers.len() {
+            let (server, exit) = (&mut self.servers[index], ProcessExit::Unknown);
+            let report = server.take_crash_report();
+            if report.is_some()
+                && !server.excuse_exit(exit, report.as_deref(), false, context.effects)
+            {
+                let what = format!("{} crashed.", server.name());
+                context
+                    .effects
+                    .push(server.crash_effect(&what, exit, report));
+            }
+        }
     }
 
     /// Kills the processes, saves their logs and removes their directory.

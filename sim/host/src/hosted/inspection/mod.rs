@@ -81,6 +81,7 @@ pub(super) fn run(
     deployment.hand_over(&mut finals);
     // This comes last, because it replaces the nodes' data.
     aof_reload::check(deployment, context)?;
+    deployment.report_unfinished_crashes(context);
     Ok(finals)
 }
 
