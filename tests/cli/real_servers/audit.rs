@@ -7,8 +7,8 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use super::exercise::server_without;
-use super::{Workspace, server};
+use super::exercise::{server_with_code, server_without};
+use super::{Workspace, assert_has, server};
 
 /// A replica misses about 50 kB of writes, which the default backlog holds.
 const BROKEN_LINK: &str = r#"{
@@ -80,6 +80,10 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     assert!(results.iter().any(|result| result["ruleId"] == "worse"));
     assert!(read("a.html").contains("from where they diverge"));
     assert!(read("a.html").contains("full resync"));
+    let page = read("a.html");
+    let marked = page.lines().find(|line| line.contains("<td><mark>"));
+    assert!(marked.unwrap().contains("lack of backlog"));
+    assert_eq!(evidence["unshrunk"], Value::Null);
     let replica = &evidence["diagram"]["processes"][1];
     for build in ["server", "baseline"] {
         let states = replica[build]
@@ -381,4 +385,25 @@ fn snapshot() {
         Vec::from_iter(words).join(" ")
     });
     crate::snapshots::assert_snapshot("audit", &Vec::from_iter(lines).join("\n"));
+}
+
+#[test]
+#[ignore = "slow: disassembles a server"]
+fn a_replay_shows_a_crash_in_the_final_inspection() {
+    const UD2: [u8; 2] = [0x0f, 0x0b];
+    let workspace = Workspace::new();
+    // Without a replica, only the inspection runs a script to read the keys.
+    workspace.write(
+        "one.json",
+        r#"{"name": "one", "cluster": {}, "nodes": [{"name": "a"}]}"#,
+    );
+    let broken = server_with_code("evalRoCommand", &UD2, &workspace);
+    let story = workspace.text("replay one.json", &broken);
+    assert_has(
+        &story,
+        &[
+            "BUG REPORT START",
+            "server-crash: During the final inspection",
+        ],
+    );
 }
