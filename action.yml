@@ -12,7 +12,7 @@ branding:
 
 inputs:
   command:
-    description: "test (a program in many failovers), check (regression seeds and expectations), sweep (one scenario over many seeds) or audit (a build of the server)"
+    description: "test (a program in many failovers), check (regression seeds and expectations), sweep (one scenario over many seeds), compare (the failover benchmark of two builds) or audit (a search for regressions of a build)"
     default: check
   scenarios:
     description: "check: the folder with the scenarios and regressions.json"
@@ -24,7 +24,7 @@ inputs:
     description: "sweep: the scenario's file; audit: a scenario to search instead of all setups; test: a drill"
     default: ""
   seeds:
-    description: "sweep, audit: the seeds A..B, from A up to but not including B"
+    description: "sweep, compare, audit: the seeds A..B, from A up to but not including B"
     default: ""
   behaviour:
     description: "sweep: whose rules nodes follow, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
@@ -57,7 +57,7 @@ inputs:
     description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
     default: ""
   baseline:
-    description: "audit: the build to compare the server with; empty to report only broken guarantees"
+    description: "compare, audit: the build to compare the server with; empty for an audit that reports only broken guarantees"
     default: ""
   diff:
     description: "audit: the patch as a unified diff, to report which of its lines were reached"
@@ -66,7 +66,7 @@ inputs:
     description: "audit: a test suite to run on both builds first, such as ./runtest --single unit/expire"
     default: ""
   max-time:
-    description: "test, sweep, audit: stop after so much time, such as 10m; empty for no limit, or 1m in a test and 10m in an audit without seeds"
+    description: "test, sweep, compare, audit: stop after so much time, such as 10m; empty for the default of the command"
     default: ""
   jobs:
     description: "Threads; empty for as many as the machine has"
@@ -167,7 +167,7 @@ runs:
         if [ "$COMMAND" != test ] && [ "$COMMAND" != sweep ] && [ -n "$SINCE$EXIT_ZERO_ON_FINDINGS" ]; then
             refuse "The inputs since and exit-zero-on-findings are for test and sweep: remove them."
         fi
-        if [ "$COMMAND" != audit ] && [ -n "$BASELINE$DIFF$SUITE" ]; then
+        if [ "$COMMAND" != audit ] && [ "$COMMAND" != compare ] && [ -n "$BASELINE$DIFF$SUITE" ]; then
             refuse "The inputs baseline, diff and suite are for an audit: expected command: audit."
         fi
         case $COMMAND in
@@ -198,6 +198,14 @@ runs:
                 refuse "The input suite has an open quote: close it on the same line."
             fi
             ;;
+        compare)
+            if [ -z "$SERVER" ] || [ -z "$BASELINE" ]; then
+                refuse "The input server or baseline is missing: the benchmark is of two builds."
+            fi
+            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$BEHAVIOUR$DIFF$SUITE" ]; then
+                refuse "The benchmark has its own cases: remove scenario, program, programs, behaviour, diff and suite."
+            fi
+            ;;
         test)
             if [ -z "$PROGRAM$PROGRAMS" ]; then
                 refuse "The input program is missing: a test is of a command, such as python3 worker.py."
@@ -206,7 +214,7 @@ runs:
                 refuse "The input seeds is for a sweep or an audit: a test takes max-time."
             fi
             ;;
-        *) refuse "The input command is not test, check, sweep or audit." ;;
+        *) refuse "The input command is not compare, test, check, sweep or audit." ;;
         esac
         if [ "$COMMAND" = check ]; then
             unused behaviour "$BEHAVIOUR" ""
@@ -309,6 +317,8 @@ runs:
         /*) ;;
         */*) BINARY=$GITHUB_WORKSPACE/$BINARY ;;
         esac
+        # A benchmark has no verdict for these formats.
+        if [ "$COMMAND" = compare ]; then JUNIT='' SARIF='' ANNOTATIONS=false; fi
         for file in "$JUNIT" "$SARIF" "$HTML"; do
             if [ -n "$file" ]; then mkdir -p -- "$(dirname -- "$file")"; fi
         done
@@ -354,6 +364,12 @@ runs:
             if [ -n "$HTML" ]; then arguments+=(--detail); fi
             # A scenario whose name begins with a dash is no option.
             arguments+=(-- "$SCENARIO")
+            ;;
+        compare)
+            option --server "$BASELINE"
+            option --server "$SERVER"
+            option --seeds "$SEEDS"
+            option --max-time "$MAX_TIME"
             ;;
         audit)
             option --server "$SERVER"

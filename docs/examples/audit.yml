@@ -34,11 +34,16 @@ jobs:
           path: corpus
           key: rebound-corpus-${{ github.run_id }}
           restore-keys: rebound-corpus-
-      - name: Audit the pull request
+      - name: Benchmark the pull request
+        if: github.event_name == 'pull_request'
+        run: >
+          rebound compare --server ../baseline/src/valkey-server --server src/valkey-server
+          --label base,patch --summary "$GITHUB_STEP_SUMMARY"
+      - name: Run its tests on both builds
         if: github.event_name == 'pull_request'
         run: >
           rebound audit --server src/valkey-server --baseline ../baseline/src/valkey-server
-          --corpus corpus --diff patch.diff --summary "$GITHUB_STEP_SUMMARY"
+          --suite-only --diff patch.diff --summary "$GITHUB_STEP_SUMMARY"
           -- ./runtest --clients 1 --single unit/expire
       - name: Continue the previous night
         if: github.event_name == 'schedule'

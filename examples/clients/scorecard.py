@@ -59,7 +59,9 @@ def test(words: list[str], command: str, settings: dict[str, Any]) -> dict[str, 
 
 def cell(row: dict[str, Any]) -> str:
     if row["verdict"] == "clean":
-        return f"{row['worst']['outage_ns'] / 1e9:.1f} s"
+        worst = row["worst"]
+        loss = f", loses {worst['lost_writes']}" if worst["lost_writes"] else ""
+        return f"{worst['outage_ns'] / 1e9:.1f} s{loss}"
     return f"**{row['failures'][0]['check']}**" if row["failures"] else "inconclusive"
 
 

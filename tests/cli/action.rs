@@ -290,7 +290,10 @@ fn the_action_names_what_is_missing() {
             "The input seeds is missing",
         ),
         (&[("scenario", CLEAN)], "expected command: sweep"),
-        (&[("command", "run")], "not test, check, sweep or audit"),
+        (
+            &[("command", "run")],
+            "not compare, test, check, sweep or audit",
+        ),
         (&[("command", "audit")], "The input server is missing"),
         (&[("baseline", "old")], "are for an audit"),
         (&[("suite", "./runtest")], "are for an audit"),

@@ -1,6 +1,7 @@
 //! End-to-end tests of the `rebound` binary.
 
 mod action;
+mod benchmark;
 #[path = "../cases/mod.rs"]
 mod cases;
 mod causes;

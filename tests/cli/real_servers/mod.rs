@@ -10,6 +10,7 @@ mod altered;
 mod audit;
 mod audit_inputs;
 mod audit_suite;
+mod benchmark;
 mod conform;
 mod containers;
 mod coverage;
