@@ -216,7 +216,7 @@ pub fn conclude(
     advice.dedup_by(|next, last| {
         let remedies = next.remedy.as_ref().zip(last.remedy.as_ref());
         next.drill == last.drill
-            && remedies.is_some_and(|(one, other)| one.describe() == other.describe())
+            && remedies.is_some_and(|(one, other)| one.describe(true) == other.describe(true))
     });
     Ok(advice)
 }

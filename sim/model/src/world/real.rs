@@ -540,10 +540,7 @@ impl ActiveRun<'_> {
                 }
                 self.sink.log(now, host, &text);
             }
-            Effect::InspectionLog(author, text) => {
-                let host = self.host_of(author);
-                self.sink.log(now, host, &text);
-            }
+            Effect::InspectionLog(author, text) => self.sink.log(now, self.host_of(author), &text),
             Effect::Annotate(annotation) => self.annotate(now, self.host_of(process), &annotation),
             Effect::Trigger(trigger) => self.fire_trigger(trigger, sched),
             Effect::Crashed(_) | Effect::Violation(..) | Effect::DetailedViolation(..) => {
