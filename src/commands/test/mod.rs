@@ -59,8 +59,8 @@ pub struct Arguments {
     /// Run only these failovers [default: all that the deployment can have, except split-brain]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(FailoverKind::all_of(Test), |failover| failover.name().into()))]
     failover: Vec<FailoverKind>,
-    /// Start no further placement after this much wall time; each failover runs at least once
-    /// [default: 1m, or no limit with --shard]
+    /// Try no further combination of a fault and a request after this much wall time; each failover
+    /// runs at least once [default: 1m, or no limit with --shard]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<std::time::Duration>,
     /// The virtual time in which the program sends each kind of request, or completes its tests
@@ -75,7 +75,7 @@ pub struct Arguments {
     /// Keep a checkpoint in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
-    /// Run only the Kth of N parts of the placements; auto/N takes K from a job array
+    /// Run only the Kth of N parts of the combinations; auto/N takes K from a job array
     #[arg(long, value_name = "K/N", value_parser = parse_shard)]
     shard: Option<Shard>,
     #[command(flatten)]
@@ -119,7 +119,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         if arguments.on_request.is_on_request {
             return on_request::run(&options, &mut ci_report, out);
         }
-        let (report, ended) = progress::trials("placements", out, |listener| {
+        let (report, ended) = progress::trials("combinations", out, |listener| {
             suite::test(&options, listener)
         })?
         .map_err(|error| advise(error, &options))?;

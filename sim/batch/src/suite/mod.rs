@@ -225,7 +225,7 @@ impl TestOptions {
         ];
         let too_many = |_| {
             Error::Input(format!(
-                "--shard: the test has {} placements: expected at most as many shards",
+                "--shard: the test has {} combinations: expected at most as many shards",
                 all.count()
             ))
         };

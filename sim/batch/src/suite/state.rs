@@ -66,7 +66,7 @@ impl TrialOutline for TestReport {
 
     const KIND: &str = "rebound.test-state";
     const JOB: &str = "test";
-    const PARTS: &str = "placements";
+    const PARTS: &str = "combinations";
 
     fn has_failed(row: &PlacementResult) -> bool {
         !row.failures.is_empty()
