@@ -48,7 +48,7 @@ LIBRARIES: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def test(words: list[str], command: str, settings: dict[str, Any]) -> dict[str, Any]:
-    """Returns the result of each failover's first placement."""
+    """Returns the result of each failover's first combination."""
     words = [*words, "--max-time=0", "--format=json", "--keep=target/scorecard"]
     words += [f"--plain-env=SETTINGS={json.dumps(settings)}", "--", *command.split()]
     ended = subprocess.run(words, cwd=HERE, stdout=subprocess.PIPE, check=False)

@@ -154,7 +154,7 @@ impl FailoverFigures {
     /// Returns a phrase for each figure that keeps a trial from being "ok", the most serious first.
     pub fn harms(self) -> Vec<String> {
         let old = if self.loses_old_data {
-            ", old ones too"
+            ", including old data"
         } else {
             ""
         };

@@ -67,7 +67,7 @@ pub struct TestedProgram {
     pub(super) files: OpenedFiles,
 }
 
-/// The results of one program in all placements of one failover.
+/// The results of one program in all combinations of one failover.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FailoverResult {
@@ -81,9 +81,9 @@ pub struct FailoverResult {
     /// The fault, in a sentence or two.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// The number of possible placements.
+    /// The number of possible combinations.
     pub placements: u64,
-    /// The number of placements that were run.
+    /// The number of combinations that were run.
     pub runs: u64,
     /// The worst value of each figure in the runs that were judged or show harm.
     pub worst: Option<FailoverFigures>,
@@ -112,7 +112,7 @@ pub struct FailoverResult {
     /// The run of the first finding, or else that of `scenario`, for the chart on a page.
     #[serde(skip)]
     pub decisive_run: Option<RunSpec>,
-    /// The scenario of the placement with the longest outage.
+    /// The scenario of the combination with the longest outage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
     /// The number of runs that could not test the program, by reason.
@@ -238,7 +238,7 @@ impl FailoverResult {
         self.result = self.result.and(Some(self.result()));
     }
 
-    /// Returns the worst result of any placement. One that missed the program counts only if all did.
+    /// Returns the worst result of any combination. One that missed the program counts only if all did.
     pub fn result(&self) -> TrialResult {
         let missed = self
             .not_judged
