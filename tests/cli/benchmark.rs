@@ -62,11 +62,11 @@ fn the_headline_has_the_direction_of_the_difference_in_every_format() {
         ("9.1,8.0.1", "later", "WORSE"),
     ] {
         let options = format!(
-            "--behaviours {builds} --case cluster/crash --seeds 40 --label 'a|b,<i>' --summary s.md --html p.html"
+            "--behaviours {builds} --case frozen-primary --seeds 20 --label 'a|b,<i>' --summary s.md --html p.html"
         );
         let text = text(&lab, &options, 0);
         assert!(
-            text.starts_with("A crashed primary is replaced") && text.contains("<i> against a|b"),
+            text.starts_with("A frozen primary is replaced") && text.contains("<i> against a|b"),
             "{text}"
         );
         for report in [text, lab.read("s.md"), lab.read("p.html")] {
@@ -77,7 +77,7 @@ fn the_headline_has_the_direction_of_the_difference_in_every_format() {
         }
         assert!(lab.read("s.md").contains("&lt;i&gt; against a&#124;b"));
         // Each of two widths has a dot for each run.
-        assert_eq!(lab.read("p.html").matches("<circle").count(), 2 * 2 * 40);
+        assert_eq!(lab.read("p.html").matches("<circle").count(), 2 * 2 * 20);
         assert!(!lab.read("p.html").contains("<i>"));
     }
 }

@@ -196,7 +196,7 @@ pub fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> 
             }
         }));
     }
-    facts.extend(result.outage_change_ns.map(|interval| {
+    facts.extend(result.outage_change_ns.filter(|it| *it != [0, 0]).map(|interval| {
         let [low, high] = interval.map(|it| {
             format!(
                 "{}{}",
@@ -249,7 +249,7 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
 pub fn text(out: &Output, report: &BenchmarkReport) -> String {
     let mut parts = report.comparisons.iter().map(|comparison| {
         let (table, headline) = (table(comparison), headline(comparison));
-        let verdict = wrap(&format!("{headline} This is {}.", title(comparison)), "");
+        let verdict = wrap(&format!("{headline} ({})", title(comparison)), "");
         let verdict = table.tone().map_or(verdict.trim_end().to_owned(), |it| {
             in_verdict_colour(out, it, verdict.trim_end())
         });

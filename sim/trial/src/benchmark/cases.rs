@@ -55,14 +55,16 @@ timeline:
   - {at: 2800ms, do: {cut: {from: far-behind, to: shard-0-0, lasts: 1500ms}}}
   - {at: 3400ms, do: {cut: {from: behind, to: shard-0-0, lasts: 900ms}}}";
 
-/// Candidates collide only if one stands before it has heard of another, which takes latency.
-const SEVEN_SHARDS: &str = "
-cluster: {shards: 7}
-config: {cluster-node-timeout: 3s}
-network: {latency: {uniform: {low: 5ms, high: 15ms}}}";
+/// Candidates collide if they stand at the same instant. That happens when the last voter that the
+/// quorum needs is briefly stalled, and then confirms all failures at once.
+const STALLED_VOTER: &str = "
+cluster: {shards: 7, replicas: 0}
+config: {cluster-node-timeout: 2s}
+network: {latency: {uniform: {low: 1ms, high: 3ms}}}
+timeline: [{at: 5900ms, do: {pause: {node: shard-6-0, lasts: 1400ms}}}]";
 
 const LARGE_CLUSTER: &str = "
-cluster: {shards: 15}
+cluster: {shards: 15, replicas: 0}
 config: {cluster-node-timeout: 3s}
 network: {latency: {uniform: {low: 1ms, high: 3ms}}}";
 
@@ -71,7 +73,7 @@ pub struct BenchmarkCase {
     pub name: &'static str,
     /// The recovery, as a clause that "sooner" or "later" can follow.
     pub event: &'static str,
-    /// Fields of a scenario. Their timeline prepares the failover.
+    /// Fields of a scenario. If they have a timeline, the failover begins at 4 s of it.
     deployment: &'static str,
     failover: FailoverKind,
     /// The number of primaries that crash together.
@@ -110,7 +112,7 @@ pub static BENCHMARK_CASES: [BenchmarkCase; 16] = [
     case("cluster/frozen-primary", CLUSTER, FrozenPrimary, "A frozen primary is replaced"),
     case("cluster/split-brain", CLUSTER, SplitBrain, "After a split brain, writes resume"),
     case("cluster/unequal-replicas", UNEQUAL_REPLICAS, Crash, "A primary with lagging replicas is replaced"),
-    BenchmarkCase { victims: 3, ..case("cluster/several-primaries", SEVEN_SHARDS, Crash, "Three primaries that crash together are replaced") },
+    BenchmarkCase { victims: 3, ..case("cluster/several-primaries", STALLED_VOTER, Crash, "Three primaries that crash together are replaced") },
     BenchmarkCase { victims: 7, ..case("cluster/large", LARGE_CLUSTER, Crash, "Seven primaries that crash together are replaced") },
 ];
 
@@ -138,7 +140,12 @@ impl BenchmarkCase {
     /// Returns its servers and its client.
     pub fn deployment(&self) -> Plan {
         let name = self.name.replace('/', "-");
-        let servers = format!("name: {name}\nversion: \"9.1\"{}\n", self.deployment);
+        let mut servers = format!("name: {name}\nversion: \"9.1\"{}\n", self.deployment);
+        // The cost of a cluster grows with the square of its size, so only the victims get replicas.
+        if self.victims > 1 {
+            servers += "nodes:\n";
+            servers.extend((0..self.victims).map(|it| format!("  - {{name: replica-{it}, replica_of: shard-{it}-0}}\n")));
+        }
         let load = |text: &str| {
             parse(text, &format!("{name}.yaml")).expect("a built-in deployment is valid")
         };
@@ -181,7 +188,7 @@ impl BenchmarkCase {
         // An open command keeps the run going until the servers recover, so the load can end early.
         // Only a primary that returns needs more: its writes are lost when it is demoted.
         let fault = script.intent.arbitrary_length;
-        let faults_until = start + fault.unwrap_or(Duration::secs(3));
+        let faults_until = start + fault.unwrap_or(Duration::secs(4));
         let demotion = fault
             .and(deployment.sentinel.as_ref())
             .map(|_| DEMOTION_TIME);
@@ -195,7 +202,7 @@ impl BenchmarkCase {
             ("faults_until", faults_until),
             (
                 "load_until",
-                faults_until + demotion.unwrap_or_default() + Duration::secs(2),
+                faults_until + demotion.unwrap_or_default() + Duration::secs(1),
             ),
             (
                 "settle_within",

@@ -192,16 +192,12 @@ impl CaseComparison {
         let (mut differences, open): (Vec<_>, Vec<_>) =
             all.partition(|it| strength(it) >= required);
         differences.sort_by_key(|it| Reverse(it.size()));
-        // A shift of all outages, or a failure to recover, is a long delay too.
-        let explains_delay = |it: &BuildDifference| {
-            it.measure == NoRecovery
-                || it.measure == Outage && it.change.unsigned_abs() > LONG_DELAY.0
-        };
-        let explained = differences
-            .iter()
-            .find(|it| explains_delay(it))
-            .map(BuildDifference::is_worse);
-        differences.retain(|it| it.measure != LongDelay || Some(it.is_worse()) != explained);
+        // A shift of most outages, or a failure to recover, is a long delay too.
+        let causes = Vec::from_iter(differences.iter().copied().filter(|it| matches!(it.measure, NoRecovery | Outage)));
+        differences.retain(|it| {
+            let explains = |cause: &BuildDifference| cause.is_worse() == it.is_worse() && cause.size() >= it.size() / 2;
+            it.measure != LongDelay || !causes.iter().any(explains)
+        });
         let [old, new] =
             [0, 1].map(|build| BuildSummary::new(pairs.iter().map(|it| it[build]).collect()));
         CaseComparison {
