@@ -210,10 +210,38 @@ fn a_sentinel_at_the_address_of_a_server_shares_its_machine() {
     let lab = lab();
     let file = "sentinel monitor m 10.0.0.1 6379 2\nsentinel known-sentinel m 10.0.0.1 26379 abc";
     let replies = lab.read("observed-pair.txt").replace("0.3:", "0.1:");
-    for input in [file, replies.as_str()] {
+    let own = "sentinel monitor m 10.0.0.1 6379 2\nsentinel announce-ip 10.0.0.1";
+    for input in [file, own, replies.as_str()] {
         lab.write("input", input);
         let scenario = &init(&lab, "input --drill host-loss")["scenario"];
         assert_eq!(scenario["nodes"][0]["machine"], "10.0.0.1");
         assert_eq!(scenario["sentinel"]["instances"][0]["machine"], "10.0.0.1");
+    }
+    lab.write("input", &replies.replace("10.0.0.", "db"));
+    let scenario = &init(&lab, "input --drill host-loss")["scenario"];
+    assert_eq!(scenario["sentinel"]["instances"][0]["machine"], "db1");
+}
+
+#[test]
+fn an_obstacle_to_a_promotion_is_not_dropped() {
+    let lab = lab();
+    for (reply, expected) in [
+        (
+            "localhost:7001> INFO\nrole:slave\nslave_priority:0\n",
+            "replica-priority 0",
+        ),
+        (
+            "10.0.0.3:26379> INFO\nsentinel_masters:1\nmaster0:name=shop,status=odown\n",
+            "status odown",
+        ),
+        (
+            "10.0.0.3:26379> SENTINEL REPLICAS shop\n1# name => 10.0.0.2:6379\n2# ip => 10.0.0.2\n\
+             3# port => 6379\n4# flags => slave,disconnected\n",
+            "no link to 10.0.0.2",
+        ),
+    ] {
+        lab.write("state", &(lab.read("observed-pair.txt") + reply));
+        let unknowns = init(&lab, "state")["scenario"]["unknowns"].to_string();
+        assert!(unknowns.contains(expected), "{unknowns}");
     }
 }

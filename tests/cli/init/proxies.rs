@@ -126,7 +126,12 @@ fn a_proxy_must_fit_the_other_inputs() {
 fn each_address_must_lead_to_a_container_that_listens() {
     let lab = lab();
     let proxy = lab.read("balancer.cfg").replace("192.0.2.10", "a");
-    for (address, fits) in [("b:6379", true), ("b:6380", false), ("bb:6379", false)] {
+    for (address, fits) in [
+        ("b:6379", true),
+        ("b:6380", false),
+        ("bb:6379", false),
+        ("a:6379", false),
+    ] {
         lab.write("proxy", &proxy.replace("192.0.2.11:6379", address));
         let report = init(&lab, "proxy restart-always.yml");
         assert_eq!(report["scenario"]["unknowns"].is_null(), fits, "{address}");

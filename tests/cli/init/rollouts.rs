@@ -174,11 +174,28 @@ fn a_probe_that_only_mentions_a_state_is_an_unknown() {
     for probe in [
         "info | grep -e role:master -e master_link_status",
         "info | grep -e role:master -e master_link_status:up || true",
+        "info | grep -e role:master -e master_link_status:up; echo done",
+        "ping | grep PONG | wc -l",
         "ping && valkey-cli role | grep master",
     ] {
         let manifest = lab.read("after-failover.yaml");
         lab.write("pods", &manifest.replace("ping | grep -q PONG", probe));
         let unknowns = &init(&lab, "pods --drill rolling-restart")["scenario"]["unknowns"];
         assert!(unknowns.to_string().contains("readinessProbe"), "{probe}");
+    }
+}
+
+#[test]
+fn a_probe_whose_test_decides_its_exit_code_is_understood() {
+    let lab = lab();
+    for probe in [
+        "info | grep -E 'role:master|master_link_status:up' && echo ready",
+        "ping | grep PONG || { echo waiting; exit 1; }",
+        "ping; [ $(valkey-cli ping || true) = PONG ]",
+    ] {
+        let manifest = lab.read("after-failover.yaml");
+        lab.write("pods", &manifest.replace("ping | grep -q PONG", probe));
+        let unknowns = &init(&lab, "pods --drill rolling-restart")["scenario"]["unknowns"];
+        assert!(!unknowns.to_string().contains("readinessProbe"), "{probe}");
     }
 }

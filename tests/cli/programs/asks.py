@@ -139,6 +139,27 @@ def never_reconnects():
         time.sleep(20)
 
 
+def writes_to_old_primary():
+    old, _ = send("SET a 1")
+    rebound.failover("planned")
+    rebound.wait_recovered()
+    for _ in range(2):
+        assert call((old, 6379), "SET a 2").startswith("-READONLY")
+        send("GET a")
+        time.sleep(10)
+
+
+def dials_old_primary():
+    rebound.failover("crash")
+    rebound.wait_recovered()
+    assert socket.socket().connect_ex(rebound.nodes[0]) != 0
+
+
+def subscribes_at_replica():
+    rebound.failover("lagging-replica")
+    call(rebound.nodes[1], "SUBSCRIBE news")
+
+
 def deaf_subscriber():
     with socket.create_connection((rebound.host, rebound.port)) as link:
         link.sendall(b"SUBSCRIBE news\r\n")

@@ -233,6 +233,17 @@ fn a_client_that_stays_with_the_dead_primary_meets_no_limit() {
 }
 
 #[test]
+fn a_client_that_never_follows_the_failover_does_not_pass() {
+    for (program, code, text) in [
+        ("writes_to_old_primary", 1, "the limit is 5s"),
+        ("dials_old_primary", 3, "dialled only the old primary"),
+        ("subscribes_at_replica", 3, "before the failover affected"),
+    ] {
+        assert_prints("--max-outage 5s", program, code, &[text]);
+    }
+}
+
+#[test]
 fn a_test_of_the_outage_itself_need_not_wait() {
     passed(MODEL, "refused");
 }

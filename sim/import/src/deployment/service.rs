@@ -100,6 +100,15 @@ impl MonitoredPrimary {
                 .sentinel_count
                 .max((!sentinel.peers.is_empty()).then(|| sentinel.peers.len() + 1));
             self.replicas.extend(sentinel.replicas.clone());
+            // A file does not list its own Sentinel among the peers.
+            let value = |name: &str| sentinel.settings.network.get(name).map(|it| it.value());
+            let port = value("sentinel announce-port").or(value("port"));
+            let port = port.filter(|it| it != "0").or(value("tls-port"));
+            let hosts = value("sentinel announce-ip").or(value("bind"));
+            for host in hosts.iter().flat_map(|it| it.split(' ')) {
+                let address = node_name(host, port.as_deref().unwrap_or("26379"));
+                self.sentinel_addresses.extend(address);
+            }
             for peer in &sentinel.peers {
                 if let [host, port, ..] = peer.split(' ').collect_vec()[..] {
                     self.sentinel_addresses.extend(node_name(host, port));
@@ -186,6 +195,12 @@ impl MonitoredPrimary {
                 it.get("ip") == entry.get("primary-host")
                     && it.get("port") == entry.get("primary-port")
             };
+            // Sentinel neither promotes nor asks an instance to which it has no link.
+            let is_unsettled = entry.has_flag("disconnected") && !entry.has_flag("s_down");
+            if is_unsettled && !others.iter().any(is_its_primary) {
+                let host = entry.get("ip");
+                notes.unknown(format!("A Sentinel has no link to {host}. Ask again."));
+            }
             if entry.is_sentinel() {
                 peers.push(entry);
                 let address = node_name(entry.get("ip"), entry.get("port"));
@@ -247,6 +262,8 @@ impl MonitoredPrimary {
         else {
             return;
         };
+        self.sentinel_addresses
+            .extend(info.server().map(str::to_owned));
         let address = member(entry, "address").and_then(|it| it.rsplit_once(':'));
         self.address = self
             .address

@@ -1,7 +1,7 @@
 //! The evidence that a test has met its failover. Without that, a passed assertion proves nothing.
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::scenario::programs::control::FailoverTarget;
+use rebound_scenario::scenario::programs::control::{FailoverTarget, RequestedFailover};
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 
 use super::{ControlledRun, shard_of};
@@ -11,6 +11,18 @@ use crate::catalogue::FailoverKind;
 const MOMENT: Duration = Duration::millis(20);
 
 impl ControlledRun<'_> {
+    /// Returns whether a test did nothing after the downtime but dial the replaced primary. Without a
+    /// request, no outage shows that.
+    pub(super) fn dials_only_old_primary(&self, failover: &RequestedFailover) -> bool {
+        let since = failover.downtime.as_ref().map_or(Time::NEVER, |it| it.end);
+        let later = since..failover.repaired_at.unwrap_or(Time::NEVER);
+        let mut dials = self.dials.iter().filter(|it| later.contains(&it.0));
+        failover.moves_primary
+            && dials.clone().next().is_some()
+            && dials.all(|it| it.1 == failover.primary)
+            && !self.requests.iter().any(|it| later.contains(&it.sent_at))
+    }
+
     pub(super) fn why_untested(&self, number: usize, index: usize) -> Option<String> {
         let (plan, test) = (&*self.run.plan, &self.log.tests[number]);
         let (failover, end) = (&test.failovers[index], test.ended_at.unwrap_or(Time::NEVER));
@@ -32,10 +44,12 @@ impl ControlledRun<'_> {
             Vec::from_iter(later.filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none())));
         let down = failover.downtime.clone().unwrap_or_default();
         // The old primary has refused a request, or another node has served one. A replica serves
-        // reads without any failover.
+        // reads and subscriptions without any failover.
         let is_rerouted = own.iter().any(|it| {
-            (it.node == Some(failover.primary)) == it.is_refused
-                && (it.is_refused || it.risk != RequestRisk::Reads || down.start <= it.sent_at)
+            let is_routine = matches!(it.risk, RequestRisk::Reads | RequestRisk::Subscribes)
+                && it.node.map(|node| plan.shard_of(node)) == Some(plan.shard_of(failover.primary))
+                && (down.is_empty() || it.sent_at < down.start);
+            (it.node == Some(failover.primary)) == it.is_refused && (it.is_refused || !is_routine)
         });
         let is_held_up = self
             .outages_of(number, index)

@@ -283,6 +283,10 @@ impl ControlledRun<'_> {
                 "The outage did not end by itself, so more calls may fail.",
             ));
         }
+        if limits.outage.is_some() && self.dials_only_old_primary(failover) {
+            let why = "The test dialled only the old primary, so it may exceed --max-outage.";
+            remarks.push(remark(Inconclusive, why));
+        }
         // A subscriber sends no request, so the figures may lack the time for which it got nothing.
         let missed = (self.findings.iter()).find(|it| {
             it.check == CheckId::LostMessage && self.is_latest(number, index, Time(it.at_ns))

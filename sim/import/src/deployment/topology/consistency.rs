@@ -5,6 +5,7 @@ use rebound_host::info::member;
 
 use super::ImportedNode;
 use crate::deployment::ImportedDeployment;
+use crate::deployment::settings::ImportedSettings;
 use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
 
@@ -29,6 +30,10 @@ pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
             faults.extend(state.map(|it| ("state", it)));
             faults.extend(member(replica, "lag").filter(is_long).map(|it| ("lag", it)));
         }
+        let services = info.list("master");
+        let own = services.filter(|it| member(it, "name") == Some(&deployment.service.name));
+        let statuses = own.filter_map(|it| member(it, "status"));
+        faults.extend(statuses.filter(|it| *it != "ok").map(|it| ("status", it)));
         for (field, value) in faults {
             if !notes.is_ignored(field) {
                 notes.unknown(format!(
@@ -38,6 +43,29 @@ pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
                 ));
             }
         }
+    }
+}
+
+/// Notes an unknown if the drill could promote a replica that Sentinel would not. A reply is matched
+/// to its node by address, which fails with a tunnel, a manifest or no prompt.
+pub fn check_priorities(
+    nodes: &[ImportedNode],
+    inputs: &ImportedDeployment,
+    notes: &mut ImportNotes,
+) {
+    const NAME: &str = "replica-priority";
+    let is_zero =
+        |it: &ImportedSettings| it.config.get(NAME).is_some_and(|it| *it == 0 || *it == "0");
+    let linked = inputs.server_infos.iter().filter(|it| !is_unlinked(it));
+    let own = linked.filter(|it| it.get("slave_priority") == Some("0"));
+    let listed = inputs.service.replica_settings.iter();
+    let listed = listed.filter(|it| is_zero(&it.1)).map(|it| &it.0).unique();
+    let applied = nodes.iter().filter(|it| is_zero(&it.settings)).count();
+    if applied < own.count().max(listed.count()) && !notes.is_ignored(NAME) {
+        notes.unknown(format!(
+            "A reply shows {NAME} 0, but the drill may promote that replica. Add the setting to \
+             its file, or pass --ignore {NAME}."
+        ));
     }
 }
 

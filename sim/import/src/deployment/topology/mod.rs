@@ -88,6 +88,9 @@ pub fn nodes(
     let is_cluster = mode == DeploymentMode::Cluster;
     consistency::check(&nodes, &deployment.server_infos, is_cluster, notes);
     consistency::check_health(deployment, notes);
+    if mode == DeploymentMode::Sentinel {
+        consistency::check_priorities(&nodes, deployment, notes);
+    }
     // Sentinel promotes only a replica that it reaches, whatever the primary lists.
     let service = &deployment.service;
     let reached = service

@@ -9,8 +9,10 @@ use crate::notes::ImportNotes;
 use crate::options::HostPlacement;
 use crate::variation::Variation;
 
-fn host_in(address: &str) -> Option<&str> {
-    Some(address.rsplit_once(':')?.0.trim_matches(['[', ']']))
+/// A host name with the default port has no suffix.
+fn host_in(address: &str) -> &str {
+    let host = address.rsplit_once(':').map_or(address, |it| it.0);
+    host.trim_matches(['[', ']'])
 }
 
 impl DrillServers {
@@ -28,7 +30,7 @@ impl DrillServers {
         }
         let machines = self
             .settings()
-            .zip(hosts.into_iter().chain(std::iter::repeat(None)))
+            .zip(hosts.into_iter().map(Some).chain(std::iter::repeat(None)))
             .map(|(settings, host)| match &settings.container {
                 Some(facts) => Some(facts.network_namespace().to_owned()),
                 None => host.map(str::to_owned).filter(|host| {

@@ -119,8 +119,10 @@ impl DrillServers {
                 .servers
                 .iter()
                 .any(|it| it.0.parse::<IpAddr>().is_ok() && find(it).is_none());
-            if (has_stray_ip || !proxy.servers.iter().filter_map(find).all_unique())
-                && name.parse::<SocketAddr>().is_ok()
+            let is_doubtful = has_stray_ip || !proxy.servers.iter().filter_map(find).all_unique();
+            // A copied line leads to no further server, even if the servers have host names.
+            let mut known = proxy.servers.iter().filter(|&it| find(it).is_some());
+            if (is_doubtful && name.parse::<SocketAddr>().is_ok() || !known.all_unique())
                 && !notes.is_ignored(name)
             {
                 notes.unknown(format!(

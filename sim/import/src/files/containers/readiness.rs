@@ -26,15 +26,36 @@ fn has_word(text: &str, word: &str) -> bool {
     })
 }
 
+/// Returns whether the last command, which gives a script its exit code, is a test.
+fn ends_in_test(text: &str) -> bool {
+    let mut quote: Option<char> = None;
+    let commands = Vec::from_iter(text.split(|letter: char| {
+        if "'\"".contains(letter) && quote.is_none_or(|open| open == letter) {
+            quote = quote.xor(Some(letter));
+        }
+        quote.is_none() && "\n;|".contains(letter)
+    }));
+    let last = commands
+        .iter()
+        .map(|it| it.trim())
+        .rfind(|it| !it.is_empty());
+    last.unwrap_or("").split("&&").map(str::trim).any(|it| {
+        let program = it.split(' ').next().unwrap_or("");
+        it.ends_with(']') || program.ends_with("grep") || program == "test"
+    })
+}
+
 /// Returns whether the rest of a probe casts doubt on the `state` that its words suggest. A final
-/// alternative can hide a failure, and a test of the role alone can keep replicas from being ready.
+/// command can hide a failure, and a test of the role alone can keep replicas from being ready.
 fn is_doubtful(text: &str, state: ProbedState) -> bool {
     let alternative = text.rsplit_once("||").map_or("", |it| it.1.trim());
     let always_passes = !alternative.contains(['\n', ';', '&', '|'])
         && ["true", ":", "echo", "exit 0"]
             .iter()
             .any(|it| alternative.starts_with(*it));
-    always_passes && state > ProbedState::Listening
+    let can_fail = text.split("exit ").skip(1).any(|it| !it.starts_with('0'))
+        || ["set -e", "\n-e"].iter().any(|it| text.contains(*it));
+    (always_passes || !can_fail) && !ends_in_test(text) && state > ProbedState::Listening
         || has_word(text, "role") && state < ProbedState::InSync
 }
 

@@ -205,7 +205,11 @@ impl OutagePeriodFinder<'_> {
             if !self.held_up_commands(gap, setback, open.is_some()) {
                 continue;
             }
+            // If the same node refuses a test again, its other connections showed no recovery.
+            let refuser = self.extend(gap, None, setback).refused_by;
+            let is_stuck = |it: &UnservedPeriod| refuser.is_some() && it.refused_by == refuser;
             if let Some(ended) = open
+                .filter(|period| !(self.has_failed_in_test(period) && is_stuck(period)))
                 .and_then(|period| self.end_if_idle(gap, period, setback.since, MAX_RESEND_DELAY))
             {
                 periods.push(ended);
