@@ -105,6 +105,24 @@ fn a_failover_that_never_happens_is_inconclusive() {
 }
 
 #[test]
+fn a_dead_shard_is_no_recovery_and_a_late_recovery_is_one() {
+    for (options, stuck) in [
+        (
+            "several-primaries --set cluster-require-full-coverage=no --set replica-1:cluster-replica-no-failover=yes",
+            4,
+        ),
+        ("restart --set min-replicas-to-write=1", 0),
+    ] {
+        let report = json(
+            &Lab::empty(),
+            &format!("compare {PAIR} --seeds 4 --case {options}"),
+        );
+        let case = &report["comparisons"][0]["cases"][0];
+        assert_eq!(case["builds"][1]["never_recovered"], stuck, "{case}");
+    }
+}
+
+#[test]
 fn the_number_of_threads_changes_no_result() {
     let [one, three] = [1, 3].map(|jobs| {
         json(

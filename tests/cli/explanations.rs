@@ -220,7 +220,7 @@ fn a_comparison_names_a_higher_load_as_a_cost() {
     let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
     let (_, cost) = text.split_once("Its cost relative to 8.1:").expect(&text);
     assert!(
-        cost.split(". ").next().unwrap().contains("busiest"),
+        cost.split(". ").next().unwrap().contains("peak load +"),
         "{text}"
     );
 }

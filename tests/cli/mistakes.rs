@@ -203,7 +203,7 @@ fn mistakes_get_one_message_each() {
             ],
             "--table lays out text",
         ),
-        (&["compare", "--seeds", "0..2"], "SCENARIOS"),
+        (&["compare", "--seeds", "0..2"], "name a scenario"),
         (&["check", "--scenarios", "nowhere"], "nowhere"),
         (&["check", "--seeds-per-scenario", "0"], "0"),
         (&["behaviours", "--behaviour", "5"], "no behaviour \"5\""),

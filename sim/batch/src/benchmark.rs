@@ -1,13 +1,11 @@
 //! Runs the benchmark of builds, and spends its seeds on the cases whose answer is still open.
 
 use std::ops::ControlFlow;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rebound_sim::results::MODEL;
 use rebound_trial::benchmark::{BenchmarkCase, BenchmarkRun, CaseComparison, required_evidence};
 use rebound_trial::measure::Trial;
-use rebound_trial::observation::TrialObserver;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -98,12 +96,14 @@ struct CaseRuns {
 
 /// Also returns the number of events.
 fn execute(trial: &Trial, seed: u64) -> Result<(BenchmarkRun, u64), Error> {
-    let mut observer = TrialObserver::new(&trial.plan);
-    match RunSpec::new(Arc::clone(&trial.plan), trial.behaviour, seed).try_run(&mut observer) {
-        Ok((report, _)) => Ok((
-            BenchmarkRun::new(&observer, &report, trial.intent),
-            report.events,
-        )),
+    let mut events = 0;
+    let run = BenchmarkRun::measure(trial, |plan, observer| {
+        let (report, _) = RunSpec::new(plan, trial.behaviour, seed).try_run(observer)?;
+        events += report.events;
+        Ok(report)
+    });
+    match run {
+        Ok(run) => Ok((run, events)),
         Err(RunError::Process(why)) => Ok((BenchmarkRun::NotMeasured(why.to_string()), 0)),
         Err(RunError::Job(error)) => Err(error),
     }

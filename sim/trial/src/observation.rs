@@ -13,7 +13,7 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, Finding, RunExtensions, RunReport, StepReport};
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
-use rebound_server::valkey::NodeId;
+use rebound_server::valkey::{NodeId, Role};
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -96,7 +96,9 @@ pub fn last_contact(plan: &Plan) -> Time {
 
 /// The sink that collects a [`TrialRun`].
 pub struct TrialObserver {
+    /// The nodes until the first promotion, or the whole deployment if it `follows_state`.
     state: DeploymentState,
+    follows_state: bool,
     /// The worst outages, each with the time since which its client has been busy with failures.
     pub(crate) outages: Vec<(ClientOutage, Time)>,
     /// The end of each outage including think time, by its client, kind and start.
@@ -113,6 +115,7 @@ impl TrialObserver {
     pub fn new(plan: &Arc<Plan>) -> TrialObserver {
         TrialObserver {
             state: DeploymentState::new(plan, plan.behaviour),
+            follows_state: false,
             outages: Vec::new(),
             served_again: BTreeMap::new(),
             step_times: BTreeMap::new(),
@@ -122,6 +125,22 @@ impl TrialObserver {
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
         }
+    }
+
+    pub(crate) fn with_final_state(plan: &Arc<Plan>) -> TrialObserver {
+        TrialObserver {
+            follows_state: true,
+            ..TrialObserver::new(plan)
+        }
+    }
+
+    pub(crate) fn has_one_primary_in_each_shard(&self) -> bool {
+        let mut primaries = BTreeMap::<_, u32>::new();
+        for (id, node) in self.state.nodes() {
+            *primaries.entry(self.state.plan.shard_of(id)).or_default() +=
+                u32::from(node.up && node.is.role == Role::Primary);
+        }
+        primaries.values().all(|it| *it == 1)
     }
 
     /// Completes the observation. If there were outages, it calls `repeat` to explain them.
@@ -165,9 +184,13 @@ impl TrialObserver {
 
 impl Sink for TrialObserver {
     fn record(&mut self, record: &Record) {
+        if self.follows_state
+            || self.promoted_at.is_none() && matches!(record.event, Event::Node(..))
+        {
+            self.state.observe(record);
+        }
         match record.event {
             Event::Node(id, _) if self.promoted_at.is_none() => {
-                self.state.observe(record);
                 let is_promoted = self.state.node(id).promoted_at == record.at;
                 self.promoted_at =
                     (is_promoted && !self.step_times.is_empty()).then_some(record.at);

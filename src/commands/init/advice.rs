@@ -125,12 +125,12 @@ impl RemedyCost {
 }
 
 impl DrillRemedy {
-    fn describe(&self, has_details: bool) -> String {
+    fn describe(&self) -> String {
         let mut text = format!(
             "With {}, it {}. {}",
             self.with,
             self.harm.describe(),
-            if has_details { &self.details } else { "" }
+            self.details
         );
         text.truncate(text.trim_end().len());
         text.extend(
@@ -151,14 +151,29 @@ impl DrillRemedy {
 }
 
 impl DrillAdvice {
-    pub fn describe(&self, has_details: bool) -> String {
+    /// Describes the remedies, then the harms without one, and then the inputs that those lack.
+    pub fn describe_all(all: &[DrillAdvice]) -> impl Iterator<Item = String> {
+        let open = all.iter().filter(|it| it.remedy.is_none());
+        let inputs = open
+            .flat_map(|it| &it.missing_inputs)
+            .unique()
+            .join(", and ");
+        let hint = (!inputs.is_empty())
+            .then(|| format!("Settings that are only assumed get no advice: pass {inputs}."));
+        all.iter()
+            .sorted_by_key(|it| it.remedy.is_none())
+            .map(Self::describe)
+            .chain(hint)
+    }
+
+    fn describe(&self) -> String {
         let label = match self.worst {
             HarmKind::Loss => "Loss",
             HarmKind::Outage => "Worst outage",
         };
         let mut text = format!("{label}: {} {}. ", self.drill, self.harm.describe());
         if let Some(remedy) = &self.remedy {
-            return text + &remedy.describe(has_details);
+            return text + &remedy.describe();
         }
         text += &match self.tried {
             0 => "No remedy was found.".to_owned(),
@@ -168,10 +183,6 @@ impl DrillAdvice {
             ),
         };
         text.extend(self.obstacle.iter().map(|it| format!(" {it}")));
-        if !self.missing_inputs.is_empty() {
-            let inputs = self.missing_inputs.join(", and ");
-            text += &format!(" Settings that are only assumed get no advice: pass {inputs}.");
-        }
         text
     }
 }
@@ -216,7 +227,7 @@ pub fn conclude(
     advice.dedup_by(|next, last| {
         let remedies = next.remedy.as_ref().zip(last.remedy.as_ref());
         next.drill == last.drill
-            && remedies.is_some_and(|(one, other)| one.describe(true) == other.describe(true))
+            && remedies.is_some_and(|(one, other)| one.describe() == other.describe())
     });
     Ok(advice)
 }

@@ -88,7 +88,11 @@ impl DrillHarm {
             Some(0) => "loses no writes".to_owned(),
             None => "may or may not lose writes".to_owned(),
         };
-        let old = String::from_iter(self.measured.loses_old_data.then_some(", including old data,"));
+        let old = String::from_iter(
+            self.measured
+                .loses_old_data
+                .then_some(", including old data,"),
+        );
         let outage = match self.outage() {
             OutageLength::Ns(0) => "has no outage",
             OutageLength::AtLeastNs(0) => "may or may not have an outage",

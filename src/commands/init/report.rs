@@ -164,10 +164,7 @@ impl InitReport {
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
         ci_report.heading = self.headline();
         ci_report.table = self.table().cells();
-        for (label, texts) in [
-            ("fault", self.legend()),
-            ("conclusion", self.conclusion(true)),
-        ] {
+        for (label, texts) in [("fault", self.legend()), ("conclusion", self.conclusion())] {
             (ci_report.figures).extend(texts.into_iter().map(|text| (label, text)));
         }
         for drill in &self.drills {
@@ -263,8 +260,7 @@ impl InitReport {
             })
     }
 
-    /// Without `has_details`, only the first remedy is explained. The others have just their figures.
-    fn conclusion(&self, has_details: bool) -> Vec<String> {
+    fn conclusion(&self) -> Vec<String> {
         let open = self.drills.iter().filter(|drill| drill.is_open()).count() as u64;
         let doubt = (open > 0).then(|| {
             format!(
@@ -284,12 +280,7 @@ impl InitReport {
         doubt
             .into_iter()
             .chain(exceeded)
-            .chain(
-                self.advice
-                    .iter()
-                    .enumerate()
-                    .map(|(index, it)| it.describe(has_details || index == 0)),
-            )
+            .chain(DrillAdvice::describe_all(&self.advice))
             .chain(exit.map(str::to_owned))
             .collect()
     }
@@ -339,7 +330,7 @@ impl InitReport {
         let harm = String::from_iter(self.worst_harm().map(|it| wrap(&it, "")));
         let legend = String::from_iter(self.legend().iter().map(|it| wrap(&escape(it), "  ")));
         let conclusion = self
-            .conclusion(out.verbose())
+            .conclusion()
             .into_iter()
             .map(|it| labelled("*", 2, &it));
         format!(
@@ -361,7 +352,7 @@ impl InitReport {
             )
         });
         let lists = [
-            ("Conclusion", &self.conclusion(true)),
+            ("Conclusion", &self.conclusion()),
             ("Warnings", &self.warnings),
             ("Caveats", &self.caveats()),
         ];

@@ -39,6 +39,16 @@ pub fn headline(report: &AuditReport) -> String {
         let symptoms = report.unconfirmed.iter().map(|finding| &finding.symptom);
         text += &format!(", but suspected of {}", symptoms.unique().join(" and "));
     }
+    let suite = report
+        .coverage
+        .suite
+        .iter()
+        .filter(|_| report.regressions.is_empty());
+    text.extend(
+        suite
+            .flat_map(|it| &it.doubt)
+            .map(|why| format!("; {}", escape(why))),
+    );
     if !report.changed_replies.is_empty() {
         text += &format!(
             "; changed behaviour in {}",
@@ -299,7 +309,9 @@ fn describe_command_coverage(
     list: impl Fn(&[String]) -> String,
 ) -> String {
     let (total, unsent) = (coverage.write_commands, &coverage.unsent_commands);
-    if total == 0 {
+    if coverage.runs == 0 && coverage.suite.is_some() {
+        return "only those of the suite".to_owned();
+    } else if total == 0 {
         return "only those of the scenarios' clients".to_owned();
     }
     let sent = grouped(total.saturating_sub(unsent.len() as u64));

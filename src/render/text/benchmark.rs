@@ -83,12 +83,19 @@ pub fn headline(comparison: &BuildComparison) -> String {
         .filter_map(|it| it.result.resolution_ns())
         .sorted()
         .collect_vec();
+    let suspect = rows
+        .iter()
+        .find_map(|row| Some(sentence(row, &row.result.suspicion?)));
     let mut text = if let Some((row, largest)) = all.next() {
         let cost = all.find(|(_, it)| it.is_worse() && !largest.is_worse());
         sentence(row, largest)
             + &String::from_iter(
                 cost.map(|(row, it)| format!(" There is a cost. {}", sentence(row, it))),
             )
+    } else if suspect.is_some() {
+        "No difference is confirmed.".to_owned()
+    } else if !rows.iter().any(|it| it.result.is_measured()) {
+        "No failover could be compared.".to_owned()
     } else if let Some(&coarsest) = resolutions.last() {
         format!(
             "No difference was found. A change of the median outage by more than {} could have been seen in {} of {}.",
@@ -99,6 +106,7 @@ pub fn headline(comparison: &BuildComparison) -> String {
     } else {
         "Too few seeds were measured to see a difference of any size.".to_owned()
     };
+    text.extend(suspect.map(|it| format!(" {it} That may be chance.")));
     let failed = rows.iter().filter(|it| !it.result.is_conclusive()).count();
     text.extend((failed > 0).then(|| {
         format!(
@@ -196,16 +204,21 @@ pub fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> 
             }
         }));
     }
-    facts.extend(result.outage_change_ns.filter(|it| *it != [0, 0]).map(|interval| {
-        let [low, high] = interval.map(|it| {
-            format!(
-                "{}{}",
-                if it < 0 { '-' } else { '+' },
-                short_span(it.unsigned_abs())
-            )
-        });
-        format!("The median change of the outage is between {low} and {high}.")
-    }));
+    facts.extend(
+        result
+            .outage_change_ns
+            .filter(|it| *it != [0, 0])
+            .map(|interval| {
+                let [low, high] = interval.map(|it| {
+                    format!(
+                        "{}{}",
+                        if it < 0 { '-' } else { '+' },
+                        short_span(it.unsigned_abs())
+                    )
+                });
+                format!("The median change of the outage is between {low} and {high}.")
+            }),
+    );
     facts.iter().map(|it| escape(it)).collect()
 }
 
@@ -236,10 +249,10 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         "Arrows lead from {old} to {new}. Counts are totals over the seeds. Only \"better\" and \"WORSE\" are \
          significant, and \"within\" bounds the median change of the outage."
     );
-    let is_open = comparison
-        .cases
-        .iter()
-        .any(|it| it.result.resolution_ns().is_none());
+    let is_open = comparison.cases.iter().any(|it| {
+        it.result.suspicion.is_some()
+            || it.result.is_measured() && it.result.resolution_ns().is_none()
+    });
     text.extend(
         is_open.then_some(" For more seeds, raise --max-time or --seeds, or select a --case."),
     );

@@ -69,7 +69,7 @@ fn only_an_assumption_that_changes_the_answer_is_named() {
         ))
         .stdout;
     assert!(text.contains("depends on the boot time"), "{text}");
-    assert!(text.contains("no answer for the latency"), "{text}");
+    assert!(text.contains("do not depend on the latency"), "{text}");
 }
 
 #[test]

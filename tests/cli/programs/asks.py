@@ -132,6 +132,7 @@ def kept_connection():
 
 
 def never_reconnects():
+    send("SET a 0")
     with socket.create_connection((rebound.host, rebound.port)) as link:
         rebound.failover("crash")
         rebound.wait_recovered()

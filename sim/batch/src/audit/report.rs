@@ -210,7 +210,8 @@ impl AuditCheckpointState {
         let verdict = if !regressions.is_empty() {
             AuditVerdict::Worse
         } else if complete
-            && (2 * tally.errors < tally.runs || (tally.runs == 0 && self.suite.is_some()))
+            && (2 * tally.errors < tally.runs
+                || (tally.runs == 0 && self.suite.iter().any(|it| it.coverage.doubt.is_none())))
         {
             AuditVerdict::NothingFound
         } else {

@@ -45,6 +45,9 @@ pub struct SuiteCoverage {
     pub varying_commands: BTreeSet<String>,
     /// The reason why it failed on the audited build, if it did.
     pub failure: Option<String>,
+    /// The reason why it does not show that the audited build is sound, as a clause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -161,6 +164,31 @@ fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
     problems
 }
 
+/// A suite vouches for a build only with tests that ran. `runs` begins with the audited build's.
+fn doubt(runs: &[SuiteRecording], has_own_failure: bool) -> Option<String> {
+    let ours = &runs[0];
+    let names = BTreeSet::from_iter(ours.tests.iter().map(|it| &it.name));
+    let missing = runs[1..]
+        .iter()
+        .flat_map(|it| &it.tests)
+        .find(|it| !names.contains(&it.name));
+    let why = if runs
+        .iter()
+        .any(|run| run.tests.iter().all(|it| it.replies.is_empty()))
+    {
+        "one build gave the suite no reply"
+    } else if let Some(test) = missing {
+        &format!("the test \"{}\" ran only on the baseline", test.name)
+    } else if has_own_failure {
+        "the suite failed"
+    } else if ours.failure.is_some() && !ours.tests.iter().any(|it| it.has_failed) {
+        "the suite aborted on both builds"
+    } else {
+        return None;
+    };
+    Some(why.to_owned())
+}
+
 /// Names the test and the file in which an invariant was broken.
 fn locate_violation(run: &SuiteRecording, test: &RecordedTest, cause: Cause) -> String {
     let known = test.places.get(&cause).cloned().unwrap_or_default();
@@ -260,6 +288,8 @@ impl SuiteAudit<'_> {
             suspects.retain(|(problem, ..)| !shared.contains_key(problem));
             self.compare(&builds, [ours, theirs], &mut suspects, &mut result)?;
         }
+        let has_own_failure = suspects.iter().any(|((_, cause), ..)| cause.is_none());
+        result.coverage.doubt = doubt(&first, has_own_failure);
         for (problem, why, seeds) in suspects {
             self.add_symptom(&mut result.tally, &problem, &why, seeds);
         }

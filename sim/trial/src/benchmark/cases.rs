@@ -144,7 +144,10 @@ impl BenchmarkCase {
         // The cost of a cluster grows with the square of its size, so only the victims get replicas.
         if self.victims > 1 {
             servers += "nodes:\n";
-            servers.extend((0..self.victims).map(|it| format!("  - {{name: replica-{it}, replica_of: shard-{it}-0}}\n")));
+            servers.extend(
+                (0..self.victims)
+                    .map(|it| format!("  - {{name: replica-{it}, replica_of: shard-{it}-0}}\n")),
+            );
         }
         let load = |text: &str| {
             parse(text, &format!("{name}.yaml")).expect("a built-in deployment is valid")

@@ -165,6 +165,8 @@ pub struct CaseComparison {
     pub builds: Option<[BuildSummary; 2]>,
     /// The differences that chance does not explain, the largest first.
     pub differences: Vec<BuildDifference>,
+    /// A failure to recover, or a loss, that only the second build has, in too few seeds to be significant.
+    pub suspicion: Option<BuildDifference>,
     /// The confidence interval for the median change of the outage. Null if there are too few seeds.
     pub outage_change_ns: Option<[i64; 2]>,
     /// The runs of both builds, for each seed from the first.
@@ -193,14 +195,28 @@ impl CaseComparison {
             all.partition(|it| strength(it) >= required);
         differences.sort_by_key(|it| Reverse(it.size()));
         // A shift of most outages, or a failure to recover, is a long delay too.
-        let causes = Vec::from_iter(differences.iter().copied().filter(|it| matches!(it.measure, NoRecovery | Outage)));
+        let causes = Vec::from_iter(
+            differences
+                .iter()
+                .copied()
+                .filter(|it| matches!(it.measure, NoRecovery | Outage)),
+        );
         differences.retain(|it| {
-            let explains = |cause: &BuildDifference| cause.is_worse() == it.is_worse() && cause.size() >= it.size() / 2;
+            let explains = |cause: &BuildDifference| {
+                cause.is_worse() == it.is_worse() && cause.size() >= it.size() / 2
+            };
             it.measure != LongDelay || !causes.iter().any(explains)
         });
         let [old, new] =
             [0, 1].map(|build| BuildSummary::new(pairs.iter().map(|it| it[build]).collect()));
+        // One such run is too serious to be reported as "no difference".
+        let is_new_harm = |it: &BuildDifference| {
+            it.better == 0
+                && (it.measure == NoRecovery
+                    || it.measure == LostWrites && old.iter().any(|old| old.lost_writes == Some(0)))
+        };
         CaseComparison {
+            suspicion: open.iter().copied().find(is_new_harm),
             measured_seeds: pairs.len(),
             builds: old.zip(new).map(Into::into),
             differences,
@@ -221,7 +237,7 @@ impl CaseComparison {
     }
 
     /// Returns false if a run was not measured, or if neither build ever completed the failover.
-    pub fn is_conclusive(&self) -> bool {
+    pub fn is_measured(&self) -> bool {
         self.measured_seeds == self.runs.len()
             && self
                 .builds
@@ -230,10 +246,14 @@ impl CaseComparison {
                 .any(|it| it.never_recovered < self.measured_seeds)
     }
 
+    pub fn is_conclusive(&self) -> bool {
+        self.is_measured() && self.suspicion.is_none()
+    }
+
     /// Returns its relative claim to further seeds. Evidence that grows gets the most, and a case
     /// that has an answer gets a few, because a rare event may still change that.
     pub fn openness(&self) -> f64 {
-        let lacks_interval = self.outage_change_ns.is_none() && self.is_conclusive();
+        let lacks_interval = self.outage_change_ns.is_none() && self.is_measured();
         match self.open_evidence {
             Some(evidence) => 1.0 + 2.0 * evidence.log2().max(0.0),
             None if lacks_interval => 0.5,
@@ -302,6 +322,12 @@ mod tests {
             compare(&[(7, 3000, 3100), (7, 3000, 2700)]).resolution_ns(),
             Some(300_000_000)
         );
+    }
+
+    #[test]
+    fn a_single_new_failure_to_recover_is_inconclusive() {
+        assert!(!compare(&[(30, 100, 100), (1, 100, -70000)]).is_conclusive());
+        assert!(compare(&[(30, 100, 100), (1, -70000, 100)]).is_conclusive());
     }
 
     #[test]

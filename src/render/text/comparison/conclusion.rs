@@ -97,10 +97,14 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
         failed.map(move |step| format!("Under {}: {}", column.behaviour, step_count(step)))
     });
     sentences.extend(steps.take(1));
-    largest_change(scenario)
-        .into_iter()
-        .chain(sentences)
-        .join(" ")
+    // Findings that only some behaviours have matter more than the length of an outage.
+    let place = if clean.is_empty() || flagged.is_empty() {
+        0
+    } else {
+        sentences.len()
+    };
+    sentences.splice(place..place, largest_change(scenario));
+    sentences.join(" ")
 }
 
 /// Returns each behaviour's name with a summary of its problems and costs.

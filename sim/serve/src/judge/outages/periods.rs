@@ -37,6 +37,8 @@ pub(super) struct UnservedPeriod {
     retry_interval: Duration,
     /// True if one of its commands was still waiting for a reply when the client stopped.
     is_still_waiting: bool,
+    /// True if the client wrote to a connection that a server had closed. No attempt records that.
+    has_used_lost_connection: bool,
 }
 
 /// The time between two served commands.
@@ -260,7 +262,8 @@ impl OutagePeriodFinder<'_> {
 
     /// A test on request sends few requests, so its silence after a failed one shows no recovery.
     fn has_failed_in_test(&self, period: &UnservedPeriod) -> bool {
-        self.plan.extensions().control.is_some() && period.failed_attempts > 0
+        self.plan.extensions().control.is_some()
+            && (period.failed_attempts > 0 || period.has_used_lost_connection)
     }
 
     /// Returns true if a busy client stayed silent after a period, although the load went on.
@@ -299,7 +302,12 @@ impl OutagePeriodFinder<'_> {
             refused_by: None,
             retry_interval: Duration::ZERO,
             is_still_waiting: false,
+            has_used_lost_connection: false,
         });
+        let lost_at = setback
+            .connection
+            .and_then(|it| self.all.facts.connection(it).lost_at());
+        period.has_used_lost_connection |= lost_at.is_some_and(|at| at < setback.since);
         period.retry_interval = period.retry_interval.max(since.since(period.until));
         (period.since, period.until) = (period.since.min(since), period.until.max(setback.until));
         if let SetbackKind::Command(id) = setback.kind {
