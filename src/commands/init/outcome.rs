@@ -8,7 +8,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_import::drill::START;
 use rebound_sim::results::{Cause, CheckId, Verdict};
 use rebound_trial::catalogue::FailoverKind;
-use rebound_trial::figures::OutageLength;
+use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::{MISSED, NO_FAILOVER, TrialCriteria, TrialResult};
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -58,6 +58,8 @@ pub struct DrillOutcome {
     pub result: Option<TrialResult>,
     /// The result as the table words it.
     pub summary: String,
+    /// The same with only its first check, and without the harm that has a column.
+    pub short_summary: String,
     /// The reason why it did not run, or has no firm answer.
     pub reason: Option<String>,
     /// Null if it did not run.
@@ -143,13 +145,15 @@ impl DrillFigures {
 impl DrillOutcome {
     /// Returns the row of a drill without a run. It has no result if it does not fit.
     pub fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
+        let word = result.map_or("skipped", TrialResult::word);
         DrillOutcome {
             drill: drill.drill_name().to_owned(),
             failover: drill,
             description: None,
             verdict: result.map(TrialResult::verdict),
             result,
-            summary: result.map_or("skipped", TrialResult::word).to_owned(),
+            summary: word.to_owned(),
+            short_summary: word.to_owned(),
             reason: Some(reason.to_owned()),
             figures: None,
             sample: DrillSample::default(),
@@ -247,13 +251,35 @@ impl DrillOutcome {
         let checks = checks.filter(|it| {
             *it != MISSED && !CheckId::named(it).is_some_and(CheckId::is_inconclusive)
         });
-        let mut harm = measured.figures.harms();
-        harm.extend(harms.iter().filter_map(|it| it.summary.clone()).unique());
+        let phrases = |figures: FailoverFigures| {
+            figures
+                .harms()
+                .into_iter()
+                .chain(harms.iter().filter_map(|it| it.summary.clone()))
+        };
+        let harm = phrases(measured.figures).unique().collect_vec();
+        let without_column = FailoverFigures {
+            duplicates: measured.figures.duplicates,
+            probe_lost_writes: measured.figures.probe_lost_writes
+                && measured.figures.lost_writes < Some(1),
+            recovered: true,
+            ..FailoverFigures::default()
+        };
+        let main = harm
+            .first()
+            .filter(|_| result == TrialResult::Harm)
+            .cloned();
+        let short = main
+            .into_iter()
+            .chain(phrases(without_column))
+            .unique()
+            .collect_vec();
         DrillOutcome {
             description: measured.runs[0].plan.written["description"]
                 .as_str()
                 .map(Into::into),
             verdict: Some(report.verdict),
+            short_summary: result_cell(result, checks.clone().next().unwrap_or(""), &short),
             summary: result_cell(result, &checks.unique().join(", "), &harm),
             reason: caveat.or(doubts.next().map(|it| it.why.clone())),
             figures: Some(DrillFigures::new(measured, limits, is_conclusive)),

@@ -83,7 +83,7 @@ impl InitReport {
         if !out.quiet() {
             text += &wrap(&self.summary(), "");
         }
-        let is_brief = out.quiet() || self.drills.len() > 1 && !out.verbose();
+        let is_brief = out.quiet() || self.is_brief(out);
         text.extend(
             self.inputs
                 .iter()
@@ -96,7 +96,9 @@ impl InitReport {
             );
         } else if is_brief && !out.quiet() {
             let assumptions = count(self.assumptions.len() as u64, "assumption");
-            text += &format!("--verbose lists the settings that were read, and {assumptions}.\n");
+            text += &format!(
+                "--verbose adds further findings, the settings that were read, and {assumptions}.\n"
+            );
         }
         if self.drills.is_empty() {
             text += &bullets(&self.caveats());
@@ -111,6 +113,11 @@ impl InitReport {
             &in_verdict_colour(out, self.tone(), &self.headline()),
             &text,
         )
+    }
+
+    /// Returns whether it leaves out details, so that all drills fit one screen.
+    fn is_brief(&self, out: &Output) -> bool {
+        self.drills.len() > 1 && !out.verbose()
     }
 
     fn next_steps(&self) -> String {
@@ -327,6 +334,15 @@ impl InitReport {
         if self.drills.is_empty() {
             return String::new();
         }
+        let mut table = self.table();
+        for (row, drill) in table
+            .rows
+            .iter_mut()
+            .zip(&self.drills)
+            .filter(|_| self.is_brief(out))
+        {
+            row.result.clone_from(&drill.short_summary);
+        }
         let harm = String::from_iter(self.worst_harm().map(|it| wrap(&it, "")));
         let legend = String::from_iter(self.legend().iter().map(|it| wrap(&escape(it), "  ")));
         let conclusion = self
@@ -335,7 +351,7 @@ impl InitReport {
             .map(|it| labelled("*", 2, &it));
         format!(
             "{harm}\n{}{legend}\n{}{}\n",
-            self.table().text(out),
+            table.text(out),
             String::from_iter(conclusion),
             bullets(&self.caveats())
         )
@@ -395,10 +411,7 @@ impl InitReport {
         let (name, description) = if self.drills.len() <= 1 {
             (text(&scenario["name"]), text(&scenario["description"]))
         } else {
-            (
-                "All drills".to_owned(),
-                "Each row has the worst figures of its runs.".to_owned(),
-            )
+            ("All drills".to_owned(), "Rows are worst cases.".to_owned())
         };
         format!(
             "{}: {} of {}{sentinels} and {clients}. {}",

@@ -10,7 +10,7 @@ const TITLE: &str = "Failover test";
 
 fn details(result: &FailoverResult) -> Markup {
     let runs = FailedRun::all(result).into_iter().map(|run| {
-        let facts = run.facts(true).into_iter().map(|(label, fact)| {
+        let facts = run.facts(false).into_iter().map(|(label, fact)| {
             let is_command = FailedRun::is_command(label);
             (
                 label,

@@ -267,7 +267,7 @@ pub fn text(out: &Output, report: &BenchmarkReport) -> String {
             in_verdict_colour(out, it, verdict.trim_end())
         });
         let mut body = format!("\n{}", table.text(out));
-        if !out.quiet() {
+        if !out.quiet() || !report.is_conclusive() {
             body += &format!("\n{}", wrap(&legend(report, comparison), ""));
             body.extend(notable_details(comparison).map(|it| labelled("  -", 4, &it)));
         }

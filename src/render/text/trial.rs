@@ -122,7 +122,7 @@ impl TrialTable {
 
     /// Returns the result of a row, followed by each count that has no column and is not zero. One
     /// that is unknown in every row is left to the report's notes.
-    fn full_result(&self, row: &TrialRow, shown: &[usize]) -> String {
+    fn full_result(&self, row: &TrialRow, shown: &[usize], has_notes: bool) -> String {
         let is_known = |index: usize| {
             self.rows
                 .iter()
@@ -131,7 +131,7 @@ impl TrialTable {
         let others = row.figures.iter().enumerate().filter(|(index, cell)| {
             !shown.contains(index)
                 && self.counts.contains(index)
-                && is_known(*index)
+                && (is_known(*index) || !has_notes)
                 && cell.contains(|it| matches!(it, '1'..='9' | '?'))
         });
         chain!(
@@ -165,7 +165,7 @@ impl TrialTable {
                 row.tone
                     .map_or(part.to_owned(), |it| in_verdict_colour(out, it, part))
             };
-            let result = self.full_result(row, &shown);
+            let result = self.full_result(row, &shown, !out.quiet());
             let (head, rest) = split_phrases(&result, width.saturating_sub(start));
             text += (line + &paint(head)).trim_end();
             text.extend(

@@ -259,22 +259,19 @@ fn a_learned_value_that_looks_like_a_node_stays_text() {
 
 #[test]
 #[ignore = "slow: runs a test suite"]
-fn a_suite_alone_does_not_pass_if_it_fails_or_aborts() {
+fn a_suite_alone_does_not_pass_if_it_fails_even_on_both_builds() {
     let (workspace, sound) = (Workspace::new(), server("9.1.0"));
     workspace.write(
         "suite.py",
         concat!(include_str!("audit_suite.py"), "raise SystemExit(1)\n"),
     );
     let baseline = format!(" --baseline {}", sound.display());
-    for (options, why) in [
-        ("", "the suite failed"),
-        (&baseline, "aborted on both builds"),
-    ] {
+    for options in ["", &baseline] {
         let mut command = workspace.command(&format!("audit --suite-only{options}"), &sound);
         let output = command.arg("--").args(SUITE).output().unwrap();
         assert_eq!(output.status.code(), Some(3), "{output:?}");
         assert!(
-            String::from_utf8_lossy(&output.stdout).contains(why),
+            String::from_utf8_lossy(&output.stdout).contains("the suite failed"),
             "{output:?}"
         );
     }

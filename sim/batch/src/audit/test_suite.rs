@@ -164,8 +164,8 @@ fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
     problems
 }
 
-/// A suite vouches for a build only with tests that ran. `runs` begins with the audited build's.
-fn doubt(runs: &[SuiteRecording], has_own_failure: bool) -> Option<String> {
+/// A suite vouches for a build only with tests that passed. `runs` begins with the audited build's.
+fn doubt(runs: &[SuiteRecording], has_suspect: bool) -> Option<String> {
     let ours = &runs[0];
     let names = BTreeSet::from_iter(ours.tests.iter().map(|it| &it.name));
     let missing = runs[1..]
@@ -179,10 +179,11 @@ fn doubt(runs: &[SuiteRecording], has_own_failure: bool) -> Option<String> {
         "one build gave the suite no reply"
     } else if let Some(test) = missing {
         &format!("the test \"{}\" ran only on the baseline", test.name)
-    } else if has_own_failure {
+    } else if ours.failure.is_some() || ours.tests.iter().any(|it| it.has_failed) {
+        // A failure that the baseline shares can hide another one.
         "the suite failed"
-    } else if ours.failure.is_some() && !ours.tests.iter().any(|it| it.has_failed) {
-        "the suite aborted on both builds"
+    } else if has_suspect && runs.len() > 1 {
+        "a server of the suite broke a guarantee"
     } else {
         return None;
     };
@@ -288,8 +289,7 @@ impl SuiteAudit<'_> {
             suspects.retain(|(problem, ..)| !shared.contains_key(problem));
             self.compare(&builds, [ours, theirs], &mut suspects, &mut result)?;
         }
-        let has_own_failure = suspects.iter().any(|((_, cause), ..)| cause.is_none());
-        result.coverage.doubt = doubt(&first, has_own_failure);
+        result.coverage.doubt = doubt(&first, !suspects.is_empty());
         for (problem, why, seeds) in suspects {
             self.add_symptom(&mut result.tally, &problem, &why, seeds);
         }

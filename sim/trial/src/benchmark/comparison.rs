@@ -165,7 +165,7 @@ pub struct CaseComparison {
     pub builds: Option<[BuildSummary; 2]>,
     /// The differences that chance does not explain, the largest first.
     pub differences: Vec<BuildDifference>,
-    /// A failure to recover, or a loss, that only the second build has, in too few seeds to be significant.
+    /// Harm that is new in the second build, in too few seeds to be significant.
     pub suspicion: Option<BuildDifference>,
     /// The confidence interval for the median change of the outage. Null if there are too few seeds.
     pub outage_change_ns: Option<[i64; 2]>,
@@ -209,14 +209,18 @@ impl CaseComparison {
         });
         let [old, new] =
             [0, 1].map(|build| BuildSummary::new(pairs.iter().map(|it| it[build]).collect()));
-        // One such run is too serious to be reported as "no difference".
-        let is_new_harm = |it: &BuildDifference| {
-            it.better == 0
-                && (it.measure == NoRecovery
-                    || it.measure == LostWrites && old.iter().any(|old| old.lost_writes == Some(0)))
+        // Harm of a new kind is too serious for "no difference", even in one run. Long delays also
+        // occur by chance, so they need the evidence of a single, uncorrected test.
+        let is_new_harm = |it: &BuildDifference| match it.measure {
+            NoRecovery => it.better == 0,
+            LostWrites => old.iter().any(|old| old.lost_writes == Some(0)),
+            Bounces => old.iter().any(|old| old.bounces == 0),
+            LongDelay => it.is_worse() && strength(it) >= 1.0 / ERROR_RATE,
+            Outage => false,
         };
+        let is_worse = differences.iter().any(BuildDifference::is_worse);
         CaseComparison {
-            suspicion: open.iter().copied().find(is_new_harm),
+            suspicion: open.iter().copied().find(|it| !is_worse && is_new_harm(it)),
             measured_seeds: pairs.len(),
             builds: old.zip(new).map(Into::into),
             differences,
@@ -325,8 +329,9 @@ mod tests {
     }
 
     #[test]
-    fn a_single_new_failure_to_recover_is_inconclusive() {
+    fn new_harm_that_is_not_yet_significant_is_inconclusive() {
         assert!(!compare(&[(30, 100, 100), (1, 100, -70000)]).is_conclusive());
+        assert!(!compare(&[(22, 100, 100), (8, 100, 9000)]).is_conclusive());
         assert!(compare(&[(30, 100, 100), (1, -70000, 100)]).is_conclusive());
     }
 
