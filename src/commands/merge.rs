@@ -154,5 +154,5 @@ fn print_comparison(
     }
     warn_if_other_model("the result", &report.model);
     let summary = arguments.formats.summary_only()?;
-    arguments.table.print(report, &[], summary, out)
+    arguments.table.print(report, &[], None, summary, out)
 }

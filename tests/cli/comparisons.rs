@@ -254,6 +254,7 @@ fn an_interrupted_comparison_can_resume() {
     let done: u64 = verdicts(&state()).iter().sum();
     assert!(done > 0);
     let text = String::from_utf8_lossy(&ended.stdout).replace(',', "");
+    assert!(text.starts_with("The comparison stopped after"), "{text}");
     assert!(text.contains(&format!(" {done} run")), "{text}");
     let seeds = format!("0..{}", done + 2);
     let arguments = ["compare", CLEAN, "--seeds", &seeds];

@@ -27,6 +27,7 @@ use crate::arguments::{
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
+use crate::render::html::with_notice;
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::comparison::rows;
 use crate::render::text::programs;
@@ -120,12 +121,18 @@ impl Arguments {
         &self,
         report: CompareReport,
         warnings: &[Vec<String>],
+        notice: Option<&str>,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        let exit = self.table.print(&report, warnings, &self.summary, out)?;
+        let exit = self
+            .table
+            .print(&report, warnings, notice, &self.summary, out)?;
         if let Some(path) = &self.html {
             let document = ReportDocument::Compare(Box::new(report));
-            files::write(path, page(&document, &[]).as_bytes())?;
+            let page = notice
+                .into_iter()
+                .fold(page(&document, &[]), |page, it| with_notice(&page, it));
+            files::write(path, page.as_bytes())?;
         }
         Ok(exit)
     }
@@ -163,7 +170,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let chosen = names.iter().map(|name| behaviour_named(name.trim()));
         let chosen: Vec<_> = chosen.try_collect()?;
         let (report, warnings) = variants::run(arguments, &chosen, out)?;
-        return arguments.finish(report, &warnings, out);
+        return arguments.finish(report, &warnings, None, out);
     }
     if names.is_empty() {
         names.extend(DEFAULT_BEHAVIOURS.split(',').map(str::to_owned));
@@ -195,7 +202,7 @@ fn compare_behaviours(
         resume: seed_arguments.and_then(|seeds| seeds.resume.clone()),
     };
     let (result, partial) = progress::compare(&options, out)?;
-    let is_stopped = partial.is_some();
+    let mut notice = None;
     let report = match result.outcome {
         CompareCompletion::Done(report) => report,
         CompareCompletion::Stopped { runs, of } => {
@@ -210,6 +217,9 @@ fn compare_behaviours(
                 result.saved?;
                 return Ok(Exit::Inconclusive);
             };
+            notice = Some(format!(
+                "The comparison {stopped}. It lacks the other seeds, and any scenario that had not begun."
+            ));
             Box::new(report)
         }
     };
@@ -221,9 +231,13 @@ fn compare_behaviours(
     let warnings: Vec<Vec<String>> = scenarios
         .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
         .collect();
-    let exit = arguments.finish(*report, &warnings, out)?;
+    let exit = arguments.finish(*report, &warnings, notice.as_deref(), out)?;
     result.saved?;
-    Ok(if is_stopped { Exit::Inconclusive } else { exit })
+    Ok(if notice.is_some() {
+        Exit::Inconclusive
+    } else {
+        exit
+    })
 }
 
 fn warnings_of(
@@ -263,11 +277,12 @@ impl TableFormatArgument {
         }
     }
 
-    /// Prints a comparison, writes its summary and returns the exit code.
+    /// Prints a comparison below any `notice`, writes its summary and returns the exit code.
     pub fn print(
         self,
         report: &CompareReport,
         warnings: &[Vec<String>],
+        notice: Option<&str>,
         summary: &CiSummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
@@ -275,6 +290,10 @@ impl TableFormatArgument {
             Some(variants) => variant_table::markdown(report, variants),
             None => table::markdown(report),
         };
+        let notice = String::from_iter(notice.map(|it| format!("{it}\n\n")));
+        if !out.json_wanted() && self.table != TableFormat::Csv {
+            out.text(&notice)?;
+        }
         out.report(report, |out| match (self.table, &report.variants) {
             (TableFormat::Terminal, Some(variants)) => {
                 variant_table::terminal(out, report, variants, warnings)
@@ -286,7 +305,7 @@ impl TableFormatArgument {
             (TableFormat::Csv, None) => table::csv(report),
         })?;
         out.flush()?;
-        summary.write(|| format!("{}\n", markdown()))?;
+        summary.write(|| format!("{notice}{}\n", markdown()))?;
         let scenarios = report.scenarios.iter();
         let mut columns = scenarios.flat_map(|scenario| &scenario.behaviours);
         Ok(if columns.any(|column| column.verdicts.inconclusive > 0) {

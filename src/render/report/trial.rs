@@ -4,6 +4,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
 
 use super::run;
+use crate::interrupts::interrupted;
 use crate::render::html::{Markup, markup};
 use crate::render::text::trial::TrialTable;
 
@@ -37,9 +38,9 @@ pub fn folded(title: &str, texts: &[String]) -> Markup {
     }))
 }
 
-/// Executes a run again for its chart and its explanation.
+/// Executes a run again for its chart and its explanation, unless the user has pressed Ctrl-C.
 pub fn chart(case: Option<&RunSpec>) -> Markup {
-    Markup::from_iter(case.map(|case| {
+    Markup::from_iter(case.filter(|_| !interrupted()).map(|case| {
         run::excerpt(case)
             .unwrap_or_else(|why| paragraphs([format!("This run has no chart: {}", why.message)]))
     }))

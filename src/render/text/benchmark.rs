@@ -249,6 +249,9 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         "Arrows lead from {old} to {new}. Counts are totals over the seeds. Only \"better\" and \"WORSE\" are \
          significant, and \"within\" bounds the median change of the outage."
     );
+    text.extend(
+        (report.first_seed != "0").then(|| format!(" The first seed is {}.", report.first_seed)),
+    );
     let is_open = comparison.cases.iter().any(|it| {
         it.result.suspicion.is_some()
             || it.result.is_measured() && it.result.resolution_ns().is_none()
