@@ -128,7 +128,7 @@ impl BenchmarkOptions {
         let shares = Vec::from_iter(finished.iter().map(|runs| {
             let openness = (1..self.builds.len()).map(|new| self.compare(runs, new).openness());
             let cost = runs.events / runs.seeds.len().max(1) as u64;
-            openness.fold(0.0, f64::max) / (cost.max(1000) as f64).cbrt()
+            openness.fold(0.0, f64::max) / (cost.max(500) as f64).powf(0.75)
         }));
         let size = 4 * self.threads.max(1);
         let mut jobs = Vec::from_iter(finished.iter().enumerate().flat_map(|(case, runs)| {

@@ -145,8 +145,13 @@ fn table_row(row: &BenchmarkRow) -> TrialRow {
         )
     }));
     if phrases.is_empty() {
+        let few = if result.is_equal_so_far() {
+            "equal in"
+        } else {
+            "open after"
+        };
         phrases.push(result.resolution_ns().map_or(
-            format!("only {}", count(result.measured_seeds as u64, "seed")),
+            format!("{few} {}", count(result.measured_seeds as u64, "seed")),
             |it| format!("within {}", short_span(it)),
         ));
     }

@@ -250,6 +250,10 @@ impl CaseComparison {
                 .any(|it| it.never_recovered < self.measured_seeds)
     }
 
+    pub fn is_equal_so_far(&self) -> bool {
+        self.differences.is_empty() && self.open_evidence.is_none()
+    }
+
     pub fn is_conclusive(&self) -> bool {
         self.is_measured() && self.suspicion.is_none()
     }
