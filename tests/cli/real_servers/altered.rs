@@ -139,7 +139,7 @@ fn reworded_logs_change_no_result_of_library_scenarios() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_settled_node_must_agree_with_its_keys_and_its_file() {
     let workspace = Workspace::new();
     workspace.write("s.json", &changing_cluster());
@@ -292,7 +292,7 @@ fn audit(workspace: &Workspace, patched: &Path) -> Value {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn another_reply_is_changed_behaviour_and_an_internal_error_is_a_regression() {
     let workspace = Workspace::new();
     let commands = ["INFO", "TIME", "RPUSH list a", "LSET list 5 b"];
@@ -343,7 +343,7 @@ fn a_blocking_command_of_the_workload_that_never_times_out_is_a_regression() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_reply_about_the_server_is_compared_unless_the_baseline_varies_it() {
     let workspace = Workspace::new();
     let patched = server_with_strings(

@@ -195,7 +195,7 @@ fn an_interrupted_audit_prints_what_it_has() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_command_that_hangs_is_a_regression_and_no_improvement() {
     let workspace = Workspace::new();
     let scenario = json!({
@@ -219,7 +219,7 @@ fn a_command_that_hangs_is_a_regression_and_no_improvement() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_library_scenario_is_skipped_only_if_the_baseline_cannot_run_it() {
     let (workspace, sound) = (Workspace::new(), server("9.1.0"));
     let broken = workspace.server_with(&sound, "--no-such-setting yes");
@@ -303,7 +303,7 @@ fn an_unrouted_msetex_and_an_empty_claim_are_known_hazards() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_defect_that_the_baseline_never_reaches_is_no_regression() {
     // This release cannot send a hash field's TTL in a dual-channel resync. Once that is avoided,
     // it turns out not to replicate a consumer that has read nothing.

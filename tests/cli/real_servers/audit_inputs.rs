@@ -80,7 +80,7 @@ impl Sink for ReplyLines {
 }
 
 #[test]
-#[ignore = "needs real servers"]
+#[ignore = "slow: needs real servers"]
 fn a_server_starts_with_the_drawn_settings_and_parses_the_drawn_commands() {
     let (build, catalog) = probe("9.1.0");
     let (inputs, mut replies) = (BuildInputs::new(&catalog, &catalog), ReplyLines::default());

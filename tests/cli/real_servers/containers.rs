@@ -22,7 +22,7 @@ fn output_in_both(workspace: &Workspace, arguments: &str, server: &Path) -> Stri
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn servers_and_scripts_have_the_same_trace_in_a_container() {
     let workspace = scripts::example_workspace();
     let scenarios = [

@@ -161,7 +161,7 @@ fn a_program_follows_a_repointed_record_after_its_ttl() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_switch_to_an_unresolved_name_splits_the_sentinels_but_is_no_unsafe_election() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let example = concat!(

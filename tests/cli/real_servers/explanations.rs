@@ -12,7 +12,7 @@ use crate::cases::one_in;
 use crate::explanations::{assert_opens_with, input};
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn under_five_percent_of_generated_outages_are_unexplained() {
     let selection = ServerBinarySelection::new(server("9.1.0"));
     let behaviour = selection.behaviour().unwrap();
@@ -109,7 +109,7 @@ fn a_lasting_state_names_the_sentinel_behind_it() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_stalled_failover_has_its_reason() {
     for (name, reason) in one_in(
         5,
@@ -150,7 +150,7 @@ fn an_outage_after_a_demotion_names_the_operator() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_victory_without_votes_is_not_a_reworded_log() {
     let arguments = format!(
         "run {} --set pace.closed.think=500ms",

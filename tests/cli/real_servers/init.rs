@@ -8,7 +8,7 @@ use crate::cases::one_in;
 const LOAD: &str = "--no-variations --clients 1 --set pace.closed.think=200ms";
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     // Without a failover, the outage lasts until the primary returns after 22 s.
@@ -48,7 +48,7 @@ fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
 }
 
 #[test]
-#[ignore = "slow: runs every drill"]
+#[ignore = "slow: runs a long drill"]
 fn pods_without_volumes_lose_their_data_when_all_restart() {
     let workspace = Workspace::new();
     let chart = include_str!("../init/inputs/chart.yaml");
@@ -59,10 +59,10 @@ fn pods_without_volumes_lose_their_data_when_all_restart() {
             .replace("metadata: {name: data}", "{}"),
     );
     let report = workspace.json(
-        &format!("init chart.yaml {LOAD} --drill all --seeds 1 --no-advice"),
+        &format!("init chart.yaml {LOAD} --drill all-pods-restart --position 0 --max-lost-writes 0 --seeds 1 --no-advice"),
         &server("9.1.0"),
     );
-    let restart = &report["drills"][6];
+    let restart = &report["drills"][0];
     assert_eq!(restart["drill"], "all-pods-restart");
     assert!(restart["reason"].is_null(), "{restart}");
     assert!(

@@ -10,7 +10,7 @@ fn read_log(workspace: &Workspace, directory: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn the_kept_logs_are_those_of_the_reported_run() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let scenario = json!({

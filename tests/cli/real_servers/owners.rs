@@ -6,7 +6,7 @@ use super::server;
 use crate::equivalence::{EquivalentRewrite, assert_exit_code, command, stale_client};
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_pause_counts_alike_from_a_step_and_from_a_program() {
     let server = server("9.1.0");
     let arguments = ["client", "--server", server.to_str().unwrap()];

@@ -21,7 +21,7 @@ fn run_clean(workspace: &Workspace, arguments: &str, program: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn an_operator_program_moves_slots_under_modelled_clients() {
     let workspace = Workspace::new();
     let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/operator");
@@ -123,7 +123,7 @@ fn keys_and_flags_come_from_the_servers_command_table() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_resent_script_is_a_duplicate_unless_it_recognizes_the_repetition() {
     let options = format!("--server {}", server("9.1.0").display());
     let add = "local id = ARGV[1] local count = redis.call('INCR', 'k') \
