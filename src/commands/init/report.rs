@@ -326,7 +326,8 @@ impl InitReport {
             .drills
             .iter()
             .filter_map(|it| Some((it.drill.clone(), it.figures.as_ref()?.harm.measured)));
-        trial::worst_harm(&rows.collect_vec()).filter(|_| self.drills.len() > 1)
+        let fitting = self.drills.iter().filter(|it| it.result.is_some());
+        trial::worst_harm(&rows.collect_vec(), fitting.count()).filter(|_| self.drills.len() > 1)
     }
 
     /// Returns the worst harm, the table, the conclusion and its caveats, if any drill was run.

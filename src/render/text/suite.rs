@@ -66,7 +66,7 @@ pub fn worst_harm(report: &TestReport) -> Option<String> {
     let rows = report
         .results()
         .filter_map(|(program, it)| Some((escape(&row_name(report, program, it)), it.worst?)));
-    trial::worst_harm(&rows.collect_vec())
+    trial::worst_harm(&rows.collect_vec(), report.results().count())
 }
 
 /// Returns the remedy that the most failed rows have.

@@ -57,8 +57,9 @@ pub fn tone(result: TrialResult) -> Verdict {
     }
 }
 
-/// Names the rows with the worst loss and the longest outage, unless no row has either.
-pub fn worst_harm(rows: &[(String, FailoverFigures)]) -> Option<String> {
+/// Names the rows with the worst loss and the longest outage, unless no row has either. `total`
+/// also counts the rows without figures, which may be worse.
+pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<String> {
     let losses = rows.iter().rev().filter(|(_, it)| it.lost_writes > Some(0));
     let loss = losses.max_by_key(|(_, it)| (it.loses_old_data, it.lost_writes));
     let loss = loss.map(|(name, it)| format!("Worst loss: {name} {}.", it.harms()[0]));
@@ -68,6 +69,13 @@ pub fn worst_harm(rows: &[(String, FailoverFigures)]) -> Option<String> {
     loss.into_iter()
         .chain(outage)
         .reduce(|one, next| format!("{one} {next}"))
+        .map(|text| match total - rows.len() {
+            0 => text,
+            unknown => format!(
+                "{text} That leaves out {} without figures.",
+                count(unknown as u64, "row")
+            ),
+        })
 }
 
 /// Returns a report that begins with its verdict, and ends with it too if it is long.

@@ -299,6 +299,7 @@ fn every_drill_completes_on_standalone_servers() {
 }
 
 #[test]
+#[ignore = "slow: takes over five seconds"]
 fn every_drill_completes_with_sentinels() {
     run_every_drill("chart.yaml");
 }

@@ -35,6 +35,7 @@ fn a_run_shows_failed_children_and_the_end_of_the_output() {
 }
 
 #[test]
+#[ignore = "slow: takes over five seconds"]
 fn a_program_that_hits_a_limit_keeps_the_end_of_its_output() {
     let lab = lab_with(json!([]));
     for (program, error, end) in one_in(

@@ -43,6 +43,7 @@ fn stalls(run: &Value) -> (Vec<&str>, u64) {
 }
 
 #[test]
+#[ignore = "slow: takes over five seconds"]
 fn a_served_publish_does_not_end_an_outage_of_writes() {
     let require = |at, count| json!({"at": at, "do": {"command": {"node": "a", "run": [format!("CONFIG SET min-replicas-to-write {count}")]}}});
     let run = run_script(

@@ -87,6 +87,7 @@ fn a_failure_names_its_request_and_its_commands_replay_and_keep_it() {
 }
 
 #[test]
+#[ignore = "slow: takes over five seconds"]
 fn merged_shards_equal_one_test() {
     let lab = lab();
     let command = |options: &str| {

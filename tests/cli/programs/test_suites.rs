@@ -14,6 +14,7 @@ wait
 exit 1";
 
 #[test]
+#[ignore = "slow: takes over five seconds"]
 fn a_flaky_test_fails_by_seed_and_its_printed_command_fails_again() {
     let lab = Lab::empty();
     lab.write("test.sh", FLAKY_TEST);

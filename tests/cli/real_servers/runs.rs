@@ -116,7 +116,7 @@ fn sentinel_9_0_3_does_not_switch_on_stale_opinions() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn lost_writes_are_found_although_later_writes_cover_them() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let promote = [
@@ -316,7 +316,7 @@ fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_snapshot_larger_than_every_buffer_arrives() {
     let workspace = Workspace::new();
     // A load this slow makes Rebound pad the data to 16 MiB. The replica does not load from its disk.
@@ -360,7 +360,7 @@ fn builds_can_be_mixed_and_compared() {
 }
 
 #[test]
-#[ignore = "needs REBOUND_SERVERS"]
+#[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_shrunk_scenario_reproduces_the_finding_and_names_no_program() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let timeline = [
