@@ -90,7 +90,7 @@ fn a_result_without_a_difference_says_what_it_could_have_seen() {
     );
     let many = text(&lab, &format!("{alike} --seeds 12"), 0);
     assert!(
-        many.starts_with("No difference was found") && many.contains("more than 5ms"),
+        many.starts_with("No difference was found") && many.contains("at most 5ms"),
         "{many}"
     );
     assert!(text(&lab, &format!("{alike} --max-time 0"), 0).starts_with("Too few seeds"));

@@ -98,7 +98,7 @@ pub fn headline(comparison: &BuildComparison) -> String {
         "No failover could be compared.".to_owned()
     } else if let Some(&coarsest) = resolutions.last() {
         format!(
-            "No difference was found. A change of the median outage by more than {} could have been seen in {} of {}.",
+            "No difference was found. The median change of the outage is at most {} in {} of {}, so a larger one would have been seen there.",
             short_span(coarsest),
             resolutions.len(),
             count(rows.len() as u64, "case")

@@ -66,6 +66,29 @@ impl BenchmarkMeasure {
         }
     }
 
+    /// Returns whether the `changes` could come from a mere shift of a periodic timer.
+    ///
+    /// A build that starts 30 ms later loses 30 ms in most seeds, and gains a whole period in the
+    /// rest. Such changes sum to zero, with a variance of at most the period times the sum of their
+    /// sizes. Twice the interquartile range of the figure estimates that period.
+    fn may_be_phase_shift(self, changes: &[i64], pairs: &[[BenchmarkSample; 2]]) -> bool {
+        let figure = |sample: BenchmarkSample| match self {
+            Outage => Some(sample.outage_ns),
+            LostWrites => sample.lost_writes,
+            Bounces => Some(sample.bounces),
+            NoRecovery | LongDelay => None,
+        };
+        let [old, new] = [0, 1].map(|build| {
+            let mut all = Vec::from_iter(pairs.iter().filter_map(|it| figure(it[build])));
+            all.sort_unstable();
+            Some(2 * (percentile(&all, 75)? - percentile(&all, 25)?))
+        });
+        let changes = changes.iter().map(|it| *it as f64);
+        let (net, gross): (f64, f64) = (changes.clone().sum(), changes.map(f64::abs).sum());
+        old.min(new)
+            .is_some_and(|period| net.abs() < 2.0 * (gross * period as f64).sqrt())
+    }
+
     /// Returns the time without service that is as bad as one unit, by which differences are ranked.
     fn weight(self) -> Duration {
         match self {
@@ -191,8 +214,9 @@ impl CaseComparison {
         let all = BenchmarkMeasure::VARIANTS
             .iter()
             .filter_map(|it| BuildDifference::new(*it, &changes(*it)));
-        let (mut differences, open): (Vec<_>, Vec<_>) =
-            all.partition(|it| strength(it) >= required);
+        let (mut differences, open): (Vec<_>, Vec<_>) = all.partition(|it| {
+            strength(it) >= required && !it.measure.may_be_phase_shift(&changes(it.measure), &pairs)
+        });
         differences.sort_by_key(|it| Reverse(it.size()));
         // A shift of most outages, or a failure to recover, is a long delay too.
         let causes = Vec::from_iter(
@@ -225,7 +249,10 @@ impl CaseComparison {
             builds: old.zip(new).map(Into::into),
             differences,
             outage_change_ns: median_interval(&changes(Outage), required),
-            open_evidence: open.iter().map(strength).reduce(f64::max),
+            open_evidence: open
+                .iter()
+                .map(|it| strength(it).min(required))
+                .reduce(f64::max),
             runs,
         }
     }
@@ -315,6 +342,18 @@ mod tests {
                 .map(|it| (it.measure, it.is_worse()));
             assert_eq!(Vec::from_iter(found), expected, "{seeds:?}");
         }
+    }
+
+    #[test]
+    fn a_shifted_timer_is_no_difference_but_the_same_delay_in_every_phase_is() {
+        let differences = |seeds: i64, period: i64| {
+            let waits = (0..seeds).map(|seed| seed * 379 % 1000);
+            compare(&Vec::from_iter(waits.map(|it| (1, it, (it + 30) % period))))
+                .differences
+                .len()
+        };
+        assert_eq!([20, 60, 200].map(|seeds| differences(seeds, 1000)), [0; 3]);
+        assert_eq!(differences(200, i64::MAX), 1);
     }
 
     #[test]
