@@ -168,7 +168,7 @@ fn script(lab: &Lab, step: &Value, action: &Value, inputs: &[(&str, &str)]) -> (
         let given = inputs.iter().find(|(name, _)| name == input);
         let value = match (given, &**input) {
             (Some((_, value)), _) => value,
-            (None, "binary") => env!("CARGO_BIN_EXE_rebound"),
+            (None, "binary") => crate::program::binary(),
             (None, _) => text(&action["inputs"][input], "default"),
         };
         command.env(variable, value);

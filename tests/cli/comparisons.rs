@@ -224,7 +224,7 @@ fn a_checkpoint_of_another_comparison_is_refused() {
 #[test]
 fn an_interrupted_comparison_can_resume() {
     let lab = Lab::new();
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"));
+    let mut command = std::process::Command::new(crate::program::binary());
     command.current_dir(lab.path(""));
     command.args(["compare", CLEAN, "--seeds", "0..1000000", "--jobs", "1"]);
     command.args(PAIR).args(RESUME);

@@ -316,7 +316,7 @@ fn a_signal_leaves_nothing_behind() {
         let lab = Lab::new();
         let folder = temporary(&lab);
         let hangs = fake(&lab, "hangs", VERSION, "sleep 600");
-        let mut child = Command::new(env!("CARGO_BIN_EXE_rebound"))
+        let mut child = Command::new(crate::program::binary())
             .current_dir(lab.path(""))
             .env("TMPDIR", &folder)
             .args([
@@ -353,7 +353,7 @@ fn servers_end_with_a_program_that_is_killed() {
     let lab = Lab::new();
     let folder = temporary(&lab);
     let hangs = fake(&lab, "hangs", VERSION, "exec sleep 600 # \"$1\"");
-    let mut child = Command::new(env!("CARGO_BIN_EXE_rebound"))
+    let mut child = Command::new(crate::program::binary())
         .current_dir(lab.path(""))
         .env("TMPDIR", &folder)
         .args([

@@ -21,7 +21,7 @@ fn a_copied_binary_runs_the_first_example_in_an_empty_directory() {
     // A child process copies it. A descriptor opened here for writing could leak into another
     // test's fork and make the exec fail with ETXTBSY.
     let mut copy = Command::new("cp");
-    copy.arg(env!("CARGO_BIN_EXE_rebound")).arg(lab.path("."));
+    copy.arg(crate::program::binary()).arg(lab.path("."));
     assert!(copy.status().expect("cp").success());
     let ended = lab.shell("./rebound run handover-slow");
     assert_eq!(ended.code, 1, "{}", ended.stderr);

@@ -39,7 +39,7 @@ fn the_live_driver_causes_no_differences() {
 fn a_server_that_dies_during_a_run_is_reported() {
     let lab = Lab::new();
     for server in real_servers() {
-        let child = Command::new(env!("CARGO_BIN_EXE_rebound"))
+        let child = Command::new(crate::program::binary())
             .current_dir(lab.path(""))
             .args(["conform", "--real-time", "--server", &server, CLEAN])
             .stderr(Stdio::piped())

@@ -26,6 +26,13 @@ pub static PATH: LazyLock<String> = LazyLock::new(|| {
     String::from_utf8_lossy(&first).into_owned() + &std::env::var("PATH").unwrap_or_default()
 });
 
+/// Returns the path of the program under test: `REBOUND_PROGRAM`, or else the one that Cargo has built.
+pub fn binary() -> &'static str {
+    static CHOSEN: LazyLock<Option<String>> =
+        LazyLock::new(|| std::env::var("REBOUND_PROGRAM").ok());
+    CHOSEN.as_deref().unwrap_or(env!("CARGO_BIN_EXE_rebound"))
+}
+
 /// Returns the text of a short recording that agrees with the model.
 pub fn recording() -> String {
     let compressed = include_bytes!("../../sim/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz");
@@ -106,7 +113,7 @@ impl Lab {
 
     /// Returns a command that runs the binary in the folder.
     pub fn rebound(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        let mut command = Command::new(binary());
         command
             .current_dir(self.folder.path())
             .env_remove("RUST_BACKTRACE")
@@ -120,7 +127,7 @@ impl Lab {
 
     /// Runs `line` in a shell that has the binary on its `PATH`.
     pub fn shell(&self, line: &str) -> Ended {
-        let program = Path::new(env!("CARGO_BIN_EXE_rebound"));
+        let program = Path::new(binary());
         let folder = program.parent().expect("a folder").display();
         let mut command = Command::new("bash");
         command

@@ -234,7 +234,7 @@ fn stop(mut child: std::process::Child, signal: &str) -> (String, Option<i32>) {
 fn an_interrupted_sweep_reports_and_can_resume() {
     let lab = Lab::new();
     let start = || {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        let mut command = Command::new(crate::program::binary());
         command.current_dir(lab.path("")).args([
             "sweep",
             CLEAN,

@@ -42,7 +42,7 @@ impl Session {
         let pair = native_pty_system()
             .openpty(size(columns, rows))
             .expect("a pseudo-terminal");
-        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_rebound"));
+        let mut command = CommandBuilder::new(crate::program::binary());
         command.cwd(folder);
         command.args(arguments);
         command.env("TERM", "xterm-256color");
@@ -394,7 +394,7 @@ fn it_ends_when_its_terminal_goes_away() {
     let pair = native_pty_system()
         .openpty(size(80, 24))
         .expect("a pseudo-terminal");
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_rebound"));
+    let mut command = CommandBuilder::new(crate::program::binary());
     command.cwd(lab.path(""));
     command.args(["tui", CLEAN, "--seed", "1"]);
     command.env("TERM", "xterm-256color");

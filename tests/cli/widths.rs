@@ -21,7 +21,7 @@ fn printed(lab: &Lab, columns: u16, line: &str) -> String {
         .openpty(size)
         .expect("a pseudo-terminal");
     let mut command = CommandBuilder::new("sh");
-    let program = env!("CARGO_BIN_EXE_rebound");
+    let program = crate::program::binary();
     // Discard the progress display.
     command.args(["-c", &format!("{program} {line} --color never 2>/dev/null")]);
     command.cwd(lab.path("."));

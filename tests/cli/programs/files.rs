@@ -24,7 +24,7 @@ fn the_private_directory_is_closed_to_others_and_removed_after_a_signal() {
             let entries = parent.path().read_dir().unwrap();
             entries.map(|entry| entry.unwrap().path()).collect()
         };
-        let mut rebound = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        let mut rebound = Command::new(crate::program::binary());
         rebound
             .current_dir(lab.path("."))
             .args(command.split(' '))

@@ -16,7 +16,7 @@ pub fn ground_truth(script: &str, cases: &str, server: Option<&Path>) -> String 
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ground_truth");
     let mut command = Command::new("python3");
     command.arg("-B").arg(folder.join(script));
-    command.args([env!("CARGO_BIN_EXE_rebound"), "--cases", cases]);
+    command.args([crate::program::binary(), "--cases", cases]);
     if let Some(server) = server {
         command.arg("--server").arg(server);
     }

@@ -191,7 +191,7 @@ fn snapshot() {
 
 #[test]
 fn the_tables_agree_with_the_referee() {
-    let (root, rebound) = (env!("CARGO_MANIFEST_DIR"), env!("CARGO_BIN_EXE_rebound"));
+    let (root, rebound) = (env!("CARGO_MANIFEST_DIR"), crate::program::binary());
     let ended = Lab::empty().shell(&format!(
         "python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases 0..4"
     ));

@@ -66,7 +66,7 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     assert!(story("baseline").contains("accepted"), "{evidence}");
 
     let replay = found["replay"].as_str().unwrap();
-    let program = env!("CARGO_BIN_EXE_rebound");
+    let program = crate::program::binary();
     let mut shell = std::process::Command::new("sh");
     shell.args(["-c", &replay.replacen("rebound", program, 1)]);
     let story = shell.current_dir(workspace.path()).output().unwrap().stdout;
@@ -141,7 +141,7 @@ fn shards_a_resumed_audit_and_more_threads_give_the_same_report() {
     assert_eq!(whole["verdict"], "worse");
     audit("--seeds 2 --shard 1/2 --resume 1.json");
     audit("--seeds 2 --shard 2/2 --resume 2.json");
-    let mut merge = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"));
+    let mut merge = std::process::Command::new(crate::program::binary());
     merge.args(["merge", "2.json", "1.json", "--format", "json"]);
     let merged = merge.current_dir(workspace.path()).output().unwrap();
     assert_eq!(merged.status.code(), Some(1), "{merged:?}");

@@ -232,7 +232,7 @@ fn a_suite_runs_alone_through_a_wrapper_and_its_crash_is_located() {
 fn a_suite_has_the_posix_clock_outside_an_audit() {
     let workspace = sending(&[]);
     std::os::unix::fs::symlink(server("9.1.0"), workspace.path().join("valkey-server")).unwrap();
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"));
+    let mut command = std::process::Command::new(crate::program::binary());
     command
         .current_dir(workspace.path())
         .env("PATH", &*crate::program::PATH);

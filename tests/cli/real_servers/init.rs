@@ -25,7 +25,7 @@ fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
             ("cluster-replica.txt", 4..15),
         ],
     ) {
-        let written = Command::new(env!("CARGO_BIN_EXE_rebound"))
+        let written = Command::new(crate::program::binary())
             .current_dir(concat!(
                 env!("CARGO_MANIFEST_DIR"),
                 "/tests/cli/init/inputs"
@@ -101,7 +101,7 @@ fn a_drill_with_accounts_uses_the_server_in_the_path() {
     let arguments = format!(
         "init acl-state.txt acl-list.txt {LOAD} --drill primary-crash --max-outage 15s --seeds 1 --no-advice"
     );
-    let ended = Command::new(env!("CARGO_BIN_EXE_rebound"))
+    let ended = Command::new(crate::program::binary())
         .current_dir(concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/tests/cli/init/inputs"

@@ -74,7 +74,7 @@ fn a_low_limit_on_open_files_works_or_is_named() {
     for (limit, expected) in [(900, "moon phase"), (64, "`ulimit -n`")] {
         let script = format!("ulimit -n {limit} && exec \"$0\" run handover-slow --server \"$1\"");
         let output = Command::new("sh")
-            .args(["-c", &script, env!("CARGO_BIN_EXE_rebound")])
+            .args(["-c", &script, crate::program::binary()])
             .arg(&server)
             .output();
         let stderr = String::from_utf8(output.unwrap().stderr).unwrap();
@@ -183,7 +183,7 @@ fn the_model_refuses_a_step_that_needs_real_servers() {
         "s.json",
         &format!(r#"{{"name": "s", "nodes": [{{"name": "a"}}], "timeline": [{step}]}}"#),
     );
-    let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+    let mut command = Command::new(crate::program::binary());
     let output = command
         .current_dir(workspace.path())
         .args(["run", "s.json"])

@@ -105,14 +105,14 @@ impl Workspace {
         let mut command = Command::new("sh");
         command
             .args(["-ec", &format!("{build}; {line}")])
-            .env("REBOUND", env!("CARGO_BIN_EXE_rebound"))
+            .env("REBOUND", crate::program::binary())
             .current_dir(self.path());
         command
     }
 
     /// Returns the program with these space-separated arguments and `--server`.
     fn command(&self, arguments: &str, server: &Path) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        let mut command = Command::new(crate::program::binary());
         command.current_dir(self.path()).env("TMPDIR", self.path());
         command
             .env("PATH", &*PATH)

@@ -40,7 +40,7 @@ fn write_case(workspace: &Workspace, script: &str, timeline: &Value) {
 fn export(workspace: &Workspace, arguments: &str) {
     let options = "--clients 1 --set pace.closed.think=1s --out s.json --force --export-scripts \
         pods";
-    let output = std::process::Command::new(env!("CARGO_BIN_EXE_rebound"))
+    let output = std::process::Command::new(crate::program::binary())
         .args(format!("init {arguments} {options}").split(' '))
         .current_dir(workspace.path())
         .output()

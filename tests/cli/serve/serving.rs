@@ -36,7 +36,7 @@ pub struct Serving {
 
 impl Serving {
     pub fn start(lab: &Lab, arguments: &[&str]) -> Serving {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_rebound"))
+        let mut child = Command::new(crate::program::binary())
             .current_dir(lab.path(""))
             .args(["serve", "s.json", "--format", "json"])
             .args(arguments)
