@@ -4,9 +4,14 @@ use std::collections::BTreeSet;
 
 use super::scenario;
 
+/// Returns the number of seeds whose scenarios are parsed. `.ci/full` asks for all cases.
+pub(crate) fn seed_count() -> u64 {
+    std::env::var_os("REBOUND_ALL_CASES").map_or(400, |_| 3_000)
+}
+
 #[test]
 fn every_seed_is_a_valid_scenario() {
-    for seed in 0..3_000 {
+    for seed in 0..seed_count() {
         let text = scenario(seed).to_string();
         if let Err(error) = rebound_sim::scenario::parse(&text, "random.json") {
             panic!("seed {seed}: {error}\n{text}");
@@ -16,7 +21,7 @@ fn every_seed_is_a_valid_scenario() {
 
 #[test]
 fn drivable_scenarios_are_supported_by_real_servers() {
-    for seed in 0..3_000 {
+    for seed in 0..seed_count() {
         let text = super::drivable(seed).to_string();
         let plan = match rebound_sim::scenario::parse(&text, "random.json") {
             Ok(plan) => plan,

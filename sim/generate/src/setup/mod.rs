@@ -227,7 +227,7 @@ mod tests {
     #[test]
     fn every_setup_is_valid_and_the_first_ones_have_every_script() {
         let mut names = BTreeSet::new();
-        for number in 0..3_000 {
+        for number in 0..crate::tests::seed_count() {
             for release in [(6, 2), (9, 1)] {
                 let text = generated(number, release).to_string();
                 let plan = parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
