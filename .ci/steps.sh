@@ -5,19 +5,23 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 mkdir -p "$target"
 scratch=$(mktemp -d)
-current_step=setup
+# Each lane is a string of steps, which run in order. The lanes run at the same time, because many
+# steps use one core or wait for real time.
+lanes=()
+# Steps that run only when they are named, at the end of the first lane.
+optional_steps=()
 # A step appends the checks that it could not run.
 skipped=()
-failed_steps=()
-summary=()
-# Steps that run only when they are named.
-optional_steps=()
 # The folder that records passed steps. Without one, every step runs every time.
 records=
 # For each step that has one, the variable that replaces its cases.
 declare -A sample_variables=()
-sampled=()
-reused=()
+# The steps of this invocation. Each writes its result to $results/NAME.
+selected=()
+# Steps that the calling script has left out to save time.
+left_out=()
+results=$scratch/results
+mkdir "$results"
 
 # Each crate is compiled once, so incremental state would only cost time and disk space.
 if [ -n "${CI:-}" ]; then
@@ -25,18 +29,33 @@ if [ -n "${CI:-}" ]; then
 fi
 
 finish() {
-    local code=$? absent="" notes=""
-    [ ! -s "$scratch/skipped" ] ||
-        absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$scratch/skipped")
+    local code=$? name seconds result absent notes="" failed=() stopped=() sampled=() reused=()
+    [ "${#selected[@]}" -gt 0 ] || stopped=(setup)
+    echo
+    for name in "${selected[@]}"; do
+        [ -z "$(sample_of "$name")" ] || sampled+=("$name ($(sample_of "$name"))")
+        # A killed script can exit with code 0, so success requires a result of every step.
+        if ! read -r seconds result 2> /dev/null < "$results/$name"; then
+            stopped+=("$name")
+        elif [ "$result" = reused ]; then
+            reused+=("$name")
+        else
+            printf '%-19s %6s s  %s\n' "$name" "$seconds" "$result"
+            [ "$result" = passed ] || failed+=("$name")
+        fi
+    done
+    touch "$results/skipped"
+    absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$results/skipped")
     rm -rf "$scratch"
+    [ "${#left_out[@]}" -eq 0 ] || notes+="; LEFT OUT: ${left_out[*]}"
     [ "${#sampled[@]}" -eq 0 ] || notes+="; SAMPLED: ${sampled[*]}"
     [ "${#reused[@]}" -eq 0 ] || notes+="; passed earlier on this tree: ${reused[*]}"
-    [ "${#summary[@]}" -eq 0 ] || printf '%s\n' "" "${summary[@]}"
-    # A killed script can exit with code 0, so success also requires that the last step ended.
-    if [ -n "$current_step" ]; then
-        echo "ci: FAILED, stopped in step \"$current_step\" after $SECONDS s, with $(free_disk) of disk free"
-    elif [ "$code" -ne 0 ]; then
-        echo "ci: FAILED after $SECONDS s in: ${failed_steps[*]}${absent:+; NOT CHECKED: $absent}$notes"
+    if [ "${#stopped[@]}" -gt 0 ]; then
+        echo "ci: FAILED, stopped after $SECONDS s, with $(free_disk) of disk free; unfinished: ${stopped[*]}"
+        exit $((code == 0 ? 1 : code))
+    elif [ "${#failed[@]}" -gt 0 ]; then
+        echo "ci: FAILED after $SECONDS s in: ${failed[*]}${absent:+; NOT CHECKED: $absent}$notes"
+        exit 1
     elif [ -n "$absent" ]; then
         echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: $absent$notes"
     else
@@ -54,22 +73,34 @@ free_disk() {
 # Prints the hash of the working tree, with its uncommitted changes and untracked files. It also
 # covers the compiler, and the variables that change what tests do.
 tree_hash() {
-    local -x GIT_INDEX_FILE=$scratch/index
+    local -x GIT_INDEX_FILE=$scratch/index-$BASHPID
     git read-tree HEAD && git add --all && {
         git write-tree
         rustc --version
-        env | sed -nE '/^(REBOUND_|PROPTEST_|RUSTFLAGS=)/p' | sort
+        env | sed -nE '/^(REBOUND_|PROPTEST_|RUSTFLAGS=|SEEDS_PER_SCENARIO=)/p' | sort
     } | git hash-object --stdin
 }
 
-# Runs the named steps, or those in the array `steps` that have no record of a pass on this tree.
+# Prints VARIABLE=VALUE if a variable replaces the cases of a step.
+sample_of() { # NAME
+    local variable=${sample_variables[$1]:-}
+    [ -z "$variable" ] || [ -z "${!variable:-}" ] || echo "$variable=${!variable//$'\n'/ }"
+}
+
+# Runs the named steps, or those in `lanes` that have no record of a pass on this tree.
 # A failure does not stop later steps.
 # Do not call this in a condition, which would disable `set -e` in every step.
 run_steps() { # [STEP…]
-    local name named=$# tree variable
-    # shellcheck disable=SC2154 # The calling script defines it.
-    local known=("${steps[@]}" "${optional_steps[@]}")
-    [ $# -gt 0 ] || set -- "${steps[@]}"
+    local name lane chosen known=() busy=() named=$# logs=""
+    [ $# -eq 0 ] || lanes[0]+=" ${optional_steps[*]}"
+    for lane in "${lanes[@]}"; do
+        chosen=""
+        for name in $lane; do
+            known+=("$name")
+            [[ $# -gt 0 && " $* " != *" $name "* ]] || chosen+=" $name"
+        done
+        [ -z "$chosen" ] || busy+=("$chosen")
+    done
     for name in "$@"; do
         if [[ " ${known[*]} " != *" $name "* ]]; then
             echo "unknown step \"$name\"; the steps are: ${known[*]}" >&2
@@ -79,58 +110,74 @@ run_steps() { # [STEP…]
     rustc --version
     # Fails if Cargo.lock is out of date.
     cargo fetch --locked
-    for name in "$@"; do
-        current_step=$name variable=${sample_variables[$name]:-} tree=""
-        [ -z "$records" ] || tree=$(tree_hash)
-        if [ -n "$variable" ] && [ -n "${!variable:-}" ]; then
-            sampled+=("$name ($variable)")
-            run_step "$name"
-            [[ " ${failed_steps[*]} " != *" $name "* ]] || rm -f "$records/$tree/$name"
-        elif [ -z "$records" ]; then
-            run_step "$name"
-        elif [ "$named" -eq 0 ] && [ -e "$records/$tree/$name" ]; then
-            reused+=("$name")
-        else
-            run_and_record_step "$name" "$tree"
-        fi
-    done
-    current_step=
-    [ "${#failed_steps[@]}" -eq 0 ] || exit 1
+    read -ra selected <<< "${busy[*]}"
+    if [ "${#busy[@]}" -gt 1 ]; then
+        logs=$target/step-logs
+        mkdir -p "$logs"
+        echo "The output of a step is printed when the step ends. Until then, it is in $logs."
+    fi
+    run_lanes "${busy[@]}" 3>&1
 }
 
-# Records a step only if it passes, skips nothing, and the tree has not changed meanwhile.
-run_and_record_step() { # NAME TREE
-    local failures=${#failed_steps[@]}
-    rm -f "$records/$2/$1"
+# A pipeline runs the lanes, because background jobs would ignore an interrupt.
+run_lanes() { # LANE…
+    [ $# -eq 0 ] || run_lane "$1" < /dev/null >&3 3>&- | run_lanes "${@:2}"
+}
+
+run_lane() { # LANE
+    local name
+    trap 'exit 130' INT
+    for name in $1; do
+        if [ -z "$records" ]; then run_step "$name"; else run_and_record_step "$name"; fi
+    done
+}
+
+# Records a step only if it passes, skips nothing, and the tree has not changed meanwhile. The
+# record names the step's sample, and stands for no other.
+run_and_record_step() { # NAME
+    local tree record sample
+    tree=$(tree_hash)
+    record=$records/$tree/$1 sample="passed $(sample_of "$1")"
+    if [ "$named" -eq 0 ] && grep -qsxF "$sample" "$record"; then
+        echo 0 reused > "$results/$1"
+        return
+    fi
+    rm -f "$record"
     run_step "$1"
-    if [ "${#failed_steps[@]}" -eq "$failures" ] && [ ! -s "$scratch/skipped-by-step" ] &&
-        [ "$(tree_hash)" = "$2" ]; then
-        mkdir -p "$records/$2"
-        touch "$records/$2/$1"
+    if grep -q ' passed$' "$results/$1" && [ ! -s "$results/$1.skipped" ] && [ "$(tree_hash)" = "$tree" ]; then
+        mkdir -p "$records/$tree"
+        echo "$sample" > "$record"
     fi
 }
 
 # Runs one step in a subshell, which ends at the step's first failing command.
 run_step() { # NAME
-    local code result=passed started=$SECONDS
-    : > "$scratch/skipped-by-step"
+    local code result=passed started=$SECONDS scratch=$scratch/step-$1 skipped_file=$results/$1.skipped
+    mkdir "$scratch"
+    : > "$skipped_file"
     printf '\n== %s (%s s so far, %s of disk free)\n' "$1" "$SECONDS" "$(free_disk)"
     # Bash ignores `set -e` on the left of `||`, even in a subshell that sets it again.
     set +e
     (
         set -e
-        trap '[ "${#skipped[@]}" -eq 0 ] || printf "%s\n" "${skipped[@]}" > "$scratch/skipped-by-step"' EXIT
+        [ -z "$logs" ] || exec > "$logs/$1" 2>&1
+        trap 'end_step "$skipped_file"' EXIT
         "step_$1"
     )
     code=$?
     set -e
-    cat "$scratch/skipped-by-step" >> "$scratch/skipped"
-    if [ "$code" -ne 0 ]; then
-        result="FAILED with exit code $code"
-        failed_steps+=("$1")
-    fi
+    [ -z "$logs" ] || printf '\n== output of %s\n' "$1" | cat - "$logs/$1"
+    cat "$skipped_file" >> "$results/skipped"
+    [ "$code" -eq 0 ] || result="FAILED with exit code $code"
     echo "== $1 $result after $((SECONDS - started)) s"
-    summary+=("$(printf '%-18s %6s s  %s' "$1" $((SECONDS - started)) "$result")")
+    echo "$((SECONDS - started)) $result" > "$results/$1"
+}
+
+# Saves what a step has skipped, and prints its processor time, which other lanes hardly change.
+end_step() { # FILE
+    [ "${#skipped[@]}" -eq 0 ] || printf '%s\n' "${skipped[@]}" > "$1"
+    times > "$1.times"
+    echo "User and system time: $(tail -n 1 "$1.times")"
 }
 
 # Runs a command that exits with 3 if it cannot get a tool. The last line then names the check.

@@ -49,4 +49,4 @@ jobs:
           init-shell: none
       - if: ${{ matrix.steps == 'dist' }}
         run: rustup component add llvm-tools
-      - run: .ci/full ${{ matrix.steps }}
+      - run: .ci/full --all ${{ matrix.steps }}

@@ -10,7 +10,7 @@ const SCRIPT: &str = r#"
     . .ci/steps.sh
     cargo() { :; }
     rustc() { :; }
-    steps=(breaks exits skips)
+    lanes=("breaks exits skips")
     optional_steps=(extra)
     helper() { false; echo "went on"; }
     step_breaks() { skipped+=("a tool"); helper; echo "went on"; }
@@ -65,12 +65,45 @@ fn a_pass_names_the_checks_that_were_skipped() {
     assert_eq!(run(&["unknown"]).0, Some(2));
 }
 
+const LANES_SCRIPT: &str = r#"
+    set -euo pipefail
+    . .ci/steps.sh
+    cargo() { :; }
+    rustc() { :; }
+    target=$scratch
+    lanes=("reads" "writes breaks" "dies after")
+    mkfifo "$target/pipe"
+    step_reads() { timeout 60 cat "$target/pipe"; }
+    step_writes() { echo "a message" | timeout 60 tee "$target/pipe" > /dev/null; }
+    step_breaks() { false; echo "went on"; }
+    step_dies() { read -r _ _ _ lane _ < /proc/self/stat; kill -KILL "$lane"; }
+    step_after() { :; }
+    run_steps "$@"
+"#;
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc and `timeout`")]
+fn lanes_run_at_once_and_a_failed_or_killed_one_is_reported() {
+    let (code, text) = run_script(root(), LANES_SCRIPT, &["reads", "writes", "breaks"]);
+    assert_eq!(code, Some(1), "{text}");
+    assert!(
+        text.contains("a message") && !text.contains("went on"),
+        "{text}"
+    );
+    let end =
+        "reads passed writes passed breaks FAILED with exit code 1 ci: FAILED after in: breaks";
+    assert!(text.ends_with(end), "{text}");
+    let (code, text) = run_script(root(), LANES_SCRIPT, &["reads", "writes", "dies", "after"]);
+    assert_ne!(code, Some(0), "{text}");
+    assert!(text.ends_with("unfinished: dies after"), "{text}");
+}
+
 const RECORDING_SCRIPT: &str = r#"
     set -euo pipefail
     . .ci/steps.sh
     cargo() { :; }
     rustc() { :; }
-    steps=(breaks skips samples passes)
+    lanes=("breaks skips samples passes")
     records=$target/passed-steps
     sample_variables=([samples]=CASES)
     step_breaks() { false; }
@@ -91,7 +124,12 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
     );
     let all = "breaks skips samples passes";
     for (before, expected, end) in [
-        ("CASES=1", all, "a tool; SAMPLED: samples (CASES)"),
+        ("CASES=1", all, "a tool; SAMPLED: samples (CASES=1)"),
+        (
+            "CASES=1",
+            "breaks skips",
+            "(CASES=1); passed earlier on this tree: samples passes",
+        ),
         ("", "breaks skips samples", "on this tree: passes"),
         (
             "",
@@ -99,6 +137,7 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
             "a tool; passed earlier on this tree: samples passes",
         ),
         ("CASES=9", "breaks skips samples", "on this tree: passes"),
+        ("", "breaks skips samples", "on this tree: passes"),
         // A named step always runs, and its failure withdraws the record.
         ("ACTION=false; set passes", "passes", "in: passes"),
         ("", "breaks skips passes", "on this tree: samples"),
