@@ -144,6 +144,14 @@ impl MonitoredPrimary {
                      address, bind and `sentinel auth-pass`.",
                 );
             }
+            // The roles in the replies are about to change, and Sentinel starts no second failover.
+            if entry.has_flag("failover_in_progress") {
+                notes.unknown(format!(
+                    "{}: a Sentinel shows failover_in_progress, but a drill starts with settled \
+                     roles. Ask again once the failover has ended.",
+                    entry.place()
+                ));
+            }
             if entry.field("quorum").is_none() {
                 notes.error(
                     entry.place(),
@@ -352,6 +360,33 @@ fn choose_service(
                 ));
             }
             Ok((*first).to_owned())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::source::InputPlace;
+
+    #[test]
+    fn a_failover_in_progress_is_an_unknown() {
+        for (flags, unknowns) in [("master", 0), ("master,failover_in_progress", 1)] {
+            let pairs = [
+                ("name", "m"),
+                ("ip", "10.0.0.1"),
+                ("port", "6379"),
+                ("quorum", "2"),
+                ("flags", flags),
+            ]
+            .map(|(name, value)| ConfigDirective::new(&InputPlace::default(), name, &[value]));
+            let mut service = MonitoredPrimary {
+                name: "m".to_owned(),
+                ..MonitoredPrimary::default()
+            };
+            let mut notes = ImportNotes::default();
+            service.add_replies(&SentinelReplyEntry::split(&pairs).collect_vec(), &mut notes);
+            assert_eq!(notes.unknowns.len(), unknowns, "{flags}");
         }
     }
 }

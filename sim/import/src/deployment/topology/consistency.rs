@@ -10,7 +10,11 @@ use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
 
 /// The values of `INFO` with which a server may refuse writes, or a Sentinel starts no failover.
-const FAULTS: [(&str, &str); 3] = [
+const FAULTS: [(&str, &str); 7] = [
+    ("loading", "1"),
+    ("async_loading", "1"),
+    ("master_failover_state", "waiting-for-sync"),
+    ("master_failover_state", "failover-in-progress"),
     ("aof_last_write_status", "err"),
     ("rdb_last_bgsave_status", "err"),
     ("sentinel_tilt", "1"),
@@ -18,10 +22,44 @@ const FAULTS: [(&str, &str); 3] = [
 /// The default of `min-replicas-max-lag`, in seconds. A healthy replica acknowledges every second.
 const MAX_LAG: u64 = 10;
 
+/// Returns the limits at which a process refuses writes or connections. A drill starts with almost
+/// no data and only its own clients, so it would not reach them.
+fn exhausted_limits(info: &InfoOutput) -> Vec<&'static str> {
+    let number = |name: &str| info.number(name).unwrap_or(0);
+    let limit = |name: &str| info.number(name).filter(|it| *it > 0);
+    // The usage of a full server varies around the limit with its clients' buffers, so 99% is full.
+    let memory = number("used_memory").saturating_sub(number("mem_not_counted_for_evict"));
+    let lacks_memory = info.get("maxmemory_policy") == Some("noeviction")
+        && limit("maxmemory").is_some_and(|it| memory >= it - it / 100);
+    // Replicas and the cluster bus count towards `maxclients`, but not as `connected_clients`.
+    let counts = [
+        "connected_clients",
+        "connected_slaves",
+        "cluster_connections",
+    ]
+    .map(number);
+    let connections = counts.into_iter().fold(0, u64::saturating_add);
+    let lacks_slots = limit("maxclients").is_some_and(|it| connections >= it);
+    let limits = [
+        lacks_memory.then_some("maxmemory"),
+        lacks_slots.then_some("maxclients"),
+    ];
+    limits.into_iter().flatten().collect()
+}
+
 /// Notes an unknown for each fault that `INFO` shows, because a drill starts with healthy processes.
 pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
     let (servers, sentinels) = (&deployment.server_infos, &deployment.sentinel_infos);
     for info in servers.iter().chain(sentinels) {
+        for limit in exhausted_limits(info) {
+            if !notes.is_ignored(limit) {
+                notes.unknown(format!(
+                    "The INFO of {} shows that it has reached {limit}, but a drill starts below \
+                     that limit. Raise it and ask again, or pass --ignore {limit}.",
+                    info.server().unwrap_or("a process")
+                ));
+            }
+        }
         let mut faults = FAULTS.to_vec();
         faults.retain(|it| info.get(it.0) == Some(it.1));
         for replica in info.list("slave") {
@@ -122,5 +160,40 @@ pub fn check(
         report("a replica has no link to its primary".to_owned());
     } else if !linked.filter_map(|it| it.get("master_replid")).all_equal() {
         report("the servers have different replication IDs".to_owned());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::source::InputPlace;
+
+    #[test]
+    fn a_server_that_is_full_or_in_transition_is_not_healthy() {
+        for (fields, is_healthy) in [
+            ("loading:0 master_failover_state:no-failover", true),
+            ("loading:1", false),
+            ("master_failover_state:waiting-for-sync", false),
+            ("maxmemory:1000 maxmemory_policy:noeviction", false),
+            ("maxmemory:1000 maxmemory_policy:allkeys-lru", true),
+            ("maxmemory:0 maxmemory_policy:noeviction", true),
+            (
+                "maxmemory:900 maxmemory_policy:noeviction mem_not_counted_for_evict:200",
+                true,
+            ),
+            ("maxclients:10 connected_clients:8", true),
+            (
+                "maxclients:10 connected_clients:8 connected_slaves:2",
+                false,
+            ),
+        ] {
+            let text = format!("used_memory:995 {fields}").replace(' ', "\n");
+            let info = InfoOutput::parse(&InputPlace::default().with_lines(&text)).unwrap();
+            let mut deployment = ImportedDeployment::default();
+            deployment.server_infos.push(info);
+            let mut notes = ImportNotes::default();
+            check_health(&deployment, &mut notes);
+            assert_eq!(notes.unknowns.is_empty(), is_healthy, "{fields}");
+        }
     }
 }
