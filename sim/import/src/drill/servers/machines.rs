@@ -10,12 +10,41 @@ use crate::options::HostPlacement;
 use crate::variation::Variation;
 
 /// A host name with the default port has no suffix.
-fn host_in(address: &str) -> &str {
+pub(super) fn host_in(address: &str) -> &str {
     let host = address.rsplit_once(':').map_or(address, |it| it.0);
     host.trim_matches(['[', ']'])
 }
 
+/// Returns a host that has more of the `total` Sentinels than a zone of the drill has. A loopback or
+/// wildcard address does not identify a host.
+fn find_crowded_host<'h>(hosts: &[&'h str], total: usize) -> Option<&'h str> {
+    hosts.iter().copied().find(|host| {
+        !is_loopback(host)
+            && !["0.0.0.0", "::"].contains(host)
+            && hosts.iter().filter(|it| *it == host).count() > total.div_ceil(ZONES.len())
+    })
+}
+
 impl DrillServers {
+    /// Reports Sentinels that cannot be spread over the zones, because one zone's loss could take
+    /// their majority. Those on the primary's machine fail with it in the drill.
+    pub(super) fn check_sentinel_zones(&self, notes: &mut ImportNotes) {
+        let machines = self.shared_machines();
+        let shared = machines[self.nodes.len()..].iter().flatten();
+        let addresses = self.sentinel_addresses.iter().unique();
+        let addresses = addresses.filter(|_| self.placement != Some(HostPlacement::SeparateHosts));
+        let total = self.sentinels.len();
+        let crowded = find_crowded_host(&shared.map(String::as_str).collect_vec(), total)
+            .or_else(|| find_crowded_host(&addresses.map(|it| host_in(it)).collect_vec(), total))
+            .filter(|host| total > 0 && machines[0].as_deref() != Some(*host));
+        if let Some(host) = crowded.filter(|host| !notes.is_ignored(host)) {
+            notes.unknown(format!(
+                "Several Sentinels are at {host}, so they fail together, but not in this drill. \
+                 Spread them over three zones, or pass --ignore {host} if they are on separate hosts."
+            ));
+        }
+    }
+
     /// Returns the machine of each node and then of each Sentinel, if another process shares it.
     pub fn shared_machines(&self) -> Vec<Option<String>> {
         // A Sentinel at a server's address fails with it, and can take the quorum along.
@@ -142,5 +171,19 @@ impl DrillServers {
                 ));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_may_have_only_one_zones_share_of_the_sentinels() {
+        assert_eq!(find_crowded_host(&["a", "b", "b"], 3), Some("b"));
+        assert_eq!(find_crowded_host(&["a", "b", "b"], 5), None);
+        assert_eq!(find_crowded_host(&["a", "b", "c"], 3), None);
+        assert_eq!(find_crowded_host(&["127.0.0.1"; 3], 3), None);
+        assert_eq!(find_crowded_host(&["0.0.0.0"; 3], 3), None);
     }
 }

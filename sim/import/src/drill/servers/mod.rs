@@ -217,6 +217,7 @@ impl DrillServers {
         if drill == FailoverKind::ZoneLoss && !self.has_one_host() {
             self.assign_zones(&mut entries);
             self.check_reported_zones(notes);
+            self.check_sentinel_zones(notes);
             notes.assume(
                 "The servers and Sentinels are spread over three zones in turn. Edit \
                 their \"zone\" for your layout.",
