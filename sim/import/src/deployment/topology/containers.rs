@@ -83,7 +83,7 @@ fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
 
 /// Returns whether the cluster's DNS has the name `host`, which starts with that of `pod` or of one
 /// of its Services.
-fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
+pub fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
     let mut labels = host.split('.');
     let first = labels.next().unwrap_or_default();
     let has_service = pod.aliases.iter().any(|alias| alias == first)
@@ -95,6 +95,7 @@ fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
             .next()
             .zip(pod.namespace.as_deref())
             .is_none_or(|(named, own)| named == own)
+        && labels.next().is_none_or(|it| it == "svc")
 }
 
 /// Notes the reason why `host` may not lead to the server at `index`, whose name it resembles.

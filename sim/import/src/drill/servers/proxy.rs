@@ -8,8 +8,11 @@ use serde_json::{Value, json};
 
 use super::DrillServers;
 use super::hidden_access::entries;
+use super::machines::host_in;
+use crate::deployment::ImportedDeployment;
+use crate::deployment::network::is_host_name;
 use crate::deployment::settings::ImportedSettings;
-use crate::deployment::topology::find_by_name;
+use crate::deployment::topology::{find_by_name, resolves_in_cluster};
 use crate::directive::{MASK, sha256};
 use crate::drill::PROXY;
 use crate::drill::warnings::acl::AclUser;
@@ -71,11 +74,71 @@ fn refuses(server: &ImportedSettings, requests: &[String]) -> bool {
             .any(|it| sends(&it.0))
 }
 
+/// Returns whether the container of `server` listens at an address, whose domain must fit too.
+fn listens_at(server: &ImportedSettings, host: &str, port: &str) -> bool {
+    let found = find_by_name(&[server], host).zip(server.container.as_ref());
+    found.is_some_and(|((_, is_forwarded), facts)| {
+        let resolves = if facts.is_pod {
+            resolves_in_cluster(facts, host)
+        } else {
+            !host.contains('.') || facts.host == host || facts.aliases.iter().any(|it| it == host)
+        };
+        resolves && (is_forwarded || server.network.may_listen_on(port))
+    })
+}
+
+/// Reports the addresses at which no container listens. A wrong address of a replica goes unnoticed
+/// until that replica is promoted.
+fn check_containers(proxy: &ImportedProxy, servers: &[&ImportedSettings], notes: &mut ImportNotes) {
+    let addresses = proxy.servers.iter().chain(&proxy.templates);
+    for (host, port) in addresses.filter(|it| !it.0.is_empty() && servers[0].container.is_some()) {
+        // An SRV record and Swarm's `tasks.NAME` list the instances of a service.
+        let name = host.split_once("._tcp.").map_or(host.as_str(), |it| it.1);
+        let name = name.trim_start_matches("tasks.");
+        if !servers.iter().any(|it| listens_at(it, name, port)) && !notes.is_ignored(host) {
+            notes.unknown(format!(
+                "{}: no server of the drill listens at {host}:{port}. Correct the address, or pass \
+                 --ignore {host} if it leads to one.",
+                proxy.place
+            ));
+        }
+    }
+}
+
+/// Returns whether a Sentinel or a prompt shows the address `node`, so that it is not an invented name.
+fn is_reported(deployment: &ImportedDeployment, node: &str) -> bool {
+    let service = &deployment.service;
+    let primary = service
+        .address
+        .as_ref()
+        .and_then(|it| node_name(&it.0, &it.1));
+    service.replicas.iter().chain(&primary).any(|it| it == node)
+        || deployment
+            .server_infos
+            .iter()
+            .any(|it| it.server() == Some(node))
+}
+
+fn may_have_port(node: &str, port: &str) -> bool {
+    port.parse::<u16>().is_err() || node.rsplit_once(':').map_or("6379", |it| it.1) == port
+}
+
+/// Returns whether an address may be another spelling of `node`. Only DNS relates a name to an IP
+/// address, whereas two names must be equal but for a search domain.
+fn may_lead_to(host: &str, port: &str, node: &str) -> bool {
+    let own = host_in(node);
+    let mut labels = host.split('.').zip(own.split('.'));
+    !host.is_empty()
+        && may_have_port(node, port)
+        && (!is_host_name(host) || !is_host_name(own) || labels.all(|it| it.0 == it.1))
+}
+
 impl DrillServers {
     /// Returns the entry of a scenario's `names`.
     pub fn proxy_json(
         &self,
         proxy: &ImportedProxy,
+        deployment: &ImportedDeployment,
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Value {
@@ -91,21 +154,7 @@ impl DrillServers {
                 .or_else(|| Some(find_by_name(&settings, host)?.0))
         };
         let mut targets = proxy.servers.iter().filter_map(find).unique().collect_vec();
-        // A wrong address of a replica goes unnoticed until that replica is promoted.
-        let names_containers = targets.iter().any(|it| settings[*it].container.is_some());
-        for (host, port) in proxy.servers.iter().filter(|_| names_containers) {
-            let listens = |it: &&ImportedSettings| {
-                let found = find_by_name(&[*it], host);
-                found
-                    .is_some_and(|(_, is_forwarded)| is_forwarded || it.network.may_listen_on(port))
-            };
-            if !host.is_empty() && !settings.iter().any(listens) && !notes.is_ignored(host) {
-                notes.unknown(format!(
-                    "{place}: no server of the drill listens at {host}:{port}. Correct the address, \
-                     or pass --ignore {host} if it leads to one."
-                ));
-            }
-        }
+        check_containers(proxy, &settings, notes);
         let mut others = (0..self.nodes.len())
             .filter(|index| !targets.contains(index))
             .collect_vec()
@@ -122,7 +171,16 @@ impl DrillServers {
             let is_doubtful = has_stray_ip || !proxy.servers.iter().filter_map(find).all_unique();
             // A copied line leads to no further server, even if the servers have host names.
             let mut known = proxy.servers.iter().filter(|&it| find(it).is_some());
-            if (is_doubtful && name.parse::<SocketAddr>().is_ok() || !known.all_unique())
+            let is_unreachable = settings[index].container.is_none()
+                && is_reported(deployment, name)
+                && !proxy
+                    .servers
+                    .iter()
+                    .any(|it| find(it).is_none() && may_lead_to(&it.0, &it.1, name))
+                && !proxy.templates.iter().any(|it| may_have_port(name, &it.1));
+            if (is_unreachable
+                || is_doubtful && name.parse::<SocketAddr>().is_ok()
+                || !known.all_unique())
                 && !notes.is_ignored(name)
             {
                 notes.unknown(format!(
@@ -167,5 +225,39 @@ impl DrillServers {
             .for_each(|it| it.closes_connections |= options.closes_sessions);
         notes.assume("The clients go through the proxy, which runs beside them, does not fail, and closes no idle connection.");
         json!({"name": PROXY, "leads_to": targets.iter().map(|index| &self.nodes[*index].name).collect_vec(), "health_check": check})
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::process::ContainerFacts;
+
+    #[test]
+    fn an_address_needs_the_domain_and_port_of_its_server() {
+        let facts = ContainerFacts {
+            host: "db-1".to_owned(),
+            subdomain: Some("db".to_owned()),
+            namespace: Some("shop".to_owned()),
+            is_pod: true,
+            ..ContainerFacts::default()
+        };
+        let pod = ImportedSettings {
+            container: Some(facts),
+            ..ImportedSettings::default()
+        };
+        for (host, port, fits) in [
+            ("db-1.db", "6379", true),
+            ("db-1.db.shop.svc.cluster.local", "6379", true),
+            ("db-1.db.shop.cluster.local", "6379", false),
+            ("db-1.db.other", "6379", false),
+            ("db-1.dx", "6379", false),
+            ("dx-1.db", "6379", false),
+            ("db-1.db", "6380", false),
+        ] {
+            assert_eq!(listens_at(&pod, host, port), fits, "{host}");
+            assert_eq!(may_lead_to(host, port, "db-1.db.shop.svc"), fits, "{host}");
+            assert_eq!(may_lead_to(host, port, "10.0.0.1:6379"), port == "6379");
+        }
     }
 }

@@ -25,6 +25,8 @@ pub struct ImportedProxy {
     pub place: InputPlace,
     /// The host and port of each server. The host is empty for those of a `server-template`.
     pub servers: Vec<(String, String)>,
+    /// The host and port of each `server-template`.
+    pub templates: Vec<(String, String)>,
     pub check: Option<ProxyHealthCheck>,
     /// Whether the check sends a command without `AUTH`.
     pub lacks_login: bool,
@@ -184,11 +186,21 @@ impl ImportedProxy {
             notes.unknown(format!(
                 "{place}: no frontend leads here. Add default_backend."
             ));
+        } else if !frontends.iter().any(|it| it.has_bind) && !notes.is_ignored("bind") {
+            // The drill's proxy always accepts connections.
+            notes.unknown(format!(
+                "{place}: the proxy has no bind, so no client can connect. Add one, or pass \
+                 --ignore bind if another file has the frontend."
+            ));
         }
         let global = of_kind("global").flat_map(|it| &sections[it][1..]);
         let global = global.filter(|it| !starts_with(it, HARMLESS_GLOBALS));
         let global = read(global.collect(), &name, notes);
         let backend = read(with_defaults(&sections, index), &name, notes);
+        // HAProxy then uses the port to which the client connected, and has none for a check.
+        if backend.lacks_port {
+            notes.unknown(format!("{place}: a server has no port. Write HOST:PORT."));
+        }
         let limits = frontends
             .iter()
             .chain([&global, &backend])
@@ -200,6 +212,7 @@ impl ImportedProxy {
         let proxy = ImportedProxy {
             place: place.clone(),
             servers: backend.servers.iter().map(|it| it.0.clone()).collect(),
+            templates: backend.templates.clone(),
             check: health_check(&backend, &frontends, place, notes),
             lacks_login: backend.sends_ping || first.is_some() && login.is_none(),
             requests: first.map_or(Vec::new(), |_| backend.requests.clone()),
@@ -276,4 +289,27 @@ fn health_check(
         notes.unknown_within(UnknownScope::HostLoss, text);
     }
     Some(check)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proxy_needs_a_bind_and_the_port_of_each_server() {
+        for (text, unknowns) in [
+            ("listen valkey\nbind :6379\nserver a a:6379", 0),
+            (
+                "frontend in\nbind :1\ndefault_backend b\nbackend b\nserver a a:6379",
+                0,
+            ),
+            ("listen valkey\nserver a a:6379", 1),
+            ("backend valkey\nserver a a:6379", 1),
+            ("listen valkey\nbind :6379\nserver a a", 1),
+        ] {
+            let mut notes = ImportNotes::default();
+            ImportedProxy::parse(&InputPlace::default().with_lines(text), &mut notes).unwrap();
+            assert_eq!(notes.unknowns.len(), unknowns, "{text}");
+        }
+    }
 }

@@ -28,6 +28,11 @@ pub struct ProxyServerOptions {
 #[derive(Default)]
 pub struct ProxySettings {
     pub servers: Vec<((String, String), ProxyServerOptions)>,
+    /// The host and port of each `server-template`. The port is empty for an SRV record.
+    pub templates: Vec<(String, String)>,
+    /// Whether the address of a `server` has no port.
+    pub lacks_port: bool,
+    pub has_bind: bool,
     /// `default-server` applies only to the servers that follow it.
     server_defaults: ProxyServerOptions,
     pub check_timeout: Option<Duration>,
@@ -68,15 +73,19 @@ impl ProxySettings {
     /// Applies a line, or returns the keyword that is not understood.
     pub fn apply<'w>(&mut self, words: &[&'w str]) -> Result<(), &'w str> {
         let keyword = words[0];
+        self.has_bind |= keyword == "bind";
         match *words {
             ["server", _, address, ref options @ ..] => {
+                self.lacks_port |= !address.contains([':', '$']);
                 let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
                 let address = (host.trim_matches(['[', ']']).to_owned(), port.to_owned());
                 let (options, result) = self.read_options(options);
                 self.servers.push((address, options));
                 result?;
             }
-            ["server-template", _, range, _, ref options @ ..] => {
+            ["server-template", _, range, address, ref options @ ..] => {
+                let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
+                self.templates.push((host.to_owned(), port.to_owned()));
                 let (first, last) = range.split_once('-').unwrap_or(("1", range));
                 let [first, last] = [first, last].map(|it| it.parse::<u8>().or(Err(keyword)));
                 let (options, result) = self.read_options(options);
