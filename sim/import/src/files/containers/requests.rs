@@ -2,8 +2,12 @@
 
 use itertools::Itertools;
 
+use super::spec::PodSpec;
+use crate::deployment::network::{NetworkSettings, is_loopback};
+use crate::deployment::topology::resolves_in_cluster;
+use crate::process::ProcessConfig;
 use crate::source::{InputLine, InputPlace, is_listed};
-use crate::template::address_of;
+use crate::template::{address_of, host_of, is_unknown};
 
 const OPTIONS_WITH_VALUE: &str = "-a -h -i -n -p -r -s -t -u --cacert --cert --key --pass --sni \
     --user --cluster-replicas --replicas";
@@ -72,6 +76,63 @@ impl CliRequest {
                 CliRequest::Query
             }
             _ => CliRequest::Change,
+        }
+    }
+}
+
+/// Returns whether a call in `pod` may connect to `process`. An unknown value may be the right one.
+pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) -> bool {
+    let (mut host, mut port) = ("localhost", "6379");
+    for (option, value) in command.iter().map(|it| it.text.as_str()).tuple_windows() {
+        match option {
+            "-h" => host = host_of(value),
+            "-p" => port = value,
+            "-s" | "-u" => return true,
+            _ => {}
+        }
+    }
+    let is_local = is_loopback(host)
+        || is_unknown(host)
+        || ["0.0.0.0", pod.host_name.as_str()].contains(&host)
+        || pod.facts.has_address(host) && resolves_in_cluster(&pod.facts, host);
+    let network = NetworkSettings::of(process);
+    let listens = if process.is_sentinel && !process.sets("port") {
+        port == "26379" || port != "6379" && network.may_listen_on(port)
+    } else {
+        network.may_listen_on(port)
+    };
+    is_local && (listens || process.container.as_ref().is_some_and(|it| it.is_uncertain))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_reaches_a_process_only_at_its_host_and_port() {
+        let mut pod = PodSpec {
+            host_name: "db-1".to_owned(),
+            ..PodSpec::default()
+        };
+        pod.facts.host = "db-1".to_owned();
+        pod.facts.subdomain = Some("db".to_owned());
+        for (options, is_sentinel, reaches) in [
+            ("-e", false, true),
+            ("-e", true, false),
+            ("-p 26379", true, true),
+            ("-p 6380", false, false),
+            ("-h ‹ip.db-1› -p ‹PORT›", false, true),
+            ("-h db-1.db", false, true),
+            ("-h db-1.dx", false, false),
+            ("-h db-0.db", false, false),
+        ] {
+            let words = format!("valkey-cli {options} ping").replace(' ', "\n");
+            let command = InputPlace::default().with_lines(&words);
+            let process = ProcessConfig {
+                is_sentinel,
+                ..ProcessConfig::default()
+            };
+            assert_eq!(may_reach(&command, &pod, &process), reaches, "{options}");
         }
     }
 }

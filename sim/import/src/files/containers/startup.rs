@@ -4,11 +4,13 @@
 use std::collections::BTreeSet;
 use std::mem::take;
 
+use itertools::Itertools;
+
 use super::ServerPods;
 use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerEntry, ContainerFiles, path_below};
 use super::launch::ContainerLaunch;
-use super::requests::CliRequest;
+use super::requests::{CliRequest, may_reach};
 use super::shell::{self, ScriptOutcome};
 use super::spec::{ContainerSpec, PodSpec};
 use crate::files::ImportedProxy;
@@ -284,10 +286,21 @@ fn report_scripts(
             ),
         );
     }
-    let trace = |command| shell::trace(command, spec.variables.clone(), &mut start.files.clone());
     // The export needs the files that the hooks read.
-    trace(&spec.post_start);
-    trace(&spec.pre_stop);
+    for hook in [&spec.post_start, &spec.pre_stop] {
+        shell::trace(hook, spec.variables.clone(), &mut start.files.clone());
+    }
+    report_probes(pod, spec, start, notes);
+}
+
+/// Names the probes of a container that can act differently from those of the drill.
+fn report_probes(
+    pod: &PodSpec,
+    spec: &ContainerSpec,
+    start: &ContainerStart<'_>,
+    notes: &mut ImportNotes,
+) {
+    let trace = |command| shell::trace(command, spec.variables.clone(), &mut start.files.clone());
     for probe in spec.probes.iter().filter(|probe| !probe.command.is_empty()) {
         let outcome = trace(&probe.command);
         let is_harmless =
@@ -298,8 +311,18 @@ fn report_scripts(
             };
         let is_opaque =
             outcome.requests.is_empty() && (outcome.doubt.is_some() || outcome.has_failed);
+        // The drill takes a probe to show the state of its own container. Compose ignores a failure.
+        let calls = outcome.requests.iter().cartesian_product(&start.processes);
+        let reaches = calls.map(|(call, process)| may_reach(call, pod, process));
+        let is_misdirected = (pod.facts.is_pod || probe.is_fatal) && reaches.max() == Some(false);
         if probe.is_fatal && is_opaque || !outcome.requests.iter().all(is_harmless) {
             notes.unread(UnreadKind::Field, &probe.command[0].place, probe.field);
+        } else if is_misdirected && !notes.is_ignored(probe.field) {
+            let (place, field) = (&probe.command[0].place, probe.field);
+            notes.unknown(format!(
+                "{place}: the {field} connects to a host or port other than its container's. \
+                 Correct -h and -p, or pass --ignore {field}."
+            ));
         }
     }
 }
