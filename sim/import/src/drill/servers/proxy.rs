@@ -242,10 +242,8 @@ mod tests {
             is_pod: true,
             ..ContainerFacts::default()
         };
-        let pod = ImportedSettings {
-            container: Some(facts),
-            ..ImportedSettings::default()
-        };
+        let mut pod = ImportedSettings::default();
+        pod.container = Some(facts);
         for (host, port, fits) in [
             ("db-1.db", "6379", true),
             ("db-1.db.shop.svc.cluster.local", "6379", true),
