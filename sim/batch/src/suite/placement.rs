@@ -8,7 +8,6 @@ use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
-use rebound_sim::valkey::NodeId;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::rhythm::RequestRhythm;
 use serde_json::{Value, json};
@@ -58,24 +57,9 @@ pub(super) struct ControlRequests {
 impl ControlRequests {
     /// Returns the kind of the request with this label, or else its command.
     pub(super) fn pattern_of<'a>(&'a self, label: &'a str) -> &'a str {
-        let matching = self.kinds.iter().filter(|kind| {
-            let (key, qualifier) = (String::new(), String::new());
-            let request = ProgramRequest {
-                command: label.to_owned(),
-                key,
-                qualifier,
-                ..kind.example.clone()
-            };
-            let (pattern, stage) = (kind.pattern.clone(), RequestStage::BeforeExecution);
-            RequestTrigger {
-                pattern,
-                stage,
-                node: None,
-            }
-            .matches(&request, NodeId(0))
-        });
-        let matching = matching.map(|kind| &*kind.pattern);
-        matching
+        let patterns = self.kinds.iter().map(|kind| &*kind.pattern);
+        patterns
+            .filter(|pattern| RequestTrigger::matches_label(pattern, label))
             .max_by_key(|it| it.len())
             .or(label.split(' ').next())
             .unwrap_or(label)

@@ -152,6 +152,7 @@ impl TrafficObserver {
             node: self.connection(attempt.connection).node,
             slot: attempt.slot,
             risk,
+            error: self.error_of(attempt).map(str::to_owned),
             is_refused: matches!(
                 attempt.outcome,
                 AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(_)

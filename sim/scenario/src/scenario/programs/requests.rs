@@ -70,9 +70,16 @@ pub struct ProgramRequest {
     pub failed_or_empty: bool,
     /// True if it was redirected, or failed as it would not on a healthy primary.
     pub is_refused: bool,
+    /// The start of its error reply, without the dash.
+    pub error: Option<String>,
 }
 
 impl ProgramRequest {
+    /// Returns whether its error has this code or text, which `EXEC` or a script may have wrapped.
+    pub fn failed_with(&self, code: &str) -> bool {
+        self.error.as_ref().is_some_and(|it| it.contains(code))
+    }
+
     /// Returns a text such as `RPUSH orders in MULTI`, with `key` in place of its own.
     pub fn label(&self, key: &str) -> String {
         let words = [&*self.command, key, &self.qualifier].into_iter();
@@ -91,18 +98,20 @@ impl RequestTrigger {
         }
     }
 
-    pub fn matches(&self, request: &ProgramRequest, node: NodeId) -> bool {
+    /// Returns whether `pattern` matches the first words of a request's label.
+    pub fn matches_label(pattern: &str, label: &str) -> bool {
         // The spaces make the pattern end at the end of a word.
-        let (label, pattern) = (
-            request.label(&request.key) + " ",
-            format!("{} ", self.pattern),
-        );
+        let (label, pattern) = (format!("{label} "), format!("{pattern} "));
         let mut literals = pattern.split('*');
         let rest = literals.next().and_then(|first| label.strip_prefix(first));
         rest.and_then(|rest| {
             literals.try_fold(rest, |rest, literal| Some(rest.split_once(literal)?.1))
         })
         .is_some()
+    }
+
+    pub fn matches(&self, request: &ProgramRequest, node: NodeId) -> bool {
+        Self::matches_label(&self.pattern, &request.label(&request.key))
             && self.node.is_none_or(|wanted| wanted == node)
             && (self.stage == RequestStage::BeforeExecution || !request.failed_or_empty)
     }
