@@ -211,6 +211,7 @@ impl FailoverController {
             repaired_at: None,
             downtime: None,
             recovery: None,
+            is_open_at_teardown: false,
         });
         Ok(())
     }

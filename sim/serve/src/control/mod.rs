@@ -159,6 +159,12 @@ impl FailoverController {
                 self.armed = Some((*kind, trigger.clone()));
             }
             ControlCommand::WaitRecovered => return self.wait_recovered(run),
+            ControlCommand::Teardown => {
+                self.test.teardown_at.get_or_insert(run.now);
+                for failover in &mut self.test.failovers {
+                    failover.is_open_at_teardown |= failover.recovery.is_none();
+                }
+            }
             ControlCommand::Reset => {
                 self.test.ended_at.get_or_insert(run.now);
                 let result = ready!(self.repair(run, RepairGoal::NextTest)).and(self.unfired());
@@ -175,6 +181,7 @@ impl FailoverController {
                     self.close_test();
                 }
                 self.test.name = Some(name.clone());
+                self.test.teardown_at = None;
             }
             ControlCommand::Failed(message) => _ = self.test.failure.get_or_insert(message.clone()),
             ControlCommand::Attach(text) => self.log.attachments.push(text.clone()),
@@ -261,6 +268,7 @@ impl RunController for FailoverController {
                 }
                 if let Some((kind, trigger)) = &self.armed
                     && self.test.ended_at.is_none()
+                    && self.test.teardown_at.is_none()
                     && trigger.stage == stage
                     && trigger.matches(request, node)
                 {

@@ -8,7 +8,7 @@ use rebound_trial::catalogue::FailoverKind;
 
 use crate::resp::{Arg, RespFrame, RespVersion};
 
-const USAGE: &str = "FAILOVER NAME [KEY], FAILOVER NAME BEFORE|DURING|AFTER PATTERN, WAIT-RECOVERED, RESET, TEST NAME, FAILED MESSAGE or ATTACH TEXT";
+const USAGE: &str = "FAILOVER NAME [KEY], FAILOVER NAME BEFORE|DURING|AFTER PATTERN, WAIT-RECOVERED, TEARDOWN, RESET, TEST NAME, FAILED MESSAGE or ATTACH TEXT";
 
 const STAGES: [(&str, RequestStage); 3] = [
     ("before", RequestStage::BeforeExecution),
@@ -20,6 +20,7 @@ pub(super) enum ControlCommand {
     Failover(FailoverKind, Option<HashSlot>),
     Arm(FailoverKind, RequestTrigger),
     WaitRecovered,
+    Teardown,
     Reset,
     Test(String),
     Failed(String),
@@ -95,6 +96,7 @@ impl ControlCommand {
                 }
             }
             ("wait-recovered", []) => Self::WaitRecovered,
+            ("teardown", []) => Self::Teardown,
             ("reset", []) => Self::Reset,
             ("test", name @ [_, ..]) => Self::Test(join(name)),
             ("failed", message) => Self::Failed(join(message)),

@@ -32,6 +32,8 @@ pub struct ControlLog {
 #[derive(Clone, Debug, Default)]
 pub struct ControlledTest {
     pub name: Option<String>,
+    /// The time of `TEARDOWN`, at which its body ended.
+    pub teardown_at: Option<Time>,
     /// The time of that command or exit.
     pub ended_at: Option<Time>,
     /// The end of the repair that followed, or the reason why it failed.
@@ -60,6 +62,8 @@ pub struct RequestedFailover {
     pub downtime: Option<Range<Time>>,
     /// `None` while the servers are recovering, and otherwise the reason why they did not.
     pub recovery: Option<Result<(), String>>,
+    /// True if the servers were still recovering at `TEARDOWN`.
+    pub is_open_at_teardown: bool,
 }
 
 /// The source of a failover's shard.
