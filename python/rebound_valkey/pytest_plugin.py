@@ -72,6 +72,10 @@ class InnerSession:
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self.control.send("TEST", nodeid)
 
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_teardown(self) -> None:
+        self.control.send("TEARDOWN")
+
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if report.failed and report.when != "teardown":
             crash = getattr(report.longrepr, "reprcrash", None)

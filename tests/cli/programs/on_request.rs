@@ -217,6 +217,27 @@ fn a_failover_that_misses_the_test_is_not_tested() {
 }
 
 #[test]
+fn an_invalid_request_does_not_meet_the_failover() {
+    let lines = "inline 'FAILOVER lagging-replica a' 'data MGET a b' RESET";
+    assert_prints("--mode cluster", lines, 3, &["not tested", "CROSSSLOT"]);
+}
+
+#[test]
+fn only_the_body_of_a_test_meets_the_failover() {
+    for (lines, code, text) in [
+        ("'FAILOVER crash' WAIT-RECOVERED TEARDOWN", 0, "ok"),
+        ("'FAILOVER crash' TEARDOWN WAIT-RECOVERED", 3, "not tested"),
+        (
+            "'FAILOVER crash AFTER INCR' TEARDOWN",
+            1,
+            "no request has matched",
+        ),
+    ] {
+        assert_prints("", &format!("inline {lines} 'data INCR a'"), code, &[text]);
+    }
+}
+
+#[test]
 fn a_client_that_stays_with_the_dead_primary_meets_no_limit() {
     assert_prints(
         "--max-outage 5s",

@@ -10,6 +10,19 @@ use crate::catalogue::FailoverKind;
 /// An ordinary redirect takes less than this, and so does the start of a repair that need not wait.
 const MOMENT: Duration = Duration::millis(20);
 
+/// A node gives these errors whatever its role, so they show nothing about a failover.
+fn is_invalid(request: &ProgramRequest) -> bool {
+    const ERRORS: [&str; 6] = [
+        "CROSSSLOT",
+        "NOAUTH",
+        "NOPERM",
+        "ERR unknown command",
+        "ERR unknown subcommand",
+        "ERR wrong number of arguments",
+    ];
+    ERRORS.iter().any(|error| request.failed_with(error))
+}
+
 impl ControlledRun<'_> {
     /// Returns whether a test did nothing after the downtime but dial the replaced primary. Without a
     /// request, no outage shows that.
@@ -25,7 +38,10 @@ impl ControlledRun<'_> {
 
     pub(super) fn why_untested(&self, number: usize, index: usize) -> Option<String> {
         let (plan, test) = (&*self.run.plan, &self.log.tests[number]);
-        let (failover, end) = (&test.failovers[index], test.ended_at.unwrap_or(Time::NEVER));
+        let (failover, ended_at) = (&test.failovers[index], test.ended_at.unwrap_or(Time::NEVER));
+        // No assertion of the test depends on its clean-up.
+        let teardown_at = test.teardown_at.filter(|at| *at >= failover.began_at);
+        let end = teardown_at.unwrap_or(ended_at);
         let is_in_shard = |it: &ProgramRequest| {
             Some(plan.cluster.as_ref()?.initial_owner(it.slot?)? == shard_of(plan, failover))
         };
@@ -40,8 +56,9 @@ impl ControlledRun<'_> {
             FailoverTarget::Key => all.filter_map(is_in_shard).collect(),
             FailoverTarget::MatchingRequest => Vec::new(),
         };
-        let own =
-            Vec::from_iter(later.filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none())));
+        let (invalid, own): (Vec<&ProgramRequest>, Vec<&ProgramRequest>) = later
+            .filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none()))
+            .partition(|it| is_invalid(it));
         let down = failover.downtime.clone().unwrap_or_default();
         // The old primary has refused a request, or another node has served one. A replica serves
         // reads and subscriptions without any failover.
@@ -51,24 +68,30 @@ impl ControlledRun<'_> {
                 && (down.is_empty() || it.sent_at < down.start);
             (it.node == Some(failover.primary)) == it.is_refused && (it.is_refused || !is_routine)
         });
-        let is_held_up = self
-            .outages_of(number, index)
-            .iter()
-            .any(|it| it.until_ns <= end.0 && (!it.ended || it.length_ns() > MOMENT.0));
+        // An error such as NOPERM starts an outage of its own.
+        let is_held_up = invalid.iter().all(|it| !it.is_refused)
+            && self
+                .outages_of(number, index)
+                .iter()
+                .any(|it| it.until_ns <= end.0 && (!it.ended || it.length_ns() > MOMENT.0));
         let dials_in_vain = own.is_empty()
             && self
                 .dials
                 .iter()
                 .any(|(at, node)| *node == failover.primary && *at <= end && down.contains(at));
         // The repair begins once the test has ended and the servers have recovered.
-        let outlasts = failover
-            .repaired_at
-            .is_some_and(|at| at.since(end) < MOMENT);
+        let outlasts = !failover.is_open_at_teardown
+            && failover
+                .repaired_at
+                .is_some_and(|at| at.since(ended_at) < MOMENT);
         let why = match &failover.recovery {
             None => "The run ended before the servers had recovered.",
             Some(Err(why)) => &format!("The failover did not complete: {why}."),
             _ if !uses.is_empty() && !uses.contains(&true) => {
                 "The test used only other shards. Pass one of its keys to FAILOVER, with any prefix."
+            }
+            _ if own.is_empty() && !invalid.is_empty() => {
+                "Each request got an error that needs no failover, such as CROSSSLOT or NOAUTH."
             }
             _ if is_rerouted || failover.name == FailoverKind::LostReply.name() => return None,
             _ if failover.name == FailoverKind::SlotMigration.name()
