@@ -190,10 +190,11 @@ def problems_of(parts: list[Any]) -> list[str]:
 
 def other_problems(result: Any, failed: set[str]) -> list[str]:
     """Returns the reasons for Rebound's verdict that none of the failed tests shows."""
-    shown = [f"{name} failed:" for name in failed]
-    shown += ["The program ", "The command started no failover"] if failed else []
+    shown: list[object] = [{"failed-test": name} for name in failed]
+    shown += ["failed-command", "no-failover"] if failed else []
+    remarks = [it for it in result["remarks"] if it.get("subject") not in shown]
     rows = [row for row in result["failovers"] if row["test"] not in failed]
-    return [why for why in problems_of([*rows, result]) if not why.startswith(tuple(shown))]
+    return problems_of([*rows, {"remarks": remarks}])
 
 
 def headline(row: Any) -> str:

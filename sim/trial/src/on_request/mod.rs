@@ -28,6 +28,25 @@ use crate::observation::TrialRun;
 pub struct RequestRemark {
     pub result: TrialResult,
     pub why: String,
+    /// Present if a test runner may already have reported the same problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subject: Option<RemarkSubject>,
+}
+
+/// The problem that a remark about the whole run states.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RemarkSubject {
+    FailedCommand,
+    FailedTest(String),
+    NoFailover,
+}
+
+impl RequestRemark {
+    fn about(mut self, subject: RemarkSubject) -> RequestRemark {
+        self.subject = Some(subject);
+        self
+    }
 }
 
 /// The result of one requested failover.
@@ -60,6 +79,7 @@ fn remark(result: TrialResult, why: impl Into<String>) -> RequestRemark {
     RequestRemark {
         result,
         why: why.into(),
+        subject: None,
     }
 }
 
@@ -176,7 +196,11 @@ impl ControlledRun<'_> {
         } else {
             Failed
         };
-        remarks.extend(log.failure.iter().map(|why| remark(failed, why)));
+        remarks.extend(
+            log.failure
+                .iter()
+                .map(|why| remark(failed, why).about(RemarkSubject::FailedCommand)),
+        );
         let last = log
             .tests
             .last()
@@ -197,7 +221,10 @@ impl ControlledRun<'_> {
                 test.failure
                     .iter()
                     .filter(|_| test.failovers.is_empty())
-                    .map(|why| remark(failed, format!("{name} failed: {why}"))),
+                    .map(|why| {
+                        remark(failed, format!("{name} failed: {why}"))
+                            .about(RemarkSubject::FailedTest(name.to_owned()))
+                    }),
             );
             if let Some(Err(why)) = &test.repair {
                 remarks.push(remark(Inconclusive, format!("{name} ended, but {why}.")));
@@ -220,10 +247,13 @@ impl ControlledRun<'_> {
             .iter()
             .all(|it| it.failovers.is_empty() && it.unfired.is_none())
         {
-            remarks.push(remark(
-                NotTested,
-                "The command started no failover. It must send FAILOVER to REBOUND_CONTROL.",
-            ));
+            remarks.push(
+                remark(
+                    NotTested,
+                    "The command started no failover. It must send FAILOVER to REBOUND_CONTROL.",
+                )
+                .about(RemarkSubject::NoFailover),
+            );
         }
         remarks
     }
