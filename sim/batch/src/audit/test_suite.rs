@@ -182,6 +182,9 @@ fn doubt(runs: &[SuiteRecording], has_suspect: bool) -> Option<String> {
     } else if ours.failure.is_some() || ours.tests.iter().any(|it| it.has_failed) {
         // A failure that the baseline shares can hide another one.
         "the suite failed"
+    } else if ours.tests.iter().all(|it| it.name.is_empty()) {
+        // A suite that skips every test still starts its servers, and exits with 0.
+        "the suite's output shows no test that passed"
     } else if has_suspect && runs.len() > 1 {
         "a server of the suite broke a guarantee"
     } else {
@@ -446,5 +449,35 @@ impl SuiteAudit<'_> {
             ..AuditEvidence::default()
         };
         tally.add_evidence(AuditDirection::Worse, &symptom, evidence);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_sim::real::test_suite::SuiteReply;
+
+    use super::*;
+
+    #[test]
+    fn replies_outside_any_test_do_not_vouch_for_a_build() {
+        for (name, has_doubt) in [("", true), ("a test", false)] {
+            let reply = SuiteReply {
+                name: "PING".to_owned(),
+                request: Vec::new(),
+                text: Vec::new(),
+                lines: None,
+                digest: 0,
+            };
+            let test = RecordedTest {
+                name: name.to_owned(),
+                replies: [(0, reply)].into(),
+                ..RecordedTest::default()
+            };
+            let run = SuiteRecording {
+                tests: vec![test],
+                ..SuiteRecording::default()
+            };
+            assert_eq!(doubt(&[run], false).is_some(), has_doubt);
+        }
     }
 }

@@ -30,6 +30,12 @@ fn parse_result(line: &str) -> Option<(&str, bool)> {
         (" PASSED", false),
         (" FAILED", true),
     ];
+    // TAP prints "ok" for a skipped test, and Go for a package even if it has skipped every test.
+    if line.starts_with("ok  \t")
+        || line.starts_with("ok ") && line.to_ascii_uppercase().contains("# SKIP")
+    {
+        return None;
+    }
     let prefixed = PREFIXES.iter().find_map(|(marker, has_failed)| {
         let rest = line.strip_prefix(marker)?;
         // The duration or the file follows the name.
@@ -194,6 +200,8 @@ mod tests {
             );
         }
         assert_eq!(parse_result("*** [err]: a in tests/x.tcl"), None);
+        assert_eq!(parse_result("ok 1 - a # SKIP slow"), None);
+        assert_eq!(parse_result("ok  \tshop\t0.1s"), None);
     }
 
     #[test]
