@@ -46,6 +46,11 @@ pub trait TrialOutline: Serialize + DeserializeOwned {
         rows.len()
     }
 
+    /// Returns the reason why the rows of several shards are not those of one job, with the remedy.
+    fn conflict(&self, _rows: &[Self::Row]) -> Option<String> {
+        None
+    }
+
     /// Returns false for rows that this job cannot have written.
     fn accepts(&self, _rows: &[Self::Row]) -> bool {
         true
@@ -179,10 +184,13 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
 
     fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
         shards.sort_by_key(|shard| shard.own.0.start);
-        let trials = shards
+        let trials: Vec<O::Row> = shards
             .iter_mut()
             .flat_map(|shard| shard.trials.drain(..))
             .collect();
+        if let Some(why) = shards[0].outline.conflict(&trials) {
+            return Err(Error::Input(format!("cannot merge: {why}")));
+        }
         Ok(TrialBatch {
             own: seeds,
             trials,

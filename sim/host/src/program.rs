@@ -58,11 +58,6 @@ pub fn find_server(given: &Path) -> Result<PathBuf, String> {
 /// Returns the hash that identifies a binary.
 pub(crate) fn binary_hash(mut file: impl Read) -> io::Result<String> {
     let mut hash = Xxh3::new();
-    let mut buffer = vec![0; 1 << 16];
-    loop {
-        match file.read(&mut buffer)? {
-            0 => return Ok(format!("{:032x}", hash.digest128())),
-            count => hash.update(&buffer[..count]),
-        }
-    }
+    io::copy(&mut file, &mut hash)?;
+    Ok(format!("{:032x}", hash.digest128()))
 }

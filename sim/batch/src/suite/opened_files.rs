@@ -1,10 +1,11 @@
-//! The contents of the files that a program has opened, by which `--resume` notices a changed module.
+//! The contents of the files that a program has opened, which `--resume` and `merge` compare.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{self, Seek, SeekFrom};
 use std::path::PathBuf;
 
+use rebound_sim::scenario::escape;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
@@ -19,12 +20,12 @@ pub struct OpenedFiles {
 
 /// Returns `None` for a file that cannot be read.
 fn hash_file(path: &str) -> Option<u64> {
-    let (mut file, mut hash) = (BufReader::new(File::open(path).ok()?), Xxh3::new());
-    while let bytes @ [_, ..] = file.fill_buf().ok()? {
-        hash.update(bytes);
-        let length = bytes.len();
-        file.consume(length);
+    let (mut file, mut hash) = (File::open(path).ok()?, Xxh3::new());
+    // The header of Python's bytecode has a time that differs between equal installations (PEP 552).
+    if path.ends_with(".pyc") {
+        file.seek(SeekFrom::Start(16)).ok()?;
     }
+    io::copy(&mut file, &mut hash).ok()?;
     Some(hash.digest())
 }
 
@@ -44,7 +45,9 @@ impl OpenedFiles {
         &self,
         paths: impl Iterator<Item = &'a PathBuf>,
     ) -> OpenedFiles {
-        let stored = paths.filter(|it| !["/proc", "/sys"].iter().any(|live| it.starts_with(live)));
+        // These describe the machine. The libraries that the loader finds have hashes of their own.
+        let ignored = ["/proc", "/sys", "/etc/ld.so.cache"];
+        let stored = paths.filter(|it| !ignored.iter().any(|path| it.starts_with(path)));
         let further = stored
             .map(|it| it.to_string_lossy())
             .filter(|it| !self.hashes.contains_key(&**it));
@@ -59,6 +62,22 @@ impl OpenedFiles {
         self.hashes.extend(control.hashes.clone());
     }
 
+    /// Describes a difference between the placements of one program, as a clause. A pass with one
+    /// version of a module says nothing about another.
+    pub(super) fn conflict<'a>(all: impl Iterator<Item = &'a OpenedFiles>) -> Option<String> {
+        let (mut controls, mut known) = (BTreeSet::new(), BTreeMap::new());
+        for files in all {
+            controls.insert(files.control);
+            for (path, hash) in &files.hashes {
+                if known.insert(path, hash).is_some_and(|other| other != hash) {
+                    return Some(format!("{} differs between the shards", escape(path)));
+                }
+            }
+        }
+        (controls.len() > 1)
+            .then(|| "the files that the program opens differ between the shards".to_owned())
+    }
+
     /// Describes a change since these files were stored, as a clause.
     pub(super) fn change(&self, control: &OpenedFiles) -> Option<String> {
         match self
@@ -69,6 +88,28 @@ impl OpenedFiles {
             Some((path, _)) => Some(format!("{path} has changed")),
             None => (self.control != control.control)
                 .then(|| "the files that the program opens have changed".to_owned()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shards_must_agree_on_the_control_and_on_each_shared_file() {
+        let files = |control, path: &str, hash| OpenedFiles {
+            control,
+            hashes: [(path.to_owned(), Some(hash))].into(),
+        };
+        for (other, differs) in [
+            (files(1, "a", 1), false),
+            (files(1, "b", 2), false),
+            (files(1, "a", 2), true),
+            (files(2, "a", 1), true),
+        ] {
+            let both = [files(1, "a", 1), other];
+            assert_eq!(OpenedFiles::conflict(both.iter()).is_some(), differs);
         }
     }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use rebound_trial::figures::FailoverFigures;
 
+use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
 use super::trial::{PlacementResult, file_name};
 use crate::checkpoint::CheckpointedJobState;
@@ -90,6 +91,16 @@ impl TrialOutline for TestReport {
             own.for_each(|it| it.reused += 1);
         }
         rows.len()
+    }
+
+    fn conflict(&self, rows: &[PlacementResult]) -> Option<String> {
+        let why = (0..self.programs.len()).find_map(|program| {
+            let own = rows.iter().filter(|row| row.program == program);
+            OpenedFiles::conflict(own.filter_map(|row| row.files.as_ref()))
+        })?;
+        Some(format!(
+            "{why}; run every shard with the same modules and libraries"
+        ))
     }
 
     fn accepts(&self, rows: &[PlacementResult]) -> bool {
