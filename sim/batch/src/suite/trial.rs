@@ -306,6 +306,7 @@ impl Placement<'_> {
             )
             .reproduce(&run.report)?;
         }
+        let is_miss_explained = measured.failure_explains_miss(&remarks);
         for remark in remarks {
             let list = match remark.result {
                 TrialResult::NotTested if remark.check == MISSED => {
@@ -313,7 +314,7 @@ impl Placement<'_> {
                         .not_judged
                         .take()
                         .or(Some(remark.why))
-                        .filter(|_| failed_run.is_none());
+                        .filter(|_| !is_miss_explained);
                     continue;
                 }
                 TrialResult::Failed => &mut result.failures,
@@ -333,8 +334,9 @@ impl Placement<'_> {
                 });
             }
         }
-        result.figures = Some(measured.figures)
-            .filter(|it| result.not_judged.is_none() || !it.harms().is_empty());
+        result.figures = Some(measured.figures).filter(|it| {
+            result.not_judged.is_none() || failed_run.is_some() || !it.harms().is_empty()
+        });
         Ok(())
     }
 }

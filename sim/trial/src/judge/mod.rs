@@ -4,7 +4,7 @@ mod evidence;
 
 use rebound_diagnosis::words::short_span;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{CheckId, Finding, Verdict};
+use rebound_scenario::results::{CheckId, Finding, StepOutcome, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -213,6 +213,23 @@ impl MeasuredTrial {
             remarks.push(TrialRemark::new(Harm, OUTAGE, first.describe_outage()));
         }
         remarks
+    }
+
+    /// Returns whether the failover was cut short only because the fault stopped the program. Any
+    /// other miss must outlive a failure, because the user can accept that failure.
+    pub fn failure_explains_miss(&self, remarks: &[TrialRemark]) -> bool {
+        let first = &self.runs[0];
+        let fails = |check: &str| {
+            remarks
+                .iter()
+                .any(|it| it.result == Failed && it.check == check)
+        };
+        let has_met_fault = self.figures.outage_ns > 0 || first.exits_during_outage();
+        let is_stuck_or_dead =
+            fails(CheckId::StuckClient.name()) || fails(CheckId::ProgramFailed.name());
+        let mut steps = first.report.steps.iter();
+        (fails(STOPPED_EARLY) || has_met_fault && is_stuck_or_dead)
+            && !steps.any(|it| it.failed() && it.outcome == StepOutcome::Rejected)
     }
 
     /// Turns a program's failure into harm if even a correct program could have failed.

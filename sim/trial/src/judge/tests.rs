@@ -40,8 +40,8 @@ fn exit(run: &mut TrialRun, second: u64) -> &mut TrialRun {
     find(run, Cause::ExitCode, Client, second)
 }
 
-/// Judges a freeze from 10 s to 18 s, in which a replica is promoted at 12 s.
-fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
+/// Measures a freeze from 10 s to 18 s, in which a replica is promoted at 12 s.
+fn measure(edit: Edit) -> MeasuredTrial {
     let scenario = json!({
         "name": "s", "nodes": [{"name": "a"}], "phases": {"faults_until": "18s", "load_until": "90s"},
         "timeline": [{"at": "10s", "do": {"pause": {"node": "a", "lasts": "8s"}}}],
@@ -82,7 +82,11 @@ fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
         edit(&mut run, end);
         Ok::<_, ()>(run)
     });
-    let remarks = measured.unwrap().judge(criteria);
+    measured.unwrap()
+}
+
+fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
+    let remarks = measure(edit).judge(criteria);
     remarks
         .iter()
         .map(|it| it.result)
@@ -166,4 +170,17 @@ fn a_loss_in_the_prolonged_run_counts_against_a_limit_of_zero() {
     let mut criteria = TrialCriteria::default();
     criteria.limits.lost_writes = Some(0);
     assert_eq!(result(edit, criteria), Failed);
+}
+
+#[test]
+fn only_a_program_that_the_fault_has_stopped_explains_a_miss() {
+    let explains = |edit: Edit| {
+        let measured = measure(edit);
+        measured.failure_explains_miss(&measured.judge(TrialCriteria::default()))
+    };
+    assert!(explains(|run, _| _ = outage(exit(run, 11), 11, Scenario)));
+    assert!(!explains(|run, _| _ = exit(run, 90)));
+    assert!(!explains(
+        |run, _| _ = outage(lose(run, Client), 11, Scenario)
+    ));
 }
