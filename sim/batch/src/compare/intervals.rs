@@ -75,7 +75,9 @@ impl MeanDifference {
     /// comparison makes. Together they err in at most 5% of comparisons (Bonferroni).
     pub fn is_significant(&self, seeds: u64, tests: usize) -> bool {
         let standard_error = (self.high - self.mean) / critical_value(LEVEL, seeds);
-        self.mean.abs() > standard_error * critical_value(LEVEL / tests.max(1) as f64, seeds)
+        // One seed gives no estimate of the variance.
+        seeds > 1
+            && self.mean.abs() > standard_error * critical_value(LEVEL / tests.max(1) as f64, seeds)
     }
 
     /// Returns whether the difference varies from seed to seed, so that chance could explain it.
@@ -100,6 +102,7 @@ mod tests {
         };
         assert_eq!(found, [fixed(-3.0), fixed(0.0)]);
         assert!(found[0].is_significant(50, 24) && !found[1].is_significant(50, 1));
+        assert!(!found[0].is_significant(1, 1));
         assert!(means_with_intervals(&[]).is_empty());
     }
 

@@ -57,7 +57,7 @@ pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
     let real = (others
         .iter()
         .cartesian_product([Metric::ReadOutage, Metric::WriteOutage]))
-    .filter(|(column, metric)| column.verdicts.total() > 1 && matters(*metric, column, first));
+    .filter(|(column, metric)| matters(*metric, column, first));
     let (column, metric, by) = real
         .filter_map(|(column, metric)| Some((column, metric, against_first(column, metric)?)))
         .max_by_key(|(.., by)| by.mean.abs() as u64)?;
@@ -202,6 +202,9 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
     let mut costs = findings_only_in(column, first);
     if column.against_first.is_none() && costs.is_empty() {
         return format!("Its cost relative to {against} is unknown");
+    }
+    if column.verdicts.total() == 1 && costs.is_empty() {
+        return format!("One seed cannot show its cost relative to {against}");
     }
     let increase = |metric: &Metric| {
         let difference = against_first(column, *metric)?;
