@@ -213,14 +213,15 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
 /// Prints what a failed control run shows, and returns the failure with its remedy.
 fn advise(error: TestError, options: &TestOptions) -> Failure {
     let message = error.to_string();
-    let (name, finding, program) = match error {
+    let (name, finding, program, remedy) = match error {
         TestError::Job(error) => return error.into(),
         TestError::NoCalls(_) | TestError::FixedAddress(_) => return Failure::usage(message),
         TestError::Control {
             name,
             finding,
             program,
-        } => (escape(&name), finding, [*program]),
+            remedy,
+        } => (escape(&name), finding, [*program], remedy),
     };
     let endings = program[0].executions.iter().flat_map(|execution| {
         [
@@ -246,6 +247,8 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
         )
     } else if finding.check == CheckId::NotSimulated {
         Failure::new(Exit::Inconclusive, message)
+    } else if let Some(remedy) = remedy {
+        Failure::usage(format!("{message} {remedy}"))
     } else {
         Failure::usage(format!(
             "{message} {instructions} If it needs more than {}, raise --duration.",

@@ -238,3 +238,14 @@ fn a_password_reaches_the_servers_and_no_output() {
     );
     assert_test(&lab, &options("another-one"), 2, &["rejected its password"]);
 }
+
+#[test]
+fn a_program_without_the_password_is_told_to_authenticate() {
+    let lab = Lab::empty();
+    lab.write(
+        "job.sh",
+        "exec 3<>/dev/tcp/$REBOUND_HOST/6379; echo INCR a >&3; read -r <&3; exit 1",
+    );
+    let command = "test --behaviour 9.1 --set requirepass=swordfish -- bash job.sh";
+    assert_in_order(&output(&lab, command, 2), &["authenticates"]);
+}

@@ -70,6 +70,8 @@ pub enum TestError {
         name: String,
         finding: Box<Finding>,
         program: Box<ProgramReport>,
+        /// The remedy, if the traffic shows one.
+        remedy: Option<&'static str>,
     },
     #[error(
         "--max-failed-calls needs a program that reports its calls, but {0} wrote nothing to REBOUND_CALLS"
@@ -117,6 +119,8 @@ impl TestOptions {
                 name,
                 finding: Box::new(finding.clone()),
                 program: Box::new(program),
+                remedy: remedies::was_last_refused_with(&case.plan, "NOAUTH")
+                    .then_some(remedies::AUTHENTICATE),
             });
         }
         if self.limits.failed_calls.is_some() && extensions.calls.is_none() {

@@ -6,6 +6,7 @@ use rebound_diagnosis::report::ClientRemedy::{
     self, ReconnectOnReadonly, ResolveAgain, SetTimeout,
 };
 use rebound_sim::results::{Cause, CheckId, Owner};
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestRisk;
 use rebound_trial::judge::{OUTAGE, STOPPED_EARLY, TrialRemark, TrialResult};
 use rebound_trial::observation::TrialRun;
@@ -45,6 +46,16 @@ const TESTED_SETTINGS: [(&[&str], ClientRemedy, &str); 6] = [
         "unresponsive.max_timeout, connection_timeout and internal_command_timeout of 1 s",
     ),
 ];
+
+pub(super) const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in REBOUND_PASSWORD, so that it authenticates on every new connection.";
+
+/// Returns whether the program's last refused request got this error.
+pub(super) fn was_last_refused_with(plan: &Plan, code: &str) -> bool {
+    let mut requests = plan.visit.iter().flat_map(|it| it.program_requests());
+    requests
+        .rfind(|it| it.is_refused)
+        .is_some_and(|it| it.failed_with(code))
+}
 
 fn tested_setting(remedy: ClientRemedy, library: &str) -> Option<String> {
     // A framework adds its own name, as in `redis-py(django-redis_v5)`.
@@ -86,7 +97,11 @@ fn of_rule(
     let has_exited =
         remark.check == CheckId::ProgramFailed.name() && remark.result == TrialResult::Failed;
     let is_loss = remark.check == CheckId::LostWrite.name() && remark.result == TrialResult::Harm;
-    if has_exited && run.exits_during_outage() {
+    let is_unserved =
+        [CheckId::StuckClient.name(), CheckId::ErrorSurfaced.name()].contains(&remark.check);
+    if (has_exited || is_unserved) && was_last_refused_with(&run.plan, "NOAUTH") {
+        Some(AUTHENTICATE)
+    } else if has_exited && run.exits_during_outage() {
         Some(
             "The program exited before it was served again. Catch the error, and retry on a new connection.",
         )
@@ -123,10 +138,7 @@ pub(super) fn sentences(
         "--max-failed-calls",
     ]
     .contains(&remark.check);
-    let has_got_readonly = run
-        .executions()
-        .flat_map(|it| &it.last_message)
-        .any(|it| it.contains("READONLY"))
+    let has_got_readonly = was_last_refused_with(&run.plan, "READONLY")
         || run
             .report
             .findings
