@@ -82,7 +82,7 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     let found = if is_checkpoint(path) {
         ReportInput::Document(match inspect(path, &find_scenario)? {
             ReportFromCheckpoints::Sweep(sweep) => {
-                ReportDocument::Sweep(Box::new(sweep.report), Box::new(sweep.owners), None)
+                ReportDocument::Sweep(Box::new(sweep.report), Box::new(sweep.extensions), None)
             }
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
@@ -240,9 +240,8 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
         ReportPageKind::Sweep => {
             // The flattened form would lose the position of an error.
             let report = deserialize(bytes, kind)?;
-            let mut whole: PrintedSweepReport = deserialize(bytes, kind)?;
-            whole.owners.notable = whole.notable_runs;
-            ReportDocument::Sweep(Box::new(report), Box::new(whole.owners), None)
+            let whole: PrintedSweepReport = deserialize(bytes, kind)?;
+            ReportDocument::Sweep(Box::new(report), Box::new(whole.into_extensions()), None)
         }
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(bytes, kind)?)),

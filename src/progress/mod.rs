@@ -18,7 +18,7 @@ use rebound_batch::{
     SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
-use rebound_sim::results::OwnerTally;
+use rebound_sim::results::{OwnerTally, SweepExtensions};
 use rebound_sim::scenario::escape;
 
 use self::minutely::MinutelyLines;
@@ -34,7 +34,10 @@ mod title_bar;
 const SEEDS_TEMPLATE: &str = "{bar:8} {human_pos}/{human_len} seeds ETA {eta}  {wide_msg}";
 
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
-pub fn sweep(options: &SweepOptions, out: &Output) -> Result<(SweepResult, OwnerTally), Failure> {
+pub fn sweep(
+    options: &SweepOptions,
+    out: &Output,
+) -> Result<(SweepResult, SweepExtensions), Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);

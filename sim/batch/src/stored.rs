@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::results::{OwnerTally, SweepReport};
+use rebound_sim::results::{SweepExtensions, SweepReport};
 use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
@@ -57,9 +57,9 @@ pub struct SweepFromCheckpoints {
     pub behaviour: &'static Behaviour,
     /// The seeds that the sweep was asked to run.
     pub seeds: Seeds,
-    /// The owners of the findings.
+    /// The owners of the findings and the worst runs.
     #[doc(hidden)]
-    pub owners: OwnerTally,
+    pub extensions: SweepExtensions,
     pub(crate) verify: bool,
     pub(crate) detail: bool,
 }
@@ -145,7 +145,7 @@ fn report_sweep(
             plan,
             behaviour,
             seeds: state.seeds.clone(),
-            owners: state.tally.owners_and_notable_runs(),
+            extensions: state.tally.extensions(),
             verify: state.verify,
             detail: state.detail,
         },

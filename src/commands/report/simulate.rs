@@ -62,7 +62,7 @@ fn sweep_document(
         detail: true,
         ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
-    let (swept, owners) = progress::sweep(&options, out)?;
+    let (swept, extensions) = progress::sweep(&options, out)?;
     let versions = SimulatedVersions {
         simulated: &[behaviour],
         requested: arguments.behaviour.behaviour.as_slice(),
@@ -70,7 +70,7 @@ fn sweep_document(
     let warning = default_version(&options.plan, versions);
     Ok(ReportDocument::Sweep(
         Box::new(swept.report),
-        Box::new(owners),
+        Box::new(extensions),
         warning,
     ))
 }

@@ -34,7 +34,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
         .splice(..0, warning.map(|warning| ("warning", warning)));
     let report = ReportDocument::Sweep(
         Box::new(finished.report.clone()),
-        Box::new(finished.owners.clone()),
+        Box::new(finished.extensions.clone()),
         finished
             .plan
             .and_then(|it| default_version(it, finished.versions())),
@@ -86,7 +86,7 @@ impl FinishedSweep<'_> {
         } else {
             0
         };
-        let deciding = self.owners.iter().find(|found| {
+        let deciding = self.extensions.owners.iter().find(|found| {
             found.check == check
                 && self
                     .fail_on

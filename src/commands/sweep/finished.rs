@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
-use rebound_sim::results::{Owner, OwnerTally, SweepReport, Verdict};
+use rebound_sim::results::{Owner, SweepExtensions, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
@@ -30,7 +30,7 @@ pub struct FinishedSweep<'a> {
     /// The requested seeds. A sweep that was stopped has run fewer.
     pub seeds: &'a Seeds,
     pub report: &'a SweepReport,
-    pub owners: &'a OwnerTally,
+    pub extensions: &'a SweepExtensions,
     /// The value of `--fail-on`.
     pub fail_on: Option<&'a [Owner]>,
     /// This process's statistics. `None` for a merged sweep.
@@ -46,7 +46,7 @@ impl<'a> FinishedSweep<'a> {
     pub fn new(
         options: &'a SweepOptions,
         report: &'a SweepReport,
-        owners: &'a OwnerTally,
+        extensions: &'a SweepExtensions,
         progress: Option<&'a SweepProgress>,
         earlier: &[FindingsOfReport],
     ) -> FinishedSweep<'a> {
@@ -55,7 +55,7 @@ impl<'a> FinishedSweep<'a> {
             behaviour: options.behaviour,
             requested: None,
             seeds: &options.seeds,
-            owners,
+            extensions,
             fail_on: None,
             report,
             progress,
@@ -74,7 +74,7 @@ impl<'a> FinishedSweep<'a> {
             behaviour: sweep.behaviour,
             requested: None,
             seeds: &sweep.seeds,
-            owners: &sweep.owners,
+            extensions: &sweep.extensions,
             fail_on: None,
             report: &sweep.report,
             progress: None,
@@ -140,7 +140,7 @@ impl<'a> FinishedSweep<'a> {
         cases::add(ci_report, self);
         let mut timed = PrintedSweepReport::new(
             self.report,
-            self.owners,
+            self.extensions,
             self.progress.filter(|_| self.timing),
         );
         timed.unsupported_calls.extend(
@@ -174,7 +174,8 @@ impl<'a> FinishedSweep<'a> {
     /// Returns whether the findings of a check, or of one of its causes, count under `--fail-on`.
     pub fn counts(&self, check: &str, cause: Option<&str>) -> bool {
         self.fail_on.is_none_or(|deciding| {
-            self.owners
+            self.extensions
+                .owners
                 .of(check, cause)
                 .iter()
                 .any(|owner| owner.may_be_among(deciding))

@@ -101,7 +101,7 @@ fn sweep_and_print(
             || (arguments.formats.has_page() && arguments.seeds.resume.is_none()),
         max_time: arguments.max_time,
     };
-    let (result, owners) = progress::sweep(&options, out)?;
+    let (result, extensions) = progress::sweep(&options, out)?;
     let finished = FinishedSweep {
         timing: arguments.timing,
         fail_on: arguments.fail_on.owners(),
@@ -109,7 +109,7 @@ fn sweep_and_print(
         ..FinishedSweep::new(
             &options,
             &result.report,
-            &owners,
+            &extensions,
             Some(&result.progress),
             &earlier,
         )

@@ -10,7 +10,7 @@ use rebound_batch::swarm::{
     MinimalFaultSet,
 };
 use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
-use rebound_sim::results::{Owner, OwnerTally};
+use rebound_sim::results::{Owner, OwnerTally, SweepExtensions};
 use rebound_sim::scenario::scenario_arguments;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -91,12 +91,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let first = options.seeds.0.start;
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
+    let extensions = SweepExtensions {
+        owners,
+        ..SweepExtensions::default()
+    };
     let finished = FinishedSweep {
         fail_on: arguments.fail_on.owners(),
         ..FinishedSweep::new(
             &sweep,
             &report.sweep,
-            &owners,
+            &extensions,
             Some(&result.progress),
             &earlier,
         )
@@ -107,7 +111,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         out.report(
             &PrintedSearchReport {
                 report,
-                owners: &owners,
+                owners: &extensions.owners,
             },
             |out| text(out, arguments, &finished, report),
         )
@@ -198,6 +202,7 @@ fn text(
     );
     let owner_of = |find: &FaultSearchFinding| {
         finished
+            .extensions
             .owners
             .of(find.same.check.name(), Some(&find.same.cause))
             .pop_first()

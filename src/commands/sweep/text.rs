@@ -8,7 +8,8 @@ use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{
-    ChainLengthBucket, MODEL, Owner, OwnerTally, RunReport, SweepReport, TruncatedSeedList, Verdict,
+    ChainLengthBucket, MODEL, Owner, RunReport, SweepExtensions, SweepReport, TruncatedSeedList,
+    Verdict,
 };
 use rebound_sim::scenario::Plan;
 
@@ -86,7 +87,7 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         }
     }
     text += &render_warnings(out, finished);
-    text += &render_findings(out, report, finished.owners);
+    text += &render_findings(out, report, finished.extensions);
     text += &baseline::text(&finished.followed);
     text.push('\n');
     text += &render_metrics(out, finished);
@@ -256,7 +257,7 @@ pub fn worst(report: &SweepReport) -> Option<String> {
     Some(format!("{worst}: seed (longest chain)"))
 }
 
-fn render_findings(out: &Output, report: &SweepReport, owners: &OwnerTally) -> String {
+fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensions) -> String {
     let mut table =
         AlignedTable::new(2, [Left, Right, Right, Right, Left, Left]).min_widths(&[18, 6, 6, 10]);
     table.push(["check", "seeds", "", "findings", "first seed", "owner"]);
@@ -271,7 +272,13 @@ fn render_findings(out: &Output, report: &SweepReport, owners: &OwnerTally) -> S
             owner,
         ]);
     };
-    let owner_of = |check: &str| owners.of(check, None).pop_first().unwrap_or_default();
+    let owner_of = |check: &str| {
+        extensions
+            .owners
+            .of(check, None)
+            .pop_first()
+            .unwrap_or_default()
+    };
     let ranked = report
         .findings
         .iter()
@@ -288,7 +295,7 @@ fn render_findings(out: &Output, report: &SweepReport, owners: &OwnerTally) -> S
                 tally.runs,
                 tally.findings,
                 &tally.first_seed,
-                &owner_names(&owners.of(check, Some(cause))),
+                &owner_names(&extensions.owners.of(check, Some(cause))),
             );
         }
     }
@@ -304,7 +311,7 @@ fn render_findings(out: &Output, report: &SweepReport, owners: &OwnerTally) -> S
     text += &folded_text(folded.iter().map(|(check, _)| check));
     let mut lists = seed_row("flagged", &report.flagged_seeds);
     lists.push_str(&seed_row("inconclusive", &report.inconclusive_seeds));
-    for (label, seed, harm) in findings::worst_runs(&owners.notable) {
+    for (label, seed, harm) in findings::worst_runs(&extensions.notable) {
         lists += &wrapped_row(label, &format!("{harm}, in seed {seed}"));
     }
     if let Some(worst) = worst(report).filter(|_| out.verbose()) {
@@ -369,6 +376,7 @@ pub fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
     let first = report.flagged_seeds.first.first()?;
     let wanted = finished.fail_on.unwrap_or(&[Owner::Servers, Owner::Client]);
     let fixable = finished
+        .extensions
         .owners
         .iter()
         .find(|found| found.owner.may_be_among(wanted));

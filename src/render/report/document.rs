@@ -3,7 +3,7 @@
 use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::suite::TestReport;
-use rebound_sim::results::{MODEL, OwnerTally, RunReport, ScenarioTestReport, SweepReport};
+use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepExtensions, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
 use super::CheckReport;
@@ -15,7 +15,7 @@ pub enum ReportDocument {
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
     /// A sweep, with a warning if its scenario names no version.
-    Sweep(Box<SweepReport>, Box<OwnerTally>, Option<String>),
+    Sweep(Box<SweepReport>, Box<SweepExtensions>, Option<String>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),

@@ -48,8 +48,8 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
-        ReportDocument::Sweep(report, owners, warning) => {
-            sweep::page(report, owners, warning.as_slice(), followed)
+        ReportDocument::Sweep(report, extensions, warning) => {
+            sweep::page(report, extensions, warning.as_slice(), followed)
         }
         ReportDocument::Compare(report) => compare::page(report),
         ReportDocument::Test(report) => suite::page(report),

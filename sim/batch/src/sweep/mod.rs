@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{MODEL, OwnerTally, SweepReport, SweepTally};
+use rebound_sim::results::{MODEL, SweepExtensions, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -106,7 +106,7 @@ pub fn sweep(
     Ok(sweep_with_owners(options, observer)?.0)
 }
 
-/// Like [`sweep`], with the owners of the findings.
+/// Like [`sweep`], with the owners of the findings and the worst runs.
 ///
 /// # Errors
 /// As for `sweep`.
@@ -114,7 +114,7 @@ pub fn sweep(
 pub fn sweep_with_owners(
     options: &SweepOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
-) -> Result<(SweepResult, OwnerTally), Error> {
+) -> Result<(SweepResult, SweepExtensions), Error> {
     let checkpointer = Checkpointer::open(
         options.resume.as_deref(),
         SweepCheckpointState::new(options),
@@ -145,13 +145,13 @@ pub fn sweep_with_owners(
     let checkpointer = collector.checkpointer;
     result?;
     reproduce(&work, &checkpointer.state.tally, threads)?;
-    let owners = checkpointer.state.tally.owners_and_notable_runs();
+    let extensions = checkpointer.state.tally.extensions();
     let result = SweepResult {
         report: (checkpointer.state).report(MODEL, options.behaviour, Some(&options.plan)),
         progress,
         saved: checkpointer.finish(),
     };
-    Ok((result, owners))
+    Ok((result, extensions))
 }
 
 /// The collector of a running sweep.

@@ -53,7 +53,7 @@ pub use identity::FindingIdentity;
 pub use judged::JudgedExtent;
 pub use latencies::{LatencyHistogram, LatencyReport};
 #[doc(hidden)]
-pub use notable::{NotableRuns, SeedFinding, SeedMaximum};
+pub use notable::{NotableRuns, SeedFinding, SeedMaximum, SweepExtensions};
 #[doc(hidden)]
 pub use owner::{OwnedCause, Owner, OwnerTally};
 pub use real_servers::{RealServersReport, can_judge};

@@ -5,7 +5,15 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CheckId, Owner, RunReport};
+use super::{CheckId, Owner, OwnerTally, RunReport};
+
+/// The results of a sweep for which the released `SweepReport` has no field.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SweepExtensions {
+    pub owners: OwnerTally,
+    pub notable: NotableRuns,
+}
 
 /// The worst runs of a sweep. The lowest seed wins a tie.
 #[doc(hidden)]

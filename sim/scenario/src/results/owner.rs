@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-use super::{CheckId, Finding, NotableRuns, RunReport, StepReport, Verdict};
+use super::{CheckId, Finding, RunReport, StepReport, Verdict};
 
 /// The party that is responsible for a finding, or for a part of an outage.
 #[doc(hidden)]
@@ -115,9 +115,6 @@ pub struct OwnedCause {
 #[serde(transparent)]
 pub struct OwnerTally {
     causes: Vec<OwnedCause>,
-    /// The worst runs, for which the report has no field either. Files store them separately.
-    #[serde(skip)]
-    pub notable: NotableRuns,
 }
 
 impl OwnerTally {

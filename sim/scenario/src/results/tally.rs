@@ -21,7 +21,7 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-use super::{CheckId, NotableRuns, OwnerTally, RealServersReport};
+use super::{CheckId, NotableRuns, OwnerTally, RealServersReport, SweepExtensions};
 
 /// The maximum length of each list of seeds.
 const MAX_LISTED: usize = 10;
@@ -272,12 +272,16 @@ impl SweepTally {
     /// Returns the owners with the worst runs. Those are unknown if some runs come from the
     /// checkpoint of a release that did not record them.
     #[doc(hidden)]
-    pub fn owners_and_notable_runs(&self) -> OwnerTally {
-        let mut owners = self.owners.clone();
-        if self.notable.runs == self.verdicts.total() {
-            owners.notable.clone_from(&self.notable);
+    pub fn extensions(&self) -> SweepExtensions {
+        let is_whole = self.notable.runs == self.verdicts.total();
+        SweepExtensions {
+            owners: self.owners.clone(),
+            notable: if is_whole {
+                self.notable.clone()
+            } else {
+                NotableRuns::default()
+            },
         }
-        owners
     }
 
     /// Returns the number of runs with each verdict.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_batch::SweepProgress;
-use rebound_sim::results::{NotableRuns, OwnerTally, SweepReport};
+use rebound_sim::results::{NotableRuns, OwnerTally, SweepExtensions, SweepReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -39,10 +39,17 @@ pub struct PrintedSweepReport {
 }
 
 impl PrintedSweepReport {
+    pub fn into_extensions(self) -> SweepExtensions {
+        SweepExtensions {
+            owners: self.owners,
+            notable: self.notable_runs,
+        }
+    }
+
     /// Adds the figures of `timing`, if given, to `report`.
     pub fn new(
         report: &SweepReport,
-        owners: &OwnerTally,
+        extensions: &SweepExtensions,
         timing: Option<&SweepProgress>,
     ) -> PrintedSweepReport {
         let rate = |count: u64, timing: &SweepProgress| {
@@ -51,8 +58,8 @@ impl PrintedSweepReport {
         };
         PrintedSweepReport {
             report: report.clone(),
-            owners: owners.clone(),
-            notable_runs: owners.notable.clone(),
+            owners: extensions.owners.clone(),
+            notable_runs: extensions.notable.clone(),
             unsupported_calls: BTreeSet::new(),
             wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
             events_per_s: timing.map(|timing| rate(timing.events, timing)),

@@ -6,7 +6,7 @@ mod json;
 mod summary;
 
 use rebound_batch::baseline::FindingWithStatus;
-use rebound_sim::results::{OwnerTally, SweepReport};
+use rebound_sim::results::{SweepExtensions, SweepReport};
 
 use super::{assets, baseline};
 use crate::render::html;
@@ -16,7 +16,7 @@ pub use summary::verdict;
 /// Renders the page.
 pub fn page(
     report: &SweepReport,
-    owners: &OwnerTally,
+    extensions: &SweepExtensions,
     warnings: &[String],
     since: &[FindingWithStatus],
 ) -> String {
@@ -32,10 +32,10 @@ pub fn page(
     let body = [
         summary::heading(report),
         html::caveats(warnings),
-        summary::notable(report, &owners.notable),
+        summary::notable(report, &extensions.notable),
         baseline::section(since),
         charts::verdicts(report),
-        summary::findings(report, owners),
+        summary::findings(report, &extensions.owners),
         summary::worst(report),
         flagged_vs_clean::section(report),
         charts::chains(report),
