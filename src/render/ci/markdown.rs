@@ -3,6 +3,8 @@
 use itertools::Itertools;
 use rebound_sim::scenario::{self, truncate};
 
+use crate::render::text::format::split_at_code;
+
 const MAX_CELL_CHARS: usize = 500;
 
 /// Escapes `text` to one line without markup, which is also safe in a table cell.
@@ -28,6 +30,19 @@ pub fn escape(text: &str) -> String {
     escaped
 }
 
+/// Like [`escape`], but a name in backticks stays code.
+pub fn prose(text: &str) -> String {
+    let text = truncate(text, MAX_CELL_CHARS);
+    let (mut markdown, mut rest) = (String::new(), text.as_str());
+    while let Some([plain, code, more]) = split_at_code(rest) {
+        let is_name = (code.chars()).all(|it| it.is_alphanumeric() || "-_.".contains(it));
+        let span = format!("`{code}`");
+        markdown.extend([escape(plain), if is_name { span } else { escape(&span) }]);
+        rest = more;
+    }
+    markdown + &escape(rest)
+}
+
 /// Returns a code block whose fence is longer than any run of backticks in `lines`.
 pub fn code_block(lines: &[String]) -> String {
     let text = lines.iter().map(|line| scenario::escape(line)).join("\n");
@@ -50,6 +65,14 @@ pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_names_stay_code() {
+        assert_eq!(
+            prose("`x' on `a_1`, `<b>`"),
+            "\\`x' on `a_1`, \\`&lt;b&gt;\\`"
+        );
+    }
 
     #[test]
     fn markup_is_escaped() {

@@ -2,7 +2,7 @@
 
 use strum::VariantArray;
 
-use super::markdown::{code_block, escape, table};
+use super::markdown::{code_block, escape, prose, table};
 use super::report::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::text::format::{count, grouped};
 
@@ -21,7 +21,7 @@ pub fn render(ci_report: &CiReport) -> String {
     text.push_str(&render_problems(ci_report));
     if !ci_report.figures.is_empty() {
         let rows: Vec<_> = (ci_report.figures.iter())
-            .map(|(name, value)| vec![(*name).to_owned(), escape(value)])
+            .map(|(name, value)| vec![(*name).to_owned(), prose(value)])
             .collect();
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
     }
@@ -61,13 +61,13 @@ fn render_problem(case: &CiCase) -> String {
     };
     let place = case.place.file_and_line();
     let status = case.status.name();
-    let expected_and_found = escape(&case.expected_and_found());
+    let expected_and_found = prose(&case.expected_and_found());
     let mut lines = match &case.explanation {
         Some(explanation) => vec![
             format!(
                 "**{}:** {}",
                 escape(&explanation.title),
-                escape(&explanation.why)
+                prose(&explanation.why)
             ),
             escape(&format!("{status}: {what}, {place}")),
             expected_and_found,
@@ -78,7 +78,7 @@ fn render_problem(case: &CiCase) -> String {
         ],
     };
     let details = case.details.iter();
-    lines.extend(details.map(|(name, value)| format!("{name}: {}", escape(value))));
+    lines.extend(details.map(|(name, value)| format!("{name}: {}", prose(value))));
     let mut text = format!("\n1. {}\n", lines.join("<br>\n   "));
     if let Some(reproducer) = &case.reproducer {
         let command = code_block(&[reproducer.replay()]);

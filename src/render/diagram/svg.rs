@@ -117,7 +117,7 @@ impl SvgWriter {
 
     /// Wraps the elements that `render` adds in a group with a tooltip.
     fn group_with_tooltip(&mut self, text: &str, render: impl FnOnce(&mut SvgWriter)) {
-        self.add(markup!("<g><title>{}</title>", text));
+        self.add(markup!("<g><title>{}</title>", text.replace('`', "")));
         render(self);
         self.add(markup!("</g>"));
     }

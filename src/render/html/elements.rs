@@ -1,6 +1,17 @@
 //! Small HTML elements shared by all pages.
 
 use super::{Markup, markup};
+use crate::render::text::format::split_at_code;
+
+/// Renders sentences in which backticks enclose names or code.
+pub fn prose(mut text: &str) -> Markup {
+    let mut html = Markup::default();
+    while let Some([plain, code, rest]) = split_at_code(text) {
+        html.push(markup!("{}<code>{}</code>", plain, code));
+        text = rest;
+    }
+    markup!("{}{}", html, text)
+}
 
 /// Renders the page title with a subtitle.
 pub fn heading(title: &str, below: &Markup) -> Markup {
@@ -16,7 +27,7 @@ pub fn answer(caveats: &[String], result: &str) -> Markup {
     markup!(
         "<div class=\"answer\">\n{}<p>{}</p>\n</div>\n",
         self::caveats(caveats),
-        result
+        prose(result)
     )
 }
 
@@ -24,7 +35,7 @@ pub fn answer(caveats: &[String], result: &str) -> Markup {
 pub fn caveats(caveats: &[String]) -> Markup {
     let caveats = caveats.iter();
     caveats
-        .map(|text| markup!("<p class=\"caveat\">{}</p>\n", text))
+        .map(|text| markup!("<p class=\"caveat\">{}</p>\n", prose(text)))
         .collect()
 }
 

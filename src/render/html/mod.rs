@@ -11,7 +11,7 @@ mod svg;
 mod table;
 
 pub use anchors::anchor;
-pub use elements::{answer, caveats, command, facts, heading, section};
+pub use elements::{answer, caveats, command, facts, heading, prose, section};
 pub(crate) use markup::markup;
 pub use markup::{HtmlEscaped, Markup};
 pub use page::{HtmlPage, with_notice};

@@ -30,7 +30,7 @@ pub fn page(report: &AuditReport) -> String {
         let rows = report
             .changed_replies
             .iter()
-            .map(|(command, text)| (command.as_str(), markup!("{}", text)));
+            .map(|(command, text)| (command.as_str(), html::prose(text)));
         body.push(html::section(
             wording::CHANGED_HEADING,
             &html::facts(&Vec::from_iter(rows)),
@@ -49,7 +49,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
     let evidence = &finding.evidence;
     let mut facts = vec![
         ("seen", markup!("{}", wording::frequency(finding))),
-        ("scenario", markup!("{}", wording::steps(finding))),
+        ("scenario", html::prose(&wording::steps(finding))),
     ];
     for (label, lines) in [
         ("ran before", &evidence.recent_lines),
@@ -93,7 +93,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
     markup!(
         "<h3>{}</h3>\n<p>{}</p>\n{}",
         wording::title(finding),
-        Abbreviations::default().apply(&evidence.why),
+        html::prose(&Abbreviations::default().apply(&evidence.why)),
         body
     )
 }

@@ -41,7 +41,7 @@ fn distributions(comparison: &BuildComparison, row: &BenchmarkRow) -> Markup {
     markup!(
         "{}<p>{}</p>\n",
         chart,
-        words::details(comparison, row).join(" ")
+        html::prose(&words::details(comparison, row).join(" "))
     )
 }
 

@@ -205,7 +205,7 @@ fn render_item((number, item): NumberedCheckItem<'_>) -> Markup {
         ScenarioTestKind::Regression => "regression, seed",
         ScenarioTestKind::Expectation => "seeds",
     };
-    let found = (item.outcome != CheckOutcome::Passed).then(|| markup!("{}", item.found));
+    let found = (item.outcome != CheckOutcome::Passed).then(|| html::prose(&item.found));
     let facts = [
         ("found", found),
         ("expected", Some(markup!("{}", item.expected))),

@@ -17,7 +17,7 @@ fn details(result: &FailoverResult) -> Markup {
                 if is_command {
                     command(&fact)
                 } else {
-                    markup!("{}", fact)
+                    html::prose(&fact)
                 },
             )
         });

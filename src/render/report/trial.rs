@@ -5,7 +5,7 @@ use rebound_sim::results::Verdict;
 
 use super::run;
 use crate::interrupts::interrupted;
-use crate::render::html::{Markup, markup};
+use crate::render::html::{self, Markup, markup};
 use crate::render::text::trial::TrialTable;
 
 pub fn verdict(tone: Option<Verdict>, text: &str) -> Markup {
@@ -18,14 +18,8 @@ pub fn verdict(tone: Option<Verdict>, text: &str) -> Markup {
 
 /// Renders sentences in which backticks enclose code.
 pub fn paragraphs(texts: impl IntoIterator<Item: AsRef<str>>) -> Markup {
-    Markup::from_iter(texts.into_iter().map(|text| {
-        let (mut html, mut rest) = (Markup::default(), text.as_ref());
-        while let [plain, code, more] = Vec::from_iter(rest.splitn(3, '`'))[..] {
-            html.push(markup!("{}<code>{}</code>", plain, code));
-            rest = more;
-        }
-        markup!("<p class=\"prose\">{}{}</p>\n", html, rest)
-    }))
+    let texts = texts.into_iter().map(|text| html::prose(text.as_ref()));
+    Markup::from_iter(texts.map(|text| markup!("<p class=\"prose\">{}</p>\n", text)))
 }
 
 pub fn folded(title: &str, texts: &[String]) -> Markup {

@@ -505,6 +505,15 @@ pub fn instant(at_ns: u64) -> String {
     rebound_engine::Time(at_ns).to_string()
 }
 
+/// Returns the text before, in and after the first pair of backticks. A backtick after a space
+/// closes nothing, so a stray one in a program's output does not pair with that of a name.
+pub fn split_at_code(text: &str) -> Option<[&str; 3]> {
+    text.match_indices('`').find_map(|(start, _)| {
+        let (code, rest) = text[start + 1..].split_once('`')?;
+        (!code.is_empty() && !code.ends_with(' ')).then_some([&text[..start], code, rest])
+    })
+}
+
 /// Returns the paragraphs that follow a finding's own text: its origin, and the steps that it needs.
 pub fn finding_background(
     finding: &Finding,

@@ -311,7 +311,8 @@ impl<'a> Recording<'a> {
         let has = |line: &StoryLine| {
             let other = line.other.as_deref().unwrap_or_default();
             let text = format!("{} {} {other}", line.who, line.words);
-            text.to_lowercase().contains(needle)
+            let text = text.to_lowercase();
+            text.contains(needle) || text.replace('`', "").contains(needle)
         };
         let found = |from: usize, to: usize| {
             let lines = self.lines(CursorPosition(from), CursorPosition(to));

@@ -50,7 +50,7 @@ fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
 }
 
 fn render_effects(variants: &VariantComparison, rows: &[ComparisonRow]) -> Markup {
-    let paragraph = |text: String| markup!("<p>{}</p>\n", text);
+    let paragraph = |text: String| markup!("<p>{}</p>\n", html::prose(&text));
     let mut html = Markup::default();
     for (index, row) in rows.iter().enumerate().skip(1) {
         let notes = paragraph(notes(variants, index, false).join(" "));

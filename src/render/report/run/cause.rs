@@ -3,7 +3,7 @@
 use rebound_batch::RootCauseReport;
 
 use super::timeline_fragment;
-use crate::render::html::{Markup, markup};
+use crate::render::html::{self, Markup, markup};
 use crate::render::text::format::{count, instant};
 
 /// Renders the turning points, linked to the timeline, and the steps without which the finding
@@ -23,13 +23,18 @@ pub fn section(cause: &RootCauseReport) -> Markup {
     }
     let turns = cause.marks().into_iter().map(|mark| {
         let (link, at) = (timeline_fragment(mark.at_ns, None), instant(mark.at_ns));
-        markup!("<li><a href=\"{}\">{}</a> {}</li>\n", link, at, mark.words)
+        markup!(
+            "<li><a href=\"{}\">{}</a> {}</li>\n",
+            link,
+            at,
+            html::prose(&mark.words)
+        )
     });
     let decisive = cause.steps.iter().filter(|step| !step.survives);
     let steps = decisive.map(|step| {
         markup!(
             "<li>Without this step the finding disappears: {}.</li>\n",
-            step.words
+            html::prose(&step.words)
         )
     });
     let items: Markup = turns.chain(steps).collect();

@@ -199,7 +199,7 @@ fn finding_article(finding: &Finding, run: &RunPageData) -> Markup {
         "<article>\n<h3>{} {}</h3>\n<p>{}</p>\n",
         finding.check.name(),
         findings::circumstances(finding),
-        run.abbreviations().explanation(finding)
+        html::prose(&run.abbreviations().explanation(finding))
     );
     if run.details.is_ok() {
         html.push(markup!(

@@ -25,7 +25,7 @@ pub fn render(run: &RunPageData) -> Markup {
             "<p class=\"failure\">{}{}: {}</p>\n",
             finding.check.name(),
             affected_suffix(finding),
-            run.abbreviations().explanation(finding)
+            html::prose(&run.abbreviations().explanation(finding))
         )
     });
     let details = run.details.as_ref().ok();

@@ -141,9 +141,18 @@ fn timeline_of(run: &RunPageData) -> Option<&Timeline> {
 fn describe_next(event: Option<&TimelineEventText>, at: u64) -> Markup {
     match event {
         None => markup!("nothing more happens."),
-        Some(event) if event.at == at => markup!("<strong>{}</strong> {}.", event.who, event.what),
+        Some(event) if event.at == at => markup!(
+            "<strong>{}</strong> {}.",
+            event.who,
+            html::prose(&event.what)
+        ),
         Some(TimelineEventText { at, who, what }) => {
-            markup!("<strong>{}</strong> {}, at {}.", who, what, instant(*at))
+            markup!(
+                "<strong>{}</strong> {}, at {}.",
+                who,
+                html::prose(what),
+                instant(*at)
+            )
         }
     }
 }

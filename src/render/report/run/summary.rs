@@ -25,20 +25,20 @@ pub fn outages(run: &RunPageData) -> Markup {
         markup!(
             "<li><strong>{}</strong>: {}</li>\n",
             short_span(nanos),
-            run.shorten(&why)
+            html::prose(&run.shorten(&why))
         )
     };
     let outage = |outage: &SharedOutage<'_>| {
         let parts = outage
             .parts()
             .into_iter()
-            .map(|part| markup!("<p>{}</p>\n", run.shorten(&part)));
+            .map(|part| markup!("<p>{}</p>\n", html::prose(&run.shorten(&part))));
         let phases = outages::rows(outage.longest, Some(MAX_PHASES))
             .into_iter()
             .map(phase);
         markup!(
             "<p>{}</p>\n<ol class=\"phases\">\n{}</ol>\n{}",
-            run.shorten(&outage.headline()),
+            html::prose(&run.shorten(&outage.headline())),
             phases.collect::<Markup>(),
             parts.collect::<Markup>()
         )
@@ -120,7 +120,7 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
         "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">Owner: {}. ",
         worst.check.name(),
         affected_suffix(worst),
-        why,
+        html::prose(&why),
         worst.owner().name()
     );
     if let Some(all) = alike.count.filter(|all| all.findings > 1) {

@@ -50,7 +50,7 @@ pub fn notable(report: &SweepReport, runs: &NotableRuns) -> Markup {
         let text = format!("Seed {seed} (owner: {owner}): {}", found.why);
         facts.push((
             found.check.name(),
-            markup!("{}<br>Replay: {}", text, replay(seed)),
+            markup!("{}<br>Replay: {}", html::prose(&text), replay(seed)),
         ));
     }
     for (label, seed, harm) in worst_runs(runs) {
@@ -103,7 +103,7 @@ pub fn facts(report: &SweepReport) -> Markup {
         report
             .steps
             .iter()
-            .map(|step| ("step", text(step_count(step)))),
+            .map(|step| ("step", html::prose(&step_count(step)))),
     );
     if let Some(real) = &report.real_servers {
         facts.push(("not judged", text(not_judged(real))));

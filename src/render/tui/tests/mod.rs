@@ -387,7 +387,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
             "readers/2*  ",
             "34 others: 1 bouncing, ",
             "▶ 1.320206s readers/2",
-            "BOUNCE (old had already redirected it)",
+            "BOUNCE (`old` had already redirected it)",
             "breakpoint bounce",
             "1.320206s ",
             " seed 1 flagged, 21 findings",

@@ -173,7 +173,7 @@ class Load {
     const [found, x, y] = this.nearest(event);
     this.tip.hidden = found === undefined;
     if (found === undefined) return;
-    const words = `${run.lanes[run.lane[found]].name} ${run.words(found)}`;
+    const words = `${run.lanes[run.lane[found]].name} ${run.words(found)}`.replaceAll("`", "");
     placed(this.tip, x, y, [element("span", "when", seconds(run.at[found])), ` ${words}`]);
   }
 }

@@ -54,7 +54,7 @@ class Panel {
       const when = document.createElement("td");
       when.append(go);
       const words = element("td", "", "");
-      words.append(strong(run.lanes[run.lane[event]].name), " " + run.words(event));
+      words.append(strong(run.lanes[run.lane[event]].name), " ", ...prose(run.words(event)));
       row.append(when, words);
       if (event === i) {
         row.className = "here";
@@ -68,12 +68,22 @@ class Panel {
 
 /** An event, and the decision that led to it. */
 function sentence(run, i) {
-  const parts = [strong(run.lanes[run.lane[i]].name), " " + run.words(i)];
+  const parts = [strong(run.lanes[run.lane[i]].name), " ", ...prose(run.words(i))];
   const by = run.decided[i];
   if (by >= 0 && run.isMessage(i)) {
-    parts.push(element("span", "gate", `Decided at ${seconds(run.at[by], 1e3)}: ${run.lanes[run.lane[by]].name} ${run.words(by)}`));
+    const gate = element("span", "gate", `Decided at ${seconds(run.at[by], 1e3)}: ${run.lanes[run.lane[by]].name} `);
+    gate.append(...prose(run.words(by)));
+    parts.push(gate);
   }
   return parts;
+}
+
+/**
+ * Shows the names in backticks as code.
+ * @param {string} text
+ */
+function prose(text) {
+  return text.split(/`([^`\s]+)`/).map((part, index) => (index % 2 ? element("code", "", part) : part));
 }
 
 function element(name, className, text) {
