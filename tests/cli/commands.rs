@@ -146,17 +146,17 @@ fn the_story_of_a_bounce_is_short_and_complete() {
     let out = &story.stdout;
     assert!(out.lines().count() < 150, "{out}");
     for part in [
-        "begins a failover to new (waiting-for-sync)",
+        "begins a failover to `new` (waiting-for-sync)",
         "answers the operator's FAILOVER TO new 6379 TIMEOUT 10000: +OK",
-        "hands over to new (failover-in-progress)",
-        "FAULT: its path to new is clogged",
-        "no node is a primary, since new is a replica of old",
-        "and redirects it to new:6379, because old is a replica of new",
+        "hands over to `new` (failover-in-progress)",
+        "FAULT: its path to `new` is clogged",
+        "no node is a primary, since `new` is a replica of `old`",
+        "and redirects it to new:6379, because `old` is a replica of `new`",
         "the client sent CLIENT CAPA redirect",
         "; the pause is checked only later",
-        "back to old: BOUNCE (old had already redirected it)",
+        "back to `old`: BOUNCE (`old` had already redirected it)",
         " more redirects of ",
-        "FAILOVER (\"take over\") from old",
+        "FAILOVER (\"take over\") from `old`",
         "new         promotes itself",
         "served without delay until",
     ] {

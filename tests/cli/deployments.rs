@@ -86,32 +86,32 @@ fn only_access_settings_that_can_matter_are_unsimulated() {
         (
             &both,
             &none,
-            "sentinel/0 has no auth-pass, but a requires a password",
+            "sentinel/0 has no auth-pass, but `a` requires a password",
         ),
         (
             &json!({"requirepass": "x", "masterauth": "y"}),
             &auth,
-            "the masterauth of a is not the password of b",
+            "the masterauth of `a` is not the password of `b`",
         ),
         (
             &json!({"requirepass": "x"}),
             &auth,
-            "b has no masterauth, but a requires a password",
+            "`b` has no masterauth, but `a` requires a password",
         ),
         (
             &json!({"user": "default on nopass ~* +@all"}),
             &none,
-            "a has ACL rules for the default user",
+            "`a` has ACL rules for the default user",
         ),
         (
             &json!({"masteruser": "repl"}),
             &none,
-            "a logs in as an ACL user (masteruser)",
+            "`a` logs in as an ACL user (masteruser)",
         ),
         (
             &json!({"rename-command": "config ''"}),
             &none,
-            "a disables CONFIG (rename-command)",
+            "`a` disables CONFIG (rename-command)",
         ),
     ] {
         let plan = load(&settings(nodes, sentinels)).unwrap();

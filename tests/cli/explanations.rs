@@ -60,7 +60,7 @@ fn a_redirect_loop_is_one_phase_that_counts_its_commands() {
 #[test]
 fn the_new_owner_of_a_slot_is_not_the_wrong_node() {
     let outages = report("owners-disagree")["outages"].to_string();
-    assert!(!outages.contains("still using a"), "{outages}");
+    assert!(!outages.contains("still using `a`"), "{outages}");
 }
 
 #[test]
@@ -69,17 +69,17 @@ fn a_leader_names_the_old_primary_until_it_switches() {
     // The old primary serves writes until it is terminated.
     assert!(outage["since_ns"].as_u64() >= Some(7_000_000_000));
     let why = longest_phase(outage)["why"].to_string();
-    assert!(why.contains("sentinel/0 still named node-0"), "{why}");
+    assert!(why.contains("sentinel/0 still named `node-0`"), "{why}");
 }
 
 #[test]
 fn a_replica_without_a_password_is_refused_at_each_attempt() {
     let story = Lab::empty().run(&["replay", &input("missing-masterauth"), "--all"]);
-    let attempts = story.stdout.matches("handles PSYNC from a").count();
-    let refusals = format!("b refused all {attempts} attempts with NOAUTH");
+    let attempts = story.stdout.matches("handles PSYNC from `a`").count();
+    let refusals = format!("`b` refused all {attempts} attempts with NOAUTH");
     assert_says(
         "missing-masterauth",
-        &[&refusals, "a has no masterauth", "The operator made a"],
+        &[&refusals, "`a` has no masterauth", "The operator made `a`"],
     );
     assert_valid(&Lab::empty(), "run", &report("missing-masterauth"));
 }
@@ -209,7 +209,7 @@ fn a_malformed_step_is_quoted_as_written() {
     );
     assert_opens_with(
         &lab.run(&["run", "s.yaml"]).stdout,
-        &["(FAILOVER TO b on a)"],
+        &["(FAILOVER TO b on `a`)"],
     );
 }
 
@@ -250,7 +250,7 @@ fn a_split_vote_names_the_candidates_and_their_votes() {
         .stdout;
     assert_opens_with(
         &text,
-        &["b2 and c2 stood in epoch 12, and got 2 and 3 of the 4 votes needed"],
+        &["`b2` and `c2` stood in epoch 12, and got 2 and 3 of the 4 votes needed"],
     );
 }
 

@@ -131,7 +131,7 @@ fn a_check_is_reported_in_every_format() {
         "2 of 2 runs flagged",
         "rebound replay kept/broken.json --seed 0 --behaviour 8.0.1",
         "Seed 0, step by step:",
-        " follows redirect 1 of SET #13 from old to new",
+        " follows redirect 1 of SET #13 from `old` to `new`",
     ] {
         assert!(failure.text.contains(part), "{part}: {}", failure.text);
     }

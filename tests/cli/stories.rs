@@ -31,9 +31,9 @@ fn a_result_has_the_steps_that_led_to_it() {
             " old answers the operator's FAILOVER TO new",
             lines("FAILOVER TO new"),
         ),
-        (" old FAULT: its path to new is clogged", clog),
+        (" old FAULT: its path to `new` is clogged", clog),
         (" follows redirect 2 of ", lines("\"name\": \"readers\"")),
-        (" old FAULT: its path to new is healed", clog),
+        (" old FAULT: its path to `new` is healed", clog),
         (" new promotes itself", lines("\"name\": \"new\"")),
         (" is served, ", lines("\"name\": \"readers\"")),
         (

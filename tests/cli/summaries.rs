@@ -25,9 +25,9 @@ fn a_shard_is_not_said_to_lose_the_primary_of_another() {
         .iter()
         .map(|finding| finding["why"].as_str().unwrap());
     let why = findings
-        .find(|why| why.starts_with("The shard of c "))
+        .find(|why| why.starts_with("The shard of `c` "))
         .unwrap();
-    assert!(why.contains("when c died"), "{why}");
+    assert!(why.contains("when `c` died"), "{why}");
 }
 
 #[test]
@@ -76,9 +76,9 @@ fn the_steps_of_a_finding_are_those_of_its_own_shard() {
             "scenario",
         ])
         .stdout;
-    assert!(text.contains("The shard of c had no primary"), "{text}");
+    assert!(text.contains("The shard of `c` had no primary"), "{text}");
     let steps = text.lines().find(|line| line.contains("It depends on"));
-    assert!(steps.unwrap().contains("crash c"), "{text}");
+    assert!(steps.unwrap().contains("crash `c`"), "{text}");
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn a_step_that_never_triggers_is_named() {
     assert_says(
         &ended.stdout,
         4,
-        &["timeline[0]", "new never became a primary"],
+        &["timeline[0]", "`new` never became a primary"],
     );
 }
 
@@ -159,8 +159,8 @@ fn a_step_without_effect_never_leaves_a_run_clean() {
         (timeline(json!([command("1s", "a", "FAILOVER TO b 6380")])), "rejected", "port 6379"),
         (timeline(json!([command("1s", "a", "FAILOVER ABORT")])), "rejected", "No failover in"),
         (timeline(json!([command("1s", "b", "REPLICAOF aa 6379")])), "no-effect", "mean \"a\""),
-        (timeline(json!([restart])), "no-effect", "b was still running"),
-        (timeline(json!([crash("1s", "b"), crash("2s", "b")])), "no-effect", "b was not running"),
+        (timeline(json!([restart])), "no-effect", "`b` was still running"),
+        (timeline(json!([crash("1s", "b"), crash("2s", "b")])), "no-effect", "`b` was not running"),
         (timeline(json!([crash("1s", "b"), command("2s", "b", "PING")])), "no-effect", "not running"),
         (with(timeline(json!([command("6s", "a", "FAILOVER"), late_crash])), no_clients.clone()), "no-effect", "faults_until"),
         (with(timeline(json!([command("6s", "a", "FAILOVER"), late_ping])), no_clients), "not-reached", "run ended before"),
@@ -415,7 +415,7 @@ fn a_run_names_the_causes_of_its_outage() {
     #[rustfmt::skip]
     let cases = [
         (case("no-good-replica"), "no replica that it could promote"),
-        (case("stays-at-old-primary"), "kept writing to a, which answered READONLY"),
+        (case("stays-at-old-primary"), "kept writing to `a`, which answered READONLY"),
         (crashed, "had not yet marked it as failed"),
         (no_quorum, "1 of 3 Sentinels was running, fewer than the quorum of 2"),
     ];
@@ -449,10 +449,23 @@ fn a_replica_that_does_not_replicate_is_a_finding() {
 }
 
 #[test]
+fn a_node_name_is_quoted_in_text_and_is_code_on_the_page() {
+    let lab = Lab::empty();
+    let crash = json!({"at": "1s", "do": {"crash": {"node": "a"}}});
+    lab.write(FILE, &pair(json!({"timeline": [crash]})).to_string());
+    let text = lab.run(&["run", FILE]).stdout;
+    assert_says(&text, usize::MAX, &["`a` was down"]);
+    lab.run(&["report", FILE, "--seed", "1", "--out", "run.html"]);
+    let page = lab.read("run.html");
+    assert!(page.contains("<code>a</code> was down"));
+    assert!(!page.contains("`a`"));
+}
+
+#[test]
 fn the_answer_comes_first_and_fits_a_screen() {
     let lab = Lab::with_originals();
     let text = lab.run(&["run", SLOW]).stdout;
-    let answer = "13 of 35 clients were bounced between old and new for 2s (up to 6,921 redirects \
+    let answer = "13 of 35 clients were bounced between `old` and `new` for 2s (up to 6,921 redirects \
                   for one command).";
     assert_says(&text, 5, &["seed 1: flagged", answer, "No writes lost."]);
     assert!(text.lines().count() <= 40, "{text}");

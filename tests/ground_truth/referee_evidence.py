@@ -12,7 +12,7 @@ from dataclasses import dataclass
 MAX_SILENCE = 1.0
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60}
 STREAM = re.compile(r"receives (?:.*replication stream.*|\S+ bytes) from \S+ sent (\S+) earlier")
-ROLE = re.compile(r"(?:starts as|is|\w+ itself: it is) a (?:primary|replica of ([^ ,]+))")
+ROLE = re.compile(r"(?:starts as|is|\w+ itself: it is) a (?:primary|replica of `?([^ ,`]+))")
 
 
 class RunError(Exception):

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::client::ClientId;
+use rebound_sim::scenario::QuotedName;
 use rebound_sim::trace::{Event, Record};
 use rebound_view::{RunState, render_line};
 
@@ -39,12 +40,12 @@ impl UntimedScenario {
         step: SearchStep,
         now: Time,
     ) -> String {
-        let node = |node| self.plan.node_name(node);
+        let node = |node| self.plan.quoted_node(node);
         let wire = |place: u8| &before.wires[usize::from(place)];
         match step {
             SearchStep::Begin { client, start, .. } => {
                 let start = self.clients[usize::from(client)].start[usize::from(start)];
-                let at = self.plan.names().host_at(start);
+                let at = QuotedName(self.plan.names().host_at(start));
                 format!("{} starts at {at}", self.client_name(client))
             }
             SearchStep::Deliver(place, direction) => {
@@ -103,7 +104,7 @@ impl UntimedScenario {
 
     fn opener_name(&self, opener: ConnectionOpener) -> String {
         match opener {
-            ConnectionOpener::Node(node, _) => self.plan.node_name(node).to_owned(),
+            ConnectionOpener::Node(node, _) => self.plan.quoted_node(node).to_string(),
             ConnectionOpener::Client(client, _) => self.client_name(client),
         }
     }
@@ -145,6 +146,6 @@ impl UntimedScenario {
             event: Event::Net(event),
         };
         let line = render_line(&run, &record);
-        format!("{} {}", line.who, line.words)
+        format!("{} {}", run.names().quoted().host(to), line.words)
     }
 }

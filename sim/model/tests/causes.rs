@@ -61,7 +61,7 @@ fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
         let found = first_finding(CheckId::Bounce, pair(), fields);
         assert_eq!(found.cause, "repeated-redirect");
         let expected = format!(
-            "The client retried at new, which sent {} consecutive redirects, the last one to old{state}.",
+            "The client retried at `new`, which sent {} consecutive redirects, the last one to `old`{state}.",
             found.chain.len()
         );
         assert!(found.why.contains(&expected), "{}", found.why);
@@ -124,7 +124,7 @@ fn a_primary_that_dies_in_the_instant_of_its_promotion_begins_the_outage() {
     });
     let found = first_finding(CheckId::NoPrimary, pair(), fields);
     assert_eq!(found.cause, "primary-died");
-    assert!(found.why.contains(", when new died,"), "{}", found.why);
+    assert!(found.why.contains(", when `new` died,"), "{}", found.why);
 }
 
 /// Both primaries take one `INCR`, so they are at the same offset when `old` resyncs.
@@ -143,7 +143,7 @@ fn a_lost_write_does_not_cite_an_unchanged_offset() {
     });
     let found = first_finding(CheckId::LostWrite, pair(), fields);
     assert!(
-        found.why.contains("in a full resync from new."),
+        found.why.contains("in a full resync from `new`."),
         "{}",
         found.why
     );

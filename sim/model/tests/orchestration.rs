@@ -77,7 +77,7 @@ fn a_wait_that_expires_stops_the_sequence() {
             .reason
             .as_ref()
             .unwrap()
-            .contains("b was not primary")
+            .contains("`b` was not primary")
     );
 }
 

@@ -195,7 +195,7 @@ fn a_held_hand_over_bounces_under_rc1_and_costs_one_redirect_with_the_fix() {
 fn a_demoted_primary_counts_as_a_replica_of_a_shard_without_a_primary() {
     for run in runs("cluster-new-primary-dies-early", "9.1") {
         let why = &run.findings[0].why;
-        assert!(why.contains(" a did not start an election"), "{why}");
+        assert!(why.contains(" `a` did not start an election"), "{why}");
     }
 }
 
@@ -216,7 +216,7 @@ fn a_primary_that_died_before_the_outage_is_not_described_as_a_replica() {
     let plan = Arc::new(parse(text, "t.json").unwrap_or_else(|error| panic!("{error}")));
     let run = ScenarioRunner::new(plan, behaviour("9.1")).run(0, &mut NoTrace);
     let why = &run.findings[0].why;
-    assert!(why.contains(" a2 came back as a primary at "), "{why}");
+    assert!(why.contains(" `a2` came back as a primary at "), "{why}");
 }
 
 /// new → old, a wait there, old → new: two redirects, never three.
@@ -452,7 +452,7 @@ fn a_redirect_to_its_own_name_traps_connected_clients() {
         assert!(errors("stays") > 100);
         assert_eq!(errors("reconnects"), 0);
         let why = "The command got 16 redirects in a row, 15 of them back to a node that had \
-                   already redirected it. a sent the client to shard-a:6379, which had led to a2 since 1.";
+                   already redirected it. `a` sent the client to shard-a:6379, which had led to `a2` since 1.";
         assert!(
             report
                 .findings
@@ -484,9 +484,9 @@ fn a_chain_in_a_cluster_names_its_slots() {
         assert_eq!(hop.what.via.as_deref(), Some("MOVED 13907"));
     }
     assert!(
-        bounce
-            .why
-            .contains("c considered b the owner of slot 13907, and b considered c the owner"),
+        bounce.why.contains(
+            "`c` considered `b` the owner of slot 13907, and `b` considered `c` the owner"
+        ),
         "{}",
         bounce.why
     );

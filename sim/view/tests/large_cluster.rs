@@ -48,15 +48,19 @@ fn a_story_summarizes_other_nodes_unless_they_are_selected() {
     assert!(lines.is_sorted_by_key(|line| line.at_ns));
     assert!(has(&lines, "r3", "promotes itself"), "{lines:#?}");
     assert!(
-        has(&lines, "16 other nodes", "mark s3 as failed"),
+        has(&lines, "16 other nodes", "mark `s3` as failed"),
         "{lines:#?}"
     );
-    assert!(has(&lines, "8 other nodes", "vote for r3"), "{lines:#?}");
+    assert!(has(&lines, "8 other nodes", "vote for `r3`"), "{lines:#?}");
     assert!(lines.iter().all(|line| line.who != "s5"), "{lines:#?}");
 
     let mut selected = StoryFilter::story(Vec::new());
     selected.nodes = Some(vec![plan.names().node_named("s5").expect("a node")]);
-    assert!(has(&story(&plan, &records, selected), "s5", "votes for r3"));
+    assert!(has(
+        &story(&plan, &records, selected),
+        "s5",
+        "votes for `r3`"
+    ));
 }
 
 #[test]
@@ -91,5 +95,5 @@ fn a_timeline_has_one_lane_for_all_other_nodes() {
     assert_eq!(lanes, ["s3", "r3", "other nodes", "the operator"]);
     assert!(u64::from(timeline.events.len()) < report.events / 20);
     let mut sentences = timeline.texts.sentences.iter();
-    assert!(sentences.any(|it| it.starts_with("(16) mark s3 as failed")));
+    assert!(sentences.any(|it| it.starts_with("(16) mark `s3` as failed")));
 }

@@ -97,7 +97,7 @@ fn a_phase_has_the_stale_knowledge_its_remedy_and_its_own_count() {
             "asked a Sentinel",
             "ask-sentinel-again",
         ),
-        (dns, "resolves_once", "looked up db", "resolve-again"),
+        (dns, "resolves_once", "looked up `db`", "resolve-again"),
         (
             cluster,
             "fetches_once",
@@ -268,7 +268,7 @@ fn an_unsharded_subscriber_is_diagnosed_at_its_own_node() {
         &run("fixed_subscriber"),
     );
     let outages = run["outages"].to_string();
-    assert_in_order(&outages, &["kept connecting to a"]);
+    assert_in_order(&outages, &["kept connecting to `a`"]);
     assert!(
         outages.contains("move-consumer") && !outages.contains("\"shard\""),
         "{outages}"

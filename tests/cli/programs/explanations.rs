@@ -34,14 +34,15 @@ fn main_phase(action: &Value, failure: &str) -> (String, String) {
 fn the_time_between_rejected_writes_is_charged_to_the_rejection() {
     let demote = json!({"command": {"node": "a", "run": ["REPLICAOF b 6379"]}});
     let (why, count) = main_phase(&demote, "READONLY");
-    let expected = format!("app kept writing to a, which answered READONLY {count} times");
+    let expected = format!("app kept writing to `a`, which answered READONLY {count} times");
     assert!(why.contains(&expected), "{why}, {count}");
 }
 
 #[test]
 fn refused_connections_are_counted() {
     let (why, count) = main_phase(&json!({"crash": {"node": "a"}}), "ConnectionRefusedError");
-    let expected = format!("app kept connecting to a, which refused the connection {count} times");
+    let expected =
+        format!("app kept connecting to `a`, which refused the connection {count} times");
     assert!(why.contains(&expected), "{why}, {count}");
 }
 

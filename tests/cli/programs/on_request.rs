@@ -86,7 +86,7 @@ fn every_failover_can_be_repeated_in_every_mode() {
 fn a_second_crash_strikes_the_new_primary() {
     let result = passed(&format!("{MODEL} --mode sentinel"), "each crash");
     let faults = column(&result, "/remarks/0/why").to_string();
-    assert_in_order(&faults, &["on old", "on new"]);
+    assert_in_order(&faults, &["on `old`", "on `new`"]);
     assert_eq!(column(&result, "/result"), json!(["ok", "ok"]));
 }
 

@@ -127,7 +127,7 @@ fn a_changed_replicated_command_is_listed_although_all_replies_are_equal() {
     );
     let listed = report["changed_replies"]["UNLINK (replicated)"].to_string();
     assert!(
-        listed.contains("a replicated DEL k instead of UNLINK k."),
+        listed.contains("`a` replicated DEL k instead of UNLINK k."),
         "{report}"
     );
 }
@@ -172,7 +172,7 @@ fn a_client_that_stays_blocked_although_its_condition_holds_is_flagged() {
         let findings = report["findings"].to_string();
         assert_eq!(
             findings
-                .matches(&format!("still blocked in {command} at a"))
+                .matches(&format!("still blocked in {command} at `a`"))
                 .count(),
             1,
             "{findings}"

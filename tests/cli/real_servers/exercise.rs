@@ -156,7 +156,7 @@ fn a_replica_must_delete_the_keys_of_a_lost_slot() {
         "phases": {"faults_until": "1s", "load_until": "3s"},
     });
     let report = run(&scenario, &server("7.0.15"));
-    assert_finds(&report, "diverged-replica", "is missing on c and present");
+    assert_finds(&report, "diverged-replica", "is missing on `c` and present");
     assert_eq!(run(&scenario, &server("9.1.0"))["verdict"], "clean");
 }
 
@@ -169,7 +169,7 @@ fn writes_to_a_replaced_primary_are_lost() {
         send("1200ms", "a", json!(["REPLICAOF <ip:b> 6379"])),
     ];
     let report = run(&pair(&timeline), &server("9.1.0"));
-    assert_finds(&report, "lost-write", "a acknowledged the exercise's");
+    assert_finds(&report, "lost-write", "`a` acknowledged the exercise's");
     assert!(!findings(&report).contains(&"diverged-replica"));
 }
 
@@ -182,7 +182,7 @@ fn a_demoted_node_must_release_its_blocked_clients() {
     assert_finds(
         &run(&scenario, &server),
         "still-blocked",
-        "although a has been a replica",
+        "although `a` has been a replica",
     );
     for settings in [json!({"enabled": false}), json!({"within": "10m"})] {
         scenario["checks"]["still-blocked"] = settings;

@@ -59,8 +59,8 @@ fn a_refused_replica_is_explained_with_its_log() {
         &text,
         &[
             "attempts with NOAUTH, and began no resync",
-            "a has no masterauth",
-            "a logged",
+            "`a` has no masterauth",
+            "`a` logged",
         ],
     );
     assert!(!text.contains("full resyncs"), "{text}");
@@ -74,8 +74,8 @@ fn both_legs_of_a_redirect_loop_are_explained() {
     assert_opens_with(
         &text,
         &[
-            "between c and a (up to",
-            "answered ASK a; a, a replica since",
+            "between `c` and `a` (up to",
+            "answered ASK a; `a`, a replica since",
         ],
     );
 }
@@ -87,7 +87,7 @@ fn a_lasting_state_names_the_sentinel_behind_it() {
         (
             "sentinel-keeps-old-address",
             1,
-            "still had a marked down, although a ran at a new address",
+            "still had `a` marked down, although `a` ran at a new address",
         ),
         (
             "sentinel-keeps-old-address",

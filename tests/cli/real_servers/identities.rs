@@ -91,12 +91,12 @@ fn a_node_can_take_the_address_of_another_only_once_that_has_stopped() {
     workspace.write("s.json", &scenario.to_string());
     let steps = &workspace.json("run s.json", &server)["steps"];
     assert!(
-        steps[1].to_string().contains("a was running at that"),
+        steps[1].to_string().contains("`a` was running at that"),
         "{steps}"
     );
     assert_eq!(steps[4]["outcome"], "applied", "{steps}");
     assert!(
-        steps[5].to_string().contains("c was running at that"),
+        steps[5].to_string().contains("`c` was running at that"),
         "{steps}"
     );
 }
@@ -176,6 +176,6 @@ fn a_node_is_known_by_its_name_after_a_hard_reset() {
         let report = workspace.json("run s.json", &server);
         assert_eq!(report["verdict"], "clean", "{report}");
         let story = workspace.text("replay s.json", &server);
-        assert!(story.contains("votes for a2"), "{story}");
+        assert!(story.contains("votes for `a2`"), "{story}");
     }
 }

@@ -189,7 +189,7 @@ fn a_fast_load_of_a_padded_snapshot_keeps_the_cron_phase() {
     pair(&workspace, fields);
     let arguments = "replay s.json --kind node --from 7s --until 7500ms";
     let story = workspace.text(arguments, &server("9.1.0"));
-    assert!(story.contains("starts a full resync of new"), "{story}");
+    assert!(story.contains("starts a full resync of `new`"), "{story}");
 }
 
 #[test]

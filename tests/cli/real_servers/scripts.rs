@@ -113,7 +113,12 @@ fn a_start_script_that_fails_or_hangs_in_the_scenario_is_a_finding() {
         let report = workspace.json("run s.json --start-script ./script.sh", &server);
         assert_has(
             &report.to_string(),
-            &["program-failed", "The start script of b", expected, "oops"],
+            &[
+                "program-failed",
+                "The start script of `b`",
+                expected,
+                "oops",
+            ],
         );
         let story = workspace.text("replay s.json --start-script ./script.sh", &server);
         assert_eq!(story.contains("Ready to accept"), recovers, "{story}");
@@ -148,7 +153,10 @@ fn a_pre_stop_script_delays_sigterm_until_it_exits() {
     ] {
         write_case(&workspace, script, &timeline);
         let report = workspace.json("run s.json --pre-stop-script ./script.sh", &server);
-        assert_has(&report.to_string(), &["The pre-stop script of b", expected]);
+        assert_has(
+            &report.to_string(),
+            &["The pre-stop script of `b`", expected],
+        );
         let story = workspace.text("replay s.json --pre-stop-script ./script.sh", &server);
         assert_eq!(story.contains("Received SIGTERM"), shuts_down, "{story}");
     }

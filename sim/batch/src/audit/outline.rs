@@ -85,9 +85,9 @@ mod tests {
         });
         assert_eq!(settings(&scenario), ["appendonly true", "hz 50 on a"]);
         let expected = [
-            "at 900ms, crash c",
-            "at 6s, crash a",
-            "once the previous step has run, crash b",
+            "at 900ms, crash `c`",
+            "at 6s, crash `a`",
+            "once the previous step has run, crash `b`",
         ];
         assert_eq!(steps(&scenario), expected);
     }

@@ -76,7 +76,7 @@ impl ReplyDifference<'_> {
             RecordedReply {
                 at, text: other, ..
             },
-        ) = (plan.names().host(*host), self.other);
+        ) = (plan.names().quoted().host(*host), self.other);
         if let ExchangeOutcome::Answered(own) = outcome {
             format!(
                 "{server} answered {text} at {} with {}.",

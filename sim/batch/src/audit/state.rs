@@ -185,7 +185,7 @@ impl AuditTally {
             let text = format!(
                 "In seed {seed} at {}, {} {}",
                 difference.command().at,
-                plan.names().host(*primary),
+                plan.names().quoted().host(*primary),
                 difference.describe()
             );
             self.changed_replies
@@ -196,7 +196,7 @@ impl AuditTally {
             format!(
                 "In seed {seed} at {} on {}, {field}.",
                 reply.other.at,
-                plan.names().host(reply.exchange.host)
+                plan.names().quoted().host(reply.exchange.host)
             )
         });
         if let Some(text) = info_fields::summarize(fields) {

@@ -2,7 +2,7 @@
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
-use rebound_sim::scenario::{ActionKind, describe_connections};
+use rebound_sim::scenario::{ActionKind, QuotedName, describe_connections};
 use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
@@ -62,7 +62,9 @@ pub(super) fn minimised_scenario(
 }
 
 fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
-    let steps = list(&run.scenario, "timeline").iter().map(describe_step);
+    let steps = list(&run.scenario, "timeline").iter();
+    // A description is part of the scenario, whose hash must not change.
+    let steps = steps.map(|step| step_clause(step, str::to_owned));
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
     let sentences = steps
@@ -79,11 +81,16 @@ fn to_sentence(clause: &str) -> String {
 
 /// Describes a timeline step as a clause.
 pub(crate) fn describe_step(item: &Value) -> String {
+    step_clause(item, |name| QuotedName(name).to_string())
+}
+
+fn step_clause(item: &Value, spell: fn(&str) -> String) -> String {
     let text = |value: &Value| {
         value
             .as_str()
             .map_or_else(|| value.to_string(), str::to_owned)
     };
+    let host = |value: &Value| spell(&text(value));
     let when = match (item.get("at"), item.get("when").and_then(Value::as_object)) {
         (Some(at), _) => format!("at {}", text(at)),
         (None, Some(when)) if when.contains_key("request") => {
@@ -91,7 +98,7 @@ pub(crate) fn describe_step(item: &Value) -> String {
             format!("when the program sends {}{stage}", text(&when["request"]))
         }
         (None, Some(when)) => {
-            let node = when.get("node").map_or_else(|| "Sentinel".to_owned(), text);
+            let node = when.get("node").map_or_else(|| "Sentinel".to_owned(), host);
             let rest = when.iter().filter(|(field, _)| *field != "node");
             let rest = rest.map(|(field, value)| match field.as_str() {
                 "failover_state" => format!("enters {}", text(value)),
@@ -108,18 +115,17 @@ pub(crate) fn describe_step(item: &Value) -> String {
     let wait = item
         .get("wait_for")
         .map_or(String::new(), |wait| match wait.get("node") {
-            Some(node) => format!(" and {} is {}", text(node), text(&wait["is"])),
+            Some(node) => format!(" and {} is {}", host(node), text(&wait["is"])),
             None => " and the cluster is healthy".to_owned(),
         });
     let action = item["do"].as_object().and_then(|all| all.iter().next());
     let Some((kind, fields)) = action else {
         return format!("{when}{after}{wait}, continue");
     };
-    let field = |name: &str| fields.get(name).map(text);
     let what = match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
         ("command" | "send", Some(run)) => {
             let commands: Vec<String> = run.iter().map(text).collect();
-            let node = field("node").unwrap_or_default();
+            let node = fields.get("node").map(host).unwrap_or_default();
             format!("run {} on {node}", commands.join(", "))
         }
         ("exercise", _) => {
@@ -135,22 +141,18 @@ pub(crate) fn describe_step(item: &Value) -> String {
             "ask a Sentinel for a {} failover",
             text(&fields["failover"])
         ),
-        (kind, _) => describe_action(kind, fields),
+        (kind, _) => describe_action(kind, fields, spell),
     };
     format!("{when}{after}{wait}, {what}")
 }
 
 /// Describes an action that sends no commands, from its key and its fields in a scenario.
-fn describe_action(kind: &str, fields: &Value) -> String {
+fn describe_action(kind: &str, fields: &Value, spell: fn(&str) -> String) -> String {
     let names_in = |value: &Value| -> Vec<String> {
         let values = value
             .as_array()
             .map_or(std::slice::from_ref(value), Vec::as_slice);
-        values
-            .iter()
-            .filter_map(Value::as_str)
-            .map(str::to_owned)
-            .collect()
+        values.iter().filter_map(Value::as_str).map(spell).collect()
     };
     let names = |field: &str| names_in(&fields[field]);
     let groups = fields["groups"].as_array().into_iter().flatten();

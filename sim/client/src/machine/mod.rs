@@ -46,6 +46,7 @@ use crate::tables::redirectors::RedirectingNodesSpillSet;
 use crate::tables::timers::{PendingWakeUps, WorkerTimers};
 use crate::workload::WorkloadPace;
 use rebound_engine::{Duration, Time};
+use rebound_server::text::QuotedName;
 use rebound_server::valkey::{Addr, AddressBook, CommandKind, Epoch, ErrorKind, Reply, RequestTag};
 
 /// A worker of a closed loop.
@@ -172,9 +173,9 @@ pub enum WaitReason {
 }
 
 impl PendingCommandInfo {
-    /// Describes what the command waits for, as a predicate such as "blocks on a".
+    /// Describes what the command waits for, as a predicate such as "blocks on `a`".
     pub fn reason(&self, now: Time, addresses: &AddressBook) -> String {
-        let host = |addr| &addresses.entry(addr).host;
+        let host = |addr| QuotedName(&addresses.entry(addr).host);
         match self.waits {
             WaitReason::Reply(from) => format!("waits for a reply from {}", host(from)),
             WaitReason::Element(from) => format!("blocks on {}", host(from)),

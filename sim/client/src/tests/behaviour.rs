@@ -125,7 +125,7 @@ fn p3_sleeps_before_it_moves() {
     };
     assert_eq!(
         reason(&rig),
-        "waits 283ms before following a redirect to new"
+        "waits 283ms before following a redirect to `new`"
     );
     rig.run(ms(10_000), window(ms(2_000)));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 3, 2)]);

@@ -217,7 +217,10 @@ fn a_redirect_to_nowhere_is_no_bounce() {
     assert!(rig.ended().is_empty());
     let pending = rig.client.oldest_open().expect("open");
     let reason = pending.reason(rig.now, &rig.addresses);
-    assert!(reason.starts_with("cannot connect to nowhere"), "{reason}");
+    assert!(
+        reason.starts_with("cannot connect to `nowhere`"),
+        "{reason}"
+    );
     assert_eq!(rig.client.primary(), Addr(2));
 }
 
@@ -237,7 +240,7 @@ fn a_failed_move_names_the_unreachable_target() {
         reasons.push(pending.reason(rig.now, &rig.addresses));
     }
     let blames = |host: &str| {
-        let start = format!("cannot connect to {host}");
+        let start = format!("cannot connect to `{host}`");
         reasons.iter().any(|reason| reason.starts_with(&start))
     };
     assert!(blames("nowhere") && !blames("old"), "{reasons:?}");

@@ -3,6 +3,7 @@
 use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::QuotedName;
 use rebound_server::valkey::Addr;
 
 use super::phrases::{count, short_span, times};
@@ -74,7 +75,7 @@ impl Wording<'_> {
     }
 
     fn lookup(self, address: Addr, problem: LookupProblem) -> PhaseClause {
-        let host = &self.0.addresses.entry(address).host;
+        let host = QuotedName(&self.0.addresses.entry(address).host);
         match problem {
             LookupProblem::Unanswered => clause!("the lookup of {host} got no answer"),
             LookupProblem::Slow => clause!("the lookup of {host} was slow"),
@@ -162,7 +163,7 @@ impl Wording<'_> {
         use Staleness::*;
         let called = |target: StaleTarget| match target {
             StaleTarget::Host(host) => self.host(host),
-            StaleTarget::Vacant(address) => self.0.names().listener(address),
+            StaleTarget::Vacant(address) => self.0.names().quoted().listener(address),
         };
         let silent = |target| format!("the unresponsive {}", called(target));
         let reading = |replica| format!("{name} read from the replica {}, ", self.node(replica));
@@ -236,7 +237,7 @@ impl Wording<'_> {
 
     fn stay_reason(self, old: &str, reason: &StayReason) -> PhaseClause {
         use StayReason::*;
-        let host = |name| self.0.names().host_at(name);
+        let host = |name| self.host_at(name);
         match *reason {
             Misled(ref advice) => self.advice(advice).after(": "),
             NotAskedAgain(knowledge) => self.stale_knowledge(knowledge),
@@ -279,7 +280,7 @@ impl Wording<'_> {
         let query = match knowledge.source {
             KnowledgeSource::Sentinel => "asked a Sentinel".to_owned(),
             KnowledgeSource::SlotMap => "asked for the slot map".to_owned(),
-            KnowledgeSource::Name(name) => format!("looked up {}", self.0.names().host_at(name)),
+            KnowledgeSource::Name(name) => format!("looked up {}", self.host_at(name)),
         };
         let at = knowledge.asked_at;
         match knowledge
@@ -300,7 +301,7 @@ impl Wording<'_> {
                 clause!("{subject} had {} marked down", self.node(id))
                     .with_detail(refusal.as_ref().map(|refusal| self.refusal(refusal)))
             }
-            WrongAdvice::OldPrimary(by, id, None) => clause!("{}", naming(by, self.node(id))),
+            WrongAdvice::OldPrimary(by, id, None) => clause!("{}", naming(by, &self.node(id))),
             WrongAdvice::OldPrimary(by, id, Some((sender, at))) => {
                 let sender = match sender {
                     ReplicaOfSender::Operator => "the operator".to_owned(),
@@ -311,7 +312,7 @@ impl Wording<'_> {
             }
             WrongAdvice::LeaderNotSwitched(by, id) => clause!(
                 "{}, until it had reconfigured the replicas and switched",
-                naming(by, self.node(id))
+                naming(by, &self.node(id))
             ),
         }
     }

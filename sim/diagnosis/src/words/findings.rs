@@ -26,7 +26,7 @@ impl Wording<'_> {
 
     fn redirect_cause(self, why: &RedirectLoopDiagnosis) -> String {
         use RedirectLoopDiagnosis::*;
-        let names = self.0.names();
+        let names = self.0.names().quoted();
         let down_since = |at| format!(", which had been down since {at}");
         match *why {
             OwnName(hop, elsewhere) => {
@@ -38,7 +38,7 @@ impl Wording<'_> {
                 format!("{from} sent the client to {name}, which {fate}")
             }
             HandOver(old, new) => {
-                self.hand_over(old, self.node(new))
+                self.hand_over(old, &self.node(new))
                     + ": both were replicas, and each sent the client to the other"
             }
             MutualReplicas(one, other) => format!(
@@ -66,7 +66,7 @@ impl Wording<'_> {
             }
             SlotMigration(slot, from, refusal) => {
                 let refusal = refusal.map_or(String::new(), |back| {
-                    let (target, to) = (self.node(back.from), names.listener(back.to));
+                    let (target, to) = (self.node(back.from), self.0.names().listener(back.to));
                     let role = back.status.role.name();
                     format!(". The target {target} was a {role}, and answered MOVED {to}")
                 });

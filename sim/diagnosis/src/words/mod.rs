@@ -9,9 +9,9 @@ mod remedies;
 mod servers;
 
 use rebound_net::HostId;
-use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::{Plan, QuotedName};
 use rebound_server::sentinel::SentinelId;
-use rebound_server::valkey::NodeId;
+use rebound_server::valkey::{Addr, NodeId};
 
 pub use self::phrases::{count, count_votes, join_nodes, join_with_and, short_span};
 use crate::state::{RoleLogEntry, RoleTransition};
@@ -56,13 +56,17 @@ fn only_if(applies: bool, text: &str) -> &str {
     if applies { text } else { "" }
 }
 
-impl<'a> Wording<'a> {
-    fn node(self, id: NodeId) -> &'a str {
-        self.0.node_name(id)
+impl Wording<'_> {
+    fn node(self, id: NodeId) -> String {
+        self.0.quoted_node(id).to_string()
+    }
+
+    fn host_at(self, address: Addr) -> String {
+        QuotedName(self.0.names().host_at(address)).to_string()
     }
 
     fn host(self, host: HostId) -> String {
-        self.0.names().host(host)
+        self.0.names().quoted().host(host)
     }
 
     fn sentinel(self, id: SentinelId) -> String {

@@ -24,7 +24,7 @@ impl Wording<'_> {
     pub(crate) fn origin(self, fact: &OriginFact) -> String {
         use OriginFact::*;
         let role = |primary: Option<Addr>, at| match primary {
-            Some(primary) => format!("a replica of {} at {at}", self.0.names().host_at(primary)),
+            Some(primary) => format!("a replica of {} at {at}", self.host_at(primary)),
             None => format!("a primary at {at}"),
         };
         match *fact {

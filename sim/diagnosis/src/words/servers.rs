@@ -13,18 +13,18 @@ use crate::state::SentinelStall;
 impl Wording<'_> {
     pub(super) fn server_obstacle(self, obstacle: &ServerObstacle) -> PhaseClause {
         use ServerObstacle::*;
-        let names = self.0.names();
+        let names = self.0.names().quoted();
         let no_primary = |why: String| clause!("{why}, so there was no primary");
         match *obstacle {
             Unavailable(id, condition, ref stage) => {
                 self.unavailable(id, condition, stage.as_ref())
             }
-            ClusterDown(id, ref reason) => self.cluster_down(reason).after(self.node(id)),
+            ClusterDown(id, ref reason) => self.cluster_down(reason).after(&self.node(id)),
             Paused(id, pause) => self
                 .pause(pause)
                 .after(&format!("{} paused writes ", self.node(id))),
             TooFewReplicas(id) => clause!(" refused writes, because too few replicas were current")
-                .after(self.node(id))
+                .after(&self.node(id))
                 .governed_by("min-replicas-to-write"),
             HandOver(old, new) => clause!("{}", self.hand_over(old, &names.listener(new))),
             ReplicationCycle(ref nodes) => no_primary(match nodes[..] {
@@ -84,7 +84,9 @@ impl Wording<'_> {
     fn pause(self, pause: WritePause) -> PhaseClause {
         match pause {
             WritePause::Failover(target) => {
-                let target = target.map_or("a replica".into(), |to| self.0.names().listener(to));
+                let target = target.map_or("a replica".into(), |to| {
+                    self.0.names().quoted().listener(to)
+                });
                 clause!("for FAILOVER until {target} acknowledged its offset")
             }
             WritePause::ManualFailover(id) => {

@@ -160,7 +160,7 @@ impl RealServerDeployment {
             if report.is_some()
                 && !server.excuse_exit(exit, report.as_deref(), false, context.effects)
             {
-                let what = format!("{} crashed.", server.name());
+                let what = format!("{} crashed.", server.quoted_name());
                 context
                     .effects
                     .push(server.crash_effect(&what, exit, report));

@@ -83,10 +83,10 @@ impl Check for ConnectionStormCheck {
         findings.add(cause, || {
             let initiator = match client {
                 Some(_) => "The client".to_owned(),
-                None => self.plan.names().host(host),
+                None => self.plan.names().quoted().host(host),
             };
             let whereto = if per_destination {
-                format!(" to {}", self.plan.names().host(to))
+                format!(" to {}", self.plan.names().quoted().host(to))
             } else {
                 String::new()
             };

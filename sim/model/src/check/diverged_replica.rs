@@ -46,7 +46,7 @@ impl Check for DivergedReplicaCheck {
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for (node, inspection) in state.inspections() {
             if let Some(primary) = inspection.primary_with_other_id {
-                let [replica, primary] = [node, primary].map(|node| self.plan.node_name(node));
+                let [replica, primary] = [node, primary].map(|node| self.plan.quoted_node(node));
                 let why = format!(
                     "{replica} has its link to {primary} up, but has another replication ID."
                 );
@@ -63,7 +63,7 @@ impl Check for DivergedReplicaCheck {
             if data.unapplied_since.is_some_and(is_recent) {
                 continue;
             }
-            let [replica, primary] = [node, data.primary].map(|node| self.plan.node_name(node));
+            let [replica, primary] = [node, data.primary].map(|node| self.plan.quoted_node(node));
             let [at_primary, at_replica] = [&first.at_primary, &first.at_replica]
                 .map(|value| value.as_deref().unwrap_or("missing"));
             let more = match others.len() {
@@ -120,7 +120,7 @@ mod tests {
         checks.inspected_state_mut(NodeId(3)).primary_with_other_id = Some(NodeId(0));
         assert_eq!(
             findings_at(checks, Time(1)),
-            ["a2 has its link to a up, but has another replication ID."]
+            ["`a2` has its link to `a` up, but has another replication ID."]
         );
     }
 
@@ -130,7 +130,7 @@ mod tests {
         assert_eq!(
             judged("[]", missing.clone()),
             [
-                "a2 and its primary a are both at offset 70, but key 5 is \"x\" on a and missing on a2."
+                "`a2` and its primary `a` are both at offset 70, but key 5 is \"x\" on `a` and missing on `a2`."
             ]
         );
         assert!(judged("[]", Vec::new()).is_empty());
@@ -163,8 +163,8 @@ mod tests {
         assert_eq!(
             stalled(1, 5),
             [
-                "a2 has its link up, but is still at offset 70, although more of the stream of its \
-                 primary a had reached it by 1.000000s. Key 5 is \"x\" on a and missing on a2."
+                "`a2` has its link up, but is still at offset 70, although more of the stream of its \
+                 primary `a` had reached it by 1.000000s. Key 5 is \"x\" on `a` and missing on `a2`."
             ]
         );
         assert!(stalled(7, 5).is_empty());

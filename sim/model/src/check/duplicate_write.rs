@@ -165,7 +165,7 @@ impl DuplicateWriteCheck {
     }
 
     fn describe_retry(&self, repeated: &RepeatedExecution) -> String {
-        let name = self.plan.node_name(repeated.node);
+        let name = self.plan.quoted_node(repeated.node);
         format!(
             "The command was sent again, and {name} executed it although its dataset already contained it."
         )
@@ -228,7 +228,7 @@ mod tests {
         assert_eq!(found[0].at, Time(40));
         assert_eq!(
             found[0].why,
-            "The command was sent again, and new executed it although its dataset already contained it. That \
+            "The command was sent again, and `new` executed it although its dataset already contained it. That \
              happened 2 times. The counter was incremented once per execution."
         );
     }

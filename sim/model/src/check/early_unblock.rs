@@ -107,7 +107,7 @@ impl EarlyUnblockCheck {
         findings.add(Cause::NoPrimaryYet, || {
             let why = format!(
                 "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: the client had no primary to retry on.",
-                self.plan.node_name(node)
+                self.plan.quoted_node(node)
             );
             let mut found = RawFinding::of_nodes(Cause::NoPrimaryYet, now, why).about_node(node);
             found.client = self.plan.client_at(to);
@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(found[0].client, Some(ClientId(0)));
         assert_eq!(
             found[0].why,
-            "old unblocked the client's blocked command with an error at 0.010000s, when no other node was a primary: the client had no primary to retry on."
+            "`old` unblocked the client's blocked command with an error at 0.010000s, when no other node was a primary: the client had no primary to retry on."
         );
     }
 

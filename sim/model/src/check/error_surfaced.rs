@@ -202,7 +202,7 @@ impl ErrorSurfacedCheck {
             (None, Some(CommandOutcome::Served) | None) => "an error",
         };
         let from = node.map_or(String::new(), |node| {
-            format!(" from {}", self.plan.node_name(node))
+            format!(" from {}", self.plan.quoted_node(node))
         });
         // The wire does not show what a real library has told its caller.
         if self.plan.is_external(client) {

@@ -135,13 +135,13 @@ impl FalseQuorumCheck {
                 "{} marked {} objectively down at {declared_at} and replaced it while it was \
                  running, although a quorum of {} Sentinels {history}.",
                 self.plan.names().sentinel(leader),
-                self.plan.node_name(primary),
+                self.plan.quoted_node(primary),
                 self.quorum
             );
             let mut earlier = self.ever_objectively_down.iter();
             let earlier = earlier.find(|(by, node)| *by == leader && *node != primary);
             if let Some((_, other)) = earlier {
-                let other = self.plan.node_name(*other);
+                let other = self.plan.quoted_node(*other);
                 why += &format!(" It had earlier marked {other} objectively down.");
             }
             let finding = RawFinding::of_nodes(cause, now, why).about_node(primary);

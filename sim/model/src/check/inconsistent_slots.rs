@@ -188,7 +188,7 @@ impl<'a> FinalClusterViews<'a> {
                     && says.is_none_or(is_running);
                 should_agree.then(|| {
                     let name = |node: Option<NodeId>| {
-                        node.map_or("no node", |node| self.plan.node_name(node))
+                        node.map_or("no node".into(), |it| self.plan.quoted_node(it).to_string())
                     };
                     let what = format!(
                         "{} has {} as the owner of {}, but {} has {}.",
@@ -224,7 +224,7 @@ impl<'a> FinalClusterViews<'a> {
             let is_lost = views.peek().is_some()
                 && views.all(|(_, view)| listed_owners(&view.owners, *range).next().is_none());
             is_lost.then(|| {
-                let (range, first) = (describe(*range), self.plan.node_name(first));
+                let (range, first) = (describe(*range), self.plan.quoted_node(first));
                 let what =
                     format!("No node has an owner for {range}, which {first} had at the start.");
                 (Cause::NoOwner, None, what)
@@ -244,9 +244,9 @@ impl<'a> FinalClusterViews<'a> {
                 let what = format!(
                     "{} on {} does not list {} under {}, the owner in its CLUSTER NODES.",
                     command.name(),
-                    self.plan.node_name(node),
+                    self.plan.quoted_node(node),
                     describe(range),
-                    self.plan.node_name(owner)
+                    self.plan.quoted_node(owner)
                 );
                 Some((Cause::UnreportedSlots, Some(node), what))
             })
@@ -301,7 +301,7 @@ mod tests {
     fn nodes_must_agree_once_they_have_had_the_time() {
         let found = judged([Some(1), Some(0)], 20, |_| {});
         assert!(
-            found[0].starts_with("a has b as the owner of slot 0, but b has a."),
+            found[0].starts_with("`a` has `b` as the owner of slot 0, but `b` has `a`."),
             "{found:?}"
         );
         assert!(judged([Some(1), Some(0)], 16, |_| {}).is_empty());
@@ -330,7 +330,7 @@ mod tests {
         let found = judged([Some(0), Some(0)], 20, replies);
         assert_eq!(found.len(), 2);
         assert!(
-            found[0].contains("SHARDS on a does not list slot 0 under a"),
+            found[0].contains("SHARDS on `a` does not list slot 0 under `a`"),
             "{found:?}"
         );
     }

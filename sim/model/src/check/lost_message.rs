@@ -238,7 +238,7 @@ impl LostMessageCheck {
             subscriber.since,
             grouped(missed as u64),
             grouped(all as u64),
-            self.plan.node_name(first.node)
+            self.plan.quoted_node(first.node)
         )
     }
 }
@@ -369,7 +369,7 @@ mod tests {
         assert_eq!(
             found[0].why,
             "The client believed it was subscribed to channel 3 from 0.002000s to the end, and missed \
-             1 of 3 messages. When old accepted the first of them, the client had lost its connection \
+             1 of 3 messages. When `old` accepted the first of them, the client had lost its connection \
              at 0.005000s and had not subscribed again."
         );
     }

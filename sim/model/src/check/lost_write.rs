@@ -191,7 +191,7 @@ impl Check for LostWriteCheck {
                 findings.add_owned(cause, owner, || {
                     let why = format!(
                         "{} acknowledged {} at {}.{}",
-                        self.plan.node_name(node),
+                        self.plan.quoted_node(node),
                         write.description,
                         write.at,
                         provenance.describe()
@@ -242,9 +242,9 @@ impl LostWriteCheck {
             writes,
             acknowledged_by,
         } = *acknowledged;
-        let what = match writes.count {
-            1 => "The command".to_owned(),
-            all => format!("{lost} of its {all} writes are gone. The command"),
+        let share = match writes.count {
+            1 => String::new(),
+            all => format!("{lost} of its {all} writes are gone. "),
         };
         let wait = if cause == Cause::ConfirmedByWait {
             " WAIT then confirmed it."
@@ -255,8 +255,8 @@ impl LostWriteCheck {
         };
         // A reply can be delayed until after the node has discarded the write.
         let why = format!(
-            "{what} was acknowledged by {}, whose reply reached the client at {at}.{wait}{}",
-            self.plan.names().listener(acknowledged_by),
+            "{share}{} acknowledged the command, and the reply reached the client at {at}.{wait}{}",
+            self.plan.names().quoted().listener(acknowledged_by),
             provenance.describe()
         );
         let (since, until) = provenance.period();
@@ -289,7 +289,7 @@ mod tests {
         let (_, found) = lost(1);
         let arrival = Time(90);
         let sentence = format!(
-            "The command was acknowledged by old, whose reply reached the client at {arrival}."
+            "`old` acknowledged the command, and the reply reached the client at {arrival}."
         );
         assert_eq!(found, [sentence]);
     }

@@ -80,7 +80,7 @@ impl MissingRedirectCheck {
         findings.add(Cause::ReadonlyError, || {
             let why = format!(
                 "The replica {} answered {command} with READONLY. A cluster client expects MOVED.",
-                self.plan.node_name(node)
+                self.plan.quoted_node(node)
             );
             RawFinding::of_nodes(Cause::ReadonlyError, at, why)
                 .about_node(node)
@@ -158,7 +158,7 @@ mod tests {
         }
         assert_eq!(
             findings_at(checks, Time(2)),
-            ["The replica a2 answered SET with READONLY. A cluster client expects MOVED."]
+            ["The replica `a2` answered SET with READONLY. A cluster client expects MOVED."]
         );
     }
 }

@@ -186,7 +186,7 @@ impl NoPrimaryCheck {
         let origin = match self.plan.cluster {
             Some(_) => format!(
                 "The shard of {} had no primary",
-                self.plan.node_name(NodeId(shard as u16))
+                self.plan.quoted_node(NodeId(shard as u16))
             ),
             None => "There was no primary".to_owned(),
         };
@@ -239,9 +239,9 @@ impl NoPrimaryCheck {
     /// Returns the names of the idle primaries, and the pronoun for them.
     fn idle_nodes(&self, outages: &[&PrimaryOutage]) -> (String, &'static str) {
         let nodes = outages.iter().filter_map(|outage| outage.idle_primary);
-        let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
+        let mut names = Vec::from_iter(nodes.map(|node| self.plan.quoted_node(node).to_string()));
         let mut seen = BTreeSet::new();
-        names.retain(|name| seen.insert(*name));
+        names.retain(|name| seen.insert(name.clone()));
         (
             join_nodes(&names),
             if names.len() == 1 { "it" } else { "they" },
@@ -253,7 +253,7 @@ impl NoPrimaryCheck {
         let PrimaryOutage { since, until, .. } = *outage;
         let lost = state.primary_lost_at(since, outage.shard);
         let from = lost.map(|entry| {
-            let name = self.plan.node_name(entry.node);
+            let name = self.plan.quoted_node(entry.node);
             match entry.became {
                 RoleTransition::Dead => format!(", when {name} died"),
                 RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced => {
@@ -267,7 +267,7 @@ impl NoPrimaryCheck {
             return format!("for {lasted}: from {since}{from}, until the end of the run");
         }
         let to = state.role_log.promotion_at(until).map(|entry| {
-            let name = self.plan.node_name(entry.node);
+            let name = self.plan.quoted_node(entry.node);
             format!(", when {name} became one")
         });
         let to = to.unwrap_or_default();
@@ -298,7 +298,7 @@ mod tests {
         );
         assert_eq!(
             check.idle_nodes(&[&first, &second, &first]),
-            ("old and new".to_owned(), "they")
+            ("`old` and `new`".to_owned(), "they")
         );
     }
 }

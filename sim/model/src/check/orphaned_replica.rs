@@ -131,8 +131,8 @@ impl OrphanedReplicaCheck {
         let primary = state.primaries.in_shard_of(replica).next()?;
         let primary_since = last_change(primary)?;
         let allowed = self.plan.checks.orphaned_replica.allowed_for;
-        let names = self.plan.names();
-        let (name, followed) = (names.node(replica), names.listener(link.primary));
+        let names = self.plan.names().quoted();
+        let (name, followed) = (names.quoted_node(replica), names.listener(link.primary));
         let upstream = state.node_at(&self.plan, link.primary, end);
         // A cluster replica follows a node, wherever it is. Any other follows an address.
         let moved = upstream.and_then(|node| self.moves[usize::from(node.0)]);
@@ -158,7 +158,7 @@ impl OrphanedReplicaCheck {
             let why = format!(
                 "{name} still follows {followed}, {outcome}. The primary was {} \
                  from {since} to the end of the run.",
-                names.node(primary)
+                names.quoted_node(primary)
             );
             (Cause::DeadPrimary, since, why)
         } else {

@@ -75,9 +75,9 @@ impl OverstatedWaitCheck {
         if lacking.is_empty() || wait.replicas as usize <= others.len() {
             return None;
         }
-        let lacking: Vec<&str> = lacking
+        let lacking: Vec<String> = lacking
             .iter()
-            .map(|node| self.plan.node_name(*node))
+            .map(|node| self.plan.quoted_node(*node).to_string())
             .collect();
         let (command, write) = match &wait.by_offset {
             Some((command, offset)) => (command.as_str(), format!("write up to offset {offset}")),
@@ -86,7 +86,7 @@ impl OverstatedWaitCheck {
         let why = format!(
             "{} answered {command} with {} at {}, but at most {} of its replicas had the {write} \
              that it had acknowledged at {}: {} did not.",
-            self.plan.node_name(primary),
+            self.plan.quoted_node(primary),
             wait.replicas,
             wait.at,
             others.len(),
@@ -125,7 +125,7 @@ mod tests {
     fn only_a_replica_that_never_had_the_write_counts_against_the_reply() {
         let found = judged(&[3], None);
         assert!(
-            found[0].contains("at most 0 of its replicas") && found[0].ends_with("a2 did not.")
+            found[0].contains("at most 0 of its replicas") && found[0].ends_with("`a2` did not.")
         );
         assert_eq!(judged(&[3], Some(5)).len(), 1);
         assert!(

@@ -65,7 +65,7 @@ impl Check for SentinelDisagreementCheck {
             findings.add(cause, || {
                 let why = format!(
                     "{} still names {} as the primary at the end, but that node is {condition}. {} of the {} running Sentinels name the primary {}.",
-                    plan.names().sentinel(id), plan.node_name(named), supporters(&primary), state.service.sentinel_answers().count(), plan.node_name(primary)
+                    plan.names().sentinel(id), plan.quoted_node(named), supporters(&primary), state.service.sentinel_answers().count(), plan.quoted_node(primary)
                 );
                 RawFinding::of_nodes(cause, since, why).about_node(node_of(named)).during(since, end)
             });

@@ -103,7 +103,7 @@ impl StaleReadCheck {
             let client = self.plan.client_name(client);
             Some(format!("{} #{number} of {client}", kind.name()))
         };
-        let server = self.plan.names().listener(stale.from);
+        let server = self.plan.names().quoted().listener(stale.from);
         let status = self.server_status(stale);
         let status = status.map_or(String::new(), |status| format!(" ({status})"));
         let value = match stale.value {
@@ -164,7 +164,7 @@ mod tests {
         );
         assert_eq!(
             found[0].why,
-            "old (replica, failover-in-progress, link down) returned the value of SET #0 of app/0 for key 5, although SET #1 of app/0 had overwritten it. That write was acknowledged \
+            "`old` (replica, failover-in-progress, link down) returned the value of SET #0 of app/0 for key 5, although SET #1 of app/0 had overwritten it. That write was acknowledged \
              at 0.030000s, 70ms before this read was issued."
         );
     }
@@ -172,7 +172,11 @@ mod tests {
     #[test]
     fn the_status_of_another_node_is_omitted() {
         let found = found(r#"{"stale-read": {"enabled": true}}"#, 1);
-        assert!(found[0].why.starts_with("old returned"), "{}", found[0].why);
+        assert!(
+            found[0].why.starts_with("`old` returned"),
+            "{}",
+            found[0].why
+        );
     }
 
     #[test]

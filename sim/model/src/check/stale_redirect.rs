@@ -65,16 +65,16 @@ impl Check for StaleRedirectCheck {
         findings.mark_affected(cause, client);
         findings.add(cause, || {
             let standing = primaries.in_shard_of(target.unwrap_or(from));
-            let names: Vec<_> = standing.map(|node| self.plan.node_name(node)).collect();
+            let names = Vec::from_iter(standing.map(|it| self.plan.quoted_node(it).to_string()));
             let others = if names.is_empty() {
                 "there was no primary".to_owned()
             } else {
                 format!("the primary was {}", names.join(" and "))
             };
-            let to = self.plan.names().listener(to);
+            let to = self.plan.names().quoted().listener(to);
             let why = format!(
                 "{from} ({belief}) redirected the client to {to}{by}, {was} when the client followed; {others}.",
-                from = self.plan.node_name(from),
+                from = self.plan.quoted_node(from),
                 by = via.slot().map_or(String::new(), |_| format!(" by {via}")),
             );
             RawFinding::of_command(
@@ -151,7 +151,7 @@ mod tests {
         assert_eq!(found[0].command, Some((ClientId(0), 7, CommandKind::Get)));
         assert_eq!(
             found[0].why,
-            "old (replica, failover-in-progress, link down) redirected the client to new, which was a replica when the client followed; there was no primary."
+            "`old` (replica, failover-in-progress, link down) redirected the client to `new`, which was a replica when the client followed; there was no primary."
         );
     }
 
@@ -160,8 +160,8 @@ mod tests {
         let records = [role(0, Role::Primary), role(1, Role::Primary), crashed(1)];
         let (total, found) = said(0, &records, &[Addr(1)]);
         assert_eq!(total, 1);
-        assert!(found[0].why.contains("new, which was not running when"));
-        assert!(found[0].why.ends_with("; the primary was old."));
+        assert!(found[0].why.contains("`new`, which was not running when"));
+        assert!(found[0].why.ends_with("; the primary was `old`."));
     }
 
     #[test]

@@ -193,7 +193,7 @@ impl StuckClientCheck {
         nodes
             .filter_map(|node| {
                 let last = state.role_log.changes_of(node).next_back()?;
-                let name = self.plan.node_name(node);
+                let name = self.plan.quoted_node(node);
                 (last.became == RoleTransition::Dead)
                     .then(|| format!(" {name} died at {}, and is still down.", last.at))
             })

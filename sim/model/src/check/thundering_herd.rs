@@ -46,7 +46,7 @@ impl Check for ThunderingHerdCheck {
             };
             let why = format!(
                 "{} handled {} requests {took}; {} in {} are allowed.",
-                self.plan.node_name(node),
+                self.plan.quoted_node(node),
                 grouped(u64::from(config.max_requests) + 1),
                 grouped(config.max_requests.into()),
                 config.within
@@ -92,7 +92,7 @@ mod tests {
         assert_eq!(found[0].at, Time::ZERO + Duration::micros(9));
         assert_eq!(
             found[0].why,
-            "old handled 4 requests within 9us; 3 in 10us are allowed."
+            "`old` handled 4 requests within 9us; 3 in 10us are allowed."
         );
     }
 
@@ -102,7 +102,7 @@ mod tests {
         assert!(
             found[0]
                 .why
-                .starts_with("old handled 4 requests at one instant;")
+                .starts_with("`old` handled 4 requests at one instant;")
         );
     }
 

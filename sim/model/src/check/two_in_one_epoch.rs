@@ -85,7 +85,7 @@ impl Check for DuplicateConfigEpochCheck {
 
 impl DuplicateConfigEpochCheck {
     fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
-        let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
+        let name = |claim: &EpochClaim| self.plan.quoted_node(claim.node);
         let votes = |claim: &EpochClaim| match state.role_log.vote_count(claim.node, claim.epoch) {
             0 => "nobody".to_owned(),
             1 => "1 node".to_owned(),
@@ -158,7 +158,7 @@ mod tests {
                 (B2, ClusterEvent::ElectionWon { epoch: 9 }),
             ]),
             [
-                "b2 won the election of epoch 9, though a2 had bumped to that epoch at 1.000000s. In that epoch nobody had voted for a2, and 2 nodes for b2."
+                "`b2` won the election of epoch 9, though `a2` had bumped to that epoch at 1.000000s. In that epoch nobody had voted for `a2`, and 2 nodes for `b2`."
             ]
         );
     }

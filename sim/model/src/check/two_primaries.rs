@@ -120,7 +120,7 @@ impl TwoPrimariesCheck {
         self.any = self.overlap.iter().any(Option::is_some);
         let gone = overlap.now.iter().find(|node| !primaries.contains(node));
         let until = gone.map_or(String::new(), |node| {
-            let name = self.plan.node_name(*node);
+            let name = self.plan.quoted_node(*node);
             match state.primaries.status_of(*node) {
                 NodeRoleOrDown::Replica => format!("{name} became a replica"),
                 NodeRoleOrDown::Gone => format!("{name} was down"),
@@ -182,9 +182,9 @@ impl TwoPrimariesCheck {
             _ => Cause::SeveralWritten,
         };
         findings.add_owned(cause, owner, || {
-            let names: Vec<&str> = all_primaries
+            let names: Vec<String> = all_primaries
                 .iter()
-                .map(|node| self.plan.node_name(*node))
+                .map(|node| self.plan.quoted_node(*node).to_string())
                 .collect();
             let how = if overlap.max_simultaneous == all_primaries.len() {
                 "were primaries at the same time".to_owned()
@@ -209,7 +209,7 @@ impl TwoPrimariesCheck {
             return "No client had a write acknowledged in that time.".to_owned();
         }
         let by = |node: &NodeId| {
-            let name = self.plan.node_name(*node);
+            let name = self.plan.quoted_node(*node);
             match writes(node) {
                 0 => format!("none by {name}"),
                 writes => format!("{} by {name}", grouped(writes)),

@@ -67,7 +67,7 @@ impl Check for UndoneMigrationCheck {
                 Cause::ToAnotherShard
             };
             findings.add(cause, || {
-                let name = |node| self.plan.node_name(node);
+                let name = |node| self.plan.quoted_node(node);
                 let why = format!(
                     "{} had taken slots {slots} from {} at {}, and lost them to {}, although no migration had moved them there.",
                     name(node),
@@ -122,7 +122,7 @@ mod tests {
         assert_eq!(found[0].cause, Cause::BackToSource);
         assert_eq!(
             found[0].why,
-            "b had taken slots 0-9 from a at 1.000000s, and lost them to a2, although no migration had moved them there."
+            "`b` had taken slots 0-9 from `a` at 1.000000s, and lost them to `a2`, although no migration had moved them there."
         );
     }
 }

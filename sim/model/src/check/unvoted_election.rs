@@ -53,7 +53,7 @@ impl Check for UnvotedElectionCheck {
             };
             let mut why = format!(
                 "{} won the election of epoch {epoch} with {} of that epoch{majority}.",
-                self.plan.node_name(node),
+                self.plan.quoted_node(node),
                 count_votes(votes)
             );
             if let Some(before) = before {
@@ -113,7 +113,7 @@ mod tests {
         assert_eq!(
             found(&[(1, 8), (2, 8), (2, 9)], "[]"),
             [
-                "a2 won the election of epoch 9 with 1 vote of that epoch; a majority of 3 shards is 2. In epoch 8 it had received 2 votes."
+                "`a2` won the election of epoch 9 with 1 vote of that epoch; a majority of 3 shards is 2. In epoch 8 it had received 2 votes."
             ]
         );
     }
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!(found(&[(1, 9)], moved), [""; 0]);
         assert_eq!(
             found(&[], moved),
-            ["a2 won the election of epoch 9 with no vote of that epoch."]
+            ["`a2` won the election of epoch 9 with no vote of that epoch."]
         );
     }
 }

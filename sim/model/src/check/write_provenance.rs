@@ -6,7 +6,7 @@ use super::{Cause, CheckState, NodeAtEnd, RunEnd};
 use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_scenario::results::Owner;
-use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::{Plan, QuotedName};
 use rebound_server::valkey::{DroppedWrites, NodeId, WriteId, WriteLossCause};
 
 /// A lost write, with the state needed to trace it through the nodes of its shard.
@@ -119,11 +119,11 @@ impl LostWriteAnalysis<'_> {
     }
 
     fn describe_one(&self, at: Time, node: NodeId, fact: &WriteFateOnNode<'_>) -> String {
-        let name = self.plan.node_name(node);
+        let name = self.plan.quoted_node(node);
         match fact {
             WriteFateOnNode::Dropped(dropped) => self.describe_drop(name, dropped),
             WriteFateOnNode::Died => {
-                format!("{name} had it when it died at {at}, and is still down")
+                format!("{name} crashed at {at} with the write, and is still down")
             }
             WriteFateOnNode::Keeps => format!("{name} has it at the end, and is a replica"),
             // Rebound reads a real server's keys as a client does, and a node may refuse that.
@@ -133,7 +133,7 @@ impl LostWriteAnalysis<'_> {
             WriteFateOnNode::NeverHad => format!("{name}, a primary since {at}, never had it"),
             WriteFateOnNode::Promoted { by_force } => {
                 let forced = by_force.map_or(String::new(), |by| {
-                    format!(": {} had forced the failover", self.plan.node_name(by))
+                    format!(": {} had forced the failover", self.plan.quoted_node(by))
                 });
                 let missed = self.downtime_sentence(node);
                 format!("{name} became a primary at {at} without it{forced}{missed}")
@@ -148,14 +148,14 @@ impl LostWriteAnalysis<'_> {
         let Some(died) = then.filter(|entry| entry.became == RoleTransition::Dead) else {
             return String::new();
         };
-        let name = self.plan.node_name(node);
+        let name = self.plan.quoted_node(node);
         format!(
             ". {name} had been down since {} when the write was made",
             died.at
         )
     }
 
-    fn describe_drop(&self, name: &str, dropped: &DroppedWrites) -> String {
+    fn describe_drop(&self, name: QuotedName<'_>, dropped: &DroppedWrites) -> String {
         let DroppedWrites {
             at,
             how,
@@ -165,7 +165,7 @@ impl LostWriteAnalysis<'_> {
         } = dropped;
         let how = match how {
             WriteLossCause::BySnapshot { of } => {
-                let of = self.plan.names().listener(*of);
+                let of = self.plan.names().quoted().listener(*of);
                 format!("in a full resync from {of}")
             }
             WriteLossCause::ByRestart => "when it restarted".to_owned(),

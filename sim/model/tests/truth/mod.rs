@@ -137,8 +137,9 @@ static EXAMINED: LazyLock<Examined> = LazyLock::new(|| {
                 continue;
             }
             let mut other = finding.clone();
-            other.why = broken(&finding.why);
-            if other.why != finding.why && examine(seen, &other).is_err() {
+            let why = finding.why.replace('`', "");
+            other.why = broken(&why);
+            if other.why != why && examine(seen, &other).is_err() {
                 caught.store(true, Ordering::Relaxed);
             }
         }

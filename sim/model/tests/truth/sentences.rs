@@ -184,7 +184,7 @@ const SENTENCES: &[Sentence] = &[
     }),
     (
         &[CheckId::LostWrite],
-        r"({k} of its {n} writes are gone\. )?The command was acknowledged by {a}, whose reply reached the client at {t}\.",
+        r"({k} of its {n} writes are gone\. )?{a} acknowledged the command, and the reply reached the client at {t}\.",
         |c| {
             let (at, client_event) = c.command()?.1?;
             let ClientEvent::Ended {
@@ -298,7 +298,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} had it when it died at {t}, and is still down\.",
+        r"{a} crashed at {t} with the write, and is still down\.",
         |c| c.died("a"),
     ),
     (
@@ -638,6 +638,10 @@ static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
 /// # Errors
 /// Returns the first sentence that is unknown or false.
 pub fn examine(seen: &Seen, finding: &Finding) -> Result<(), String> {
+    // The trace has names without backticks.
+    let mut unquoted = finding.clone();
+    unquoted.why.retain(|char| char != '`');
+    let finding = &unquoted;
     let mut rest = finding.why.as_str();
     while !rest.is_empty() {
         let candidates = all().zip(PATTERNS.iter());

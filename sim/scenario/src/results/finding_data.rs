@@ -4,7 +4,7 @@ use super::Owner;
 use rebound_engine::Time;
 
 use crate::results::{Cause, FindingDetail};
-use crate::scenario::DisplayNames;
+use crate::scenario::{DisplayNames, QuotedName};
 use rebound_client::ClientId;
 use rebound_server::sentinel::{SentinelEvent, SentinelId};
 use rebound_server::valkey::{Addr, CommandKind, NodeId};
@@ -98,7 +98,7 @@ impl FailoverEvent {
     /// Describes the event in one sentence.
     pub fn describe(&self, names: DisplayNames<'_>) -> String {
         use FailoverEventKind as Kind;
-        let (node, at) = (names.node(self.node), self.at);
+        let (node, at) = (names.quoted_node(self.node), self.at);
         match self.kind {
             Kind::Command(kind) => format!("The operator ran {} on {node} at {at}.", kind.name()),
             Kind::FailoverAborted => format!("The failover on {node} was aborted at {at}."),
@@ -106,14 +106,16 @@ impl FailoverEvent {
             Kind::Promoted => format!("{node} was promoted at {at}."),
             Kind::Demoted(None) => format!("{node} was demoted at {at}."),
             Kind::Demoted(Some(primary)) => {
-                let primary = names.listener(primary);
+                let primary = names.quoted().listener(primary);
                 format!("{node} was demoted to a replica of {primary} at {at}.")
             }
             Kind::Sentinel(by, event) => {
                 let (action, by) = (sentinel_action(event, node), names.sentinel(by));
                 format!("Sentinel {action} at {at} ({} on {by}).", event.name())
             }
-            Kind::MarkedFailed(by) => format!("{} marked {node} FAIL at {at}.", names.node(by)),
+            Kind::MarkedFailed(by) => {
+                format!("{} marked {node} FAIL at {at}.", names.quoted_node(by))
+            }
             Kind::ManualFailover => format!("{node} started a manual failover at {at}."),
             Kind::ManualFailoverTimedOut => {
                 format!("The manual failover of {node} timed out at {at}.")
@@ -132,7 +134,7 @@ impl FailoverEvent {
     clippy::wildcard_enum_match_arm,
     reason = "the sentence quotes the name of any other event"
 )]
-fn sentinel_action(event: SentinelEvent, node: &str) -> String {
+fn sentinel_action(event: SentinelEvent, node: QuotedName<'_>) -> String {
     match event {
         SentinelEvent::Down => format!("considered {node} down, without a quorum,"),
         SentinelEvent::ObjectivelyDown => format!("marked {node} down"),

@@ -74,7 +74,7 @@ impl Plan {
         {
             return Some(format!(
                 "{} restarts at the address of another node",
-                self.node_name(*node)
+                self.quoted_node(*node)
             ));
         }
         let is_outage = matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown);
@@ -102,7 +102,11 @@ impl Plan {
             || self
                 .operators_commands()
                 .any(|it| it.kind() == CommandKind::ConfigRewrite);
-        saves_configuration
-            .then(|| format!("{} restarts without a volume", self.names().party(process)))
+        saves_configuration.then(|| {
+            format!(
+                "{} restarts without a volume",
+                self.names().quoted().party(process)
+            )
+        })
     }
 }

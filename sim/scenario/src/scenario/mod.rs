@@ -80,6 +80,8 @@ pub use plan::{
     NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan, RandomFaultsPlan, SENTINEL,
     SentinelPlan, StepTiming, TimelineStep, Trigger, TriggerMessage,
 };
+#[doc(hidden)]
+pub use rebound_server::text::QuotedName;
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 

@@ -5,12 +5,19 @@ use crate::scenario::{Plan, SENTINEL};
 use rebound_client::ClientId;
 use rebound_net::HostId;
 use rebound_server::sentinel::{InstanceId, SentinelId};
+use rebound_server::text::QuotedName;
 use rebound_server::valkey::{Addr, AddressBook, NodeId, shard_channel_key};
 
 impl Plan {
     /// Returns the display names of the plan's nodes, clients, hosts and addresses.
     pub fn names(&self) -> DisplayNames<'_> {
         DisplayNames::new(self)
+    }
+
+    /// Returns a node's name for a sentence.
+    #[doc(hidden)]
+    pub fn quoted_node(&self, node: NodeId) -> QuotedName<'_> {
+        self.names().quoted_node(node)
     }
 }
 
@@ -20,6 +27,7 @@ pub struct DisplayNames<'a> {
     plan: &'a Plan,
     /// True if nodes have their [short names](Self::short_node).
     is_short: bool,
+    is_quoted: bool,
 }
 
 impl<'a> DisplayNames<'a> {
@@ -31,6 +39,7 @@ impl<'a> DisplayNames<'a> {
         DisplayNames {
             plan,
             is_short: false,
+            is_quoted: false,
         }
     }
 
@@ -39,6 +48,27 @@ impl<'a> DisplayNames<'a> {
         DisplayNames {
             is_short: true,
             ..self
+        }
+    }
+
+    /// Returns the view for sentences, in which `host`, `end`, `party` and `listener` quote a node.
+    #[doc(hidden)]
+    pub fn quoted(mut self) -> DisplayNames<'a> {
+        self.is_quoted = true;
+        self
+    }
+
+    /// Returns a node's name for a sentence.
+    #[doc(hidden)]
+    pub fn quoted_node(&self, node: NodeId) -> QuotedName<'a> {
+        QuotedName(self.node(node))
+    }
+
+    fn node_text(&self, node: NodeId) -> String {
+        if self.is_quoted {
+            self.quoted_node(node).to_string()
+        } else {
+            self.node(node).to_owned()
         }
     }
 
@@ -82,7 +112,7 @@ impl<'a> DisplayNames<'a> {
     /// Returns the name of the node, client or Sentinel on a host.
     pub fn host(&self, host: HostId) -> String {
         match self.role(host) {
-            HostRole::Node(node) => self.node(node).to_owned(),
+            HostRole::Node(node) => self.node_text(node),
             HostRole::Client(client) => self.client(client),
             HostRole::Operator => DisplayNames::OPERATOR.to_owned(),
             HostRole::Sentinel(sentinel) => self.sentinel(sentinel),
@@ -114,7 +144,7 @@ impl<'a> DisplayNames<'a> {
     /// Returns the name of a node or Sentinel.
     pub fn party(&self, instance: InstanceId) -> String {
         match instance {
-            InstanceId::Node(node) => self.node(node).to_owned(),
+            InstanceId::Node(node) => self.node_text(node),
             InstanceId::Sentinel(sentinel) => self.sentinel(sentinel),
         }
     }
@@ -180,7 +210,7 @@ impl<'a> DisplayNames<'a> {
     /// Returns the name of the node that listens at `addr`, or `host:port` if none does.
     pub fn listener(&self, addr: Addr) -> String {
         match self.plan.addresses.node(addr) {
-            Some(node) if addr == AddressBook::of(node) => self.node(node).to_owned(),
+            Some(node) if addr == AddressBook::of(node) => self.node_text(node),
             Some(_) | None => self.address(addr),
         }
     }

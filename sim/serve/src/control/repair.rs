@@ -57,7 +57,7 @@ impl FailoverController {
     fn advance_repair(&mut self, run: &ControlView<'_>, goal: RepairGoal) -> Poll<ControlResult> {
         let unhealthy = run.service.unhealthy_process();
         let obstacle = unhealthy
-            .map(|(process, why)| format!("{} {why}", self.plan.names().party(process)))
+            .map(|(process, why)| format!("{} {why}", self.plan.names().quoted().party(process)))
             .or_else(|| (!run.service.accepts_writes(run.now)).then(|| NO_WRITES.to_owned()));
         let (first_step, has_flushed) = (self.plan.timeline.len(), self.repair.is_some());
         if let Some(progress) = &mut self.repair {

@@ -113,7 +113,7 @@ pub(super) fn describe_early_end(config: &SessionConfig, all: &ClientCommands) -
     }
     let left = all.departures.iter().map(|departure| departure.at).max()?;
     let (at, what) = match servers.last_promotion {
-        Some((at, node)) => (at, format!("{} became a primary", plan.node_name(node))),
+        Some((at, node)) => (at, format!("{} became a primary", plan.quoted_node(node))),
         None => (
             servers.disturbed_at?,
             "the first fault or operator command occurred".to_owned(),

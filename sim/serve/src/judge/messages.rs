@@ -9,7 +9,7 @@ use rebound_engine::{CompactSort, Time};
 use rebound_sim::check::RawFinding;
 use rebound_sim::observed::{Attribution, Demand, FailureKind, UnservedRequest};
 use rebound_sim::results::{Cause, ReadOrWrite};
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{Plan, QuotedName};
 use rebound_sim::text::grouped;
 use rebound_sim::trace::ClientOutage;
 
@@ -248,7 +248,7 @@ impl<'a> SubscriptionJudge<'a> {
         (at, first): (Time, ObservedPublish),
         [lost, owed]: [usize; 2],
     ) -> Option<RawFinding> {
-        let name = |connection: &ObservedConnection| self.plan.names().host_at(connection.server());
+        let name = |it: &ObservedConnection| QuotedName(self.plan.names().host_at(it.server()));
         let current = parts.iter().rfind(|part| part.since < at)?;
         let (own, publisher) = (
             self.connection(current),

@@ -66,7 +66,7 @@ impl AffectedParts {
         let shards = self
             .shards
             .iter()
-            .map(|node| format!("the shard of {}", plan.node_name(*node)));
+            .map(|node| format!("the shard of {}", plan.quoted_node(*node)));
         slots.chain(shards).unique().join(", ")
     }
 }

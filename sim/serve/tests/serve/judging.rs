@@ -237,7 +237,9 @@ fn leaving_before_the_failover_proves_nothing() {
     let (run, _) = script.judge();
     assert_eq!(run.verdict, Verdict::Inconclusive);
     assert!(
-        run.findings[0].why.contains("new became a primary at 2.0"),
+        run.findings[0]
+            .why
+            .contains("`new` became a primary at 2.0"),
         "{run:?}"
     );
 }

@@ -2,6 +2,7 @@
 
 mod escape;
 mod file_name;
+mod name;
 mod number;
 mod secrets;
 mod shell;
@@ -11,6 +12,8 @@ mod suggest;
 pub use escape::is_plain_ascii;
 pub use escape::{escape, is_unprintable, truncate};
 pub use file_name::portable_file_name;
+#[doc(hidden)]
+pub use name::QuotedName;
 #[doc(hidden)]
 pub use number::grouped;
 #[doc(hidden)]

@@ -263,7 +263,10 @@ impl ControlledRun<'_> {
         let test = &self.log.tests[number];
         let (failover, (figures, mut remarks)) =
             (&test.failovers[index], self.measure(number, index));
-        let (at, node) = (failover.began_at, self.run.plan.node_name(failover.primary));
+        let (at, node) = (
+            failover.began_at,
+            self.run.plan.quoted_node(failover.primary),
+        );
         let result = figures.harms().first().map_or(TrialResult::Ok, |_| Harm);
         let fault = format!("It began at {at}, on {node}. {}", failover.description);
         remarks.insert(0, remark(result, fault));

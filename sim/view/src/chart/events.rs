@@ -50,7 +50,9 @@ pub(super) fn collect(
     events
 }
 
-fn instant(at_ns: u64, kind: ChartBandKind, text: String) -> ChartBand {
+fn instant(at_ns: u64, kind: ChartBandKind, mut text: String) -> ChartBand {
+    // A chart has labels, not sentences.
+    text.retain(|char| char != '`');
     ChartBand {
         from_ns: at_ns,
         until_ns: at_ns,

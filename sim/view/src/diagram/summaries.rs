@@ -88,7 +88,7 @@ impl DiagramBuilder {
         for (id, order, look) in notes.drain(..) {
             if let Some(group) = grouper.take(id) {
                 let line = group.into_line(&self.run);
-                let label = format!("{} {}", line.who, line.words);
+                let label = format!("{} {}", line.who, line.words.replace('`', ""));
                 (self.entries).push(note(Time(line.at_ns), order, label, look));
             }
         }

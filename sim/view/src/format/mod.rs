@@ -279,6 +279,7 @@ pub(super) fn format_sentinel_event(
         return name.to_owned();
     }
     if what.is_refusal() {
+        let instance = names.quoted().party(about);
         return format!("refuses SENTINEL FAILOVER of {instance}: {name}");
     }
     if what == sentinel::SentinelEvent::NewEpoch {

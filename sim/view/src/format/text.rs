@@ -2,7 +2,7 @@
 //! line than the model takes for its event.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::DisplayNames;
+use rebound_sim::scenario::{DisplayNames, QuotedName};
 
 /// An output buffer, with the names needed to describe hosts.
 pub(crate) struct DescriptionBuffer<'a> {
@@ -43,6 +43,12 @@ impl Describe for &str {
 impl Describe for String {
     fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         self.as_str().append_to(text);
+    }
+}
+
+impl Describe for QuotedName<'_> {
+    fn append_to(self, text: &mut DescriptionBuffer<'_>) {
+        append!(text, "`", self.0, "`");
     }
 }
 

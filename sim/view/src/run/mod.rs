@@ -48,7 +48,7 @@ const STALLED: Duration = Duration::millis(100);
 pub struct RunState {
     plan: Arc<Plan>,
     /// Indexed by host, built on first use and shared between clones.
-    host_names: Arc<OnceLock<Vec<String>>>,
+    host_names: Arc<OnceLock<Vec<[String; 2]>>>,
     behaviour: &'static Behaviour,
     at: Time,
     records: u64,
@@ -137,10 +137,21 @@ impl RunState {
 
     /// Returns [`DisplayNames::host`] from a cache, without allocating.
     pub(crate) fn host_name(&self, host: HostId) -> &str {
-        let name = |host| self.names().host(HostId(host));
+        self.host_spellings(host)[0]
+    }
+
+    /// Like [`host_name`](Self::host_name), for a sentence.
+    pub(crate) fn quoted_host(&self, host: HostId) -> &str {
+        self.host_spellings(host)[1]
+    }
+
+    fn host_spellings(&self, host: HostId) -> [&str; 2] {
+        let name = |host| [self.names(), self.names().quoted()].map(|it| it.host(HostId(host)));
         let all = || (0..self.plan.hosts()).map(name).collect();
         let name = self.host_names.get_or_init(all).get(host.0 as usize);
-        name.map_or(DisplayNames::OPERATOR, String::as_str)
+        name.map_or([DisplayNames::OPERATOR; 2], |it| {
+            it.each_ref().map(String::as_str)
+        })
     }
 
     /// Returns the plan being run.

@@ -13,6 +13,7 @@ use crate::large_cluster::is_routine_bus_event;
 use crate::run::RunState;
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
+use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{ClusterEvent, Message, ServerEvent};
 
@@ -239,20 +240,24 @@ impl EventGroup {
             return self.first_line.clone();
         }
         let (subject, phrase, object) = self.key;
-        let object = name_hosts(run, &self.objects, object);
+        let objects = |names| name_hosts(run, names, &self.objects, object);
         StoryLine {
-            who: name_hosts(run, &self.subjects, subject),
-            words: phrase.sentence(self.subjects.len() > 1, &object),
-            other: (self.objects.len() == 1).then_some(object),
+            who: name_hosts(run, run.names(), &self.subjects, subject),
+            words: phrase.sentence(self.subjects.len() > 1, &objects(run.names().quoted())),
+            other: (self.objects.len() == 1).then(|| objects(run.names())),
             ..self.first_line.clone()
         }
     }
 }
 
-fn name_hosts(run: &RunState, hosts: &BTreeSet<HostId>, group: EventGroupHosts) -> String {
+fn name_hosts(
+    run: &RunState,
+    names: DisplayNames<'_>,
+    hosts: &BTreeSet<HostId>,
+    group: EventGroupHosts,
+) -> String {
     if hosts.len() <= NAMED_HOSTS {
-        let names: Vec<&str> = hosts.iter().map(|host| run.host_name(*host)).collect();
-        return names.join(" and ");
+        return Vec::from_iter(hosts.iter().map(|host| names.host(*host))).join(" and ");
     }
     let is_node = |host: &&HostId| run.plan().node_at(**host).is_some();
     let nodes = hosts.iter().filter(is_node).count();

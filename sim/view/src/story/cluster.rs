@@ -1,7 +1,7 @@
 //! Describes cluster trace events as English sentences.
 
 use crate::format;
-use rebound_sim::scenario::DisplayNames;
+use rebound_sim::scenario::{DisplayNames, QuotedName};
 use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, ErrorKind, ManualFailoverOutcome, MigrationStep, NodeId, SlotRange,
 };
@@ -12,17 +12,17 @@ pub(super) fn describe_event(names: DisplayNames<'_>, node: NodeId, what: Cluste
         ClusterEvent::PossiblyFailing { peer } => {
             format!(
                 "has not heard from {} within the node timeout (PFAIL)",
-                names.node(peer)
+                names.quoted_node(peer)
             )
         }
         ClusterEvent::Failed { peer } => {
             format!(
                 "marks {} as failed: a majority cannot reach it (FAIL)",
-                names.node(peer)
+                names.quoted_node(peer)
             )
         }
         ClusterEvent::Reachable { peer } => {
-            format!("marks {} as reachable again", names.node(peer))
+            format!("marks {} as reachable again", names.quoted_node(peer))
         }
         ClusterEvent::State { state } => {
             format!("considers the cluster {}", describe_health(state))
@@ -48,11 +48,11 @@ pub(super) fn describe_event(names: DisplayNames<'_>, node: NodeId, what: Cluste
         ClusterEvent::ElectionStarted { epoch } => format!("asks for votes in epoch {epoch}"),
         ClusterEvent::ElectionWon { epoch } => format!("has won the election of epoch {epoch}"),
         ClusterEvent::Voted { to, epoch } => {
-            format!("votes for {} in epoch {epoch}", names.node(to))
+            format!("votes for {} in epoch {epoch}", names.quoted_node(to))
         }
         ClusterEvent::VoteRefused { to, epoch, why } => format!(
             "refuses to vote for {} in epoch {epoch}: {}",
-            names.node(to),
+            names.quoted_node(to),
             why.describe()
         ),
         ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
@@ -61,7 +61,7 @@ pub(super) fn describe_event(names: DisplayNames<'_>, node: NodeId, what: Cluste
         ClusterEvent::ManualFailoverStarted { replica } => {
             format!(
                 "pauses writes for the manual failover to {}",
-                names.node(replica)
+                names.quoted_node(replica)
             )
         }
         ClusterEvent::ManualFailoverEnded { how } => match how {
@@ -82,25 +82,25 @@ pub(super) fn describe_event(names: DisplayNames<'_>, node: NodeId, what: Cluste
             } else {
                 format!(
                     "learns that {slots} now belong to {}, under epoch {epoch}",
-                    names.node(to)
+                    names.quoted_node(to)
                 )
             }
         }
         ClusterEvent::NodeMet { peer } => {
-            format!("adds {} to its node table", names.node(peer))
+            format!("adds {} to its node table", names.quoted_node(peer))
         }
-        ClusterEvent::NodeForgotten { peer } => format!("forgets {}", names.node(peer)),
+        ClusterEvent::NodeForgotten { peer } => format!("forgets {}", names.quoted_node(peer)),
         ClusterEvent::ShardJoined { formed_by } => {
-            format!("joins the shard of {}", names.node(formed_by))
+            format!("joins the shard of {}", names.quoted_node(formed_by))
         }
         ClusterEvent::SlotMigration { slots, peer, step } => {
-            describe_migration(slots, names.node(peer), step)
+            describe_migration(slots, names.quoted_node(peer), step)
         }
     }
 }
 
 /// Describes a step of a slot migration, seen from one end.
-fn describe_migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
+fn describe_migration(slots: SlotRange, peer: QuotedName<'_>, step: MigrationStep) -> String {
     match step {
         MigrationStep::Exports => format!("starts exporting slots {slots} to {peer}"),
         MigrationStep::Imports => format!("starts importing slots {slots} from {peer}"),

@@ -508,7 +508,7 @@ fn write_line(
         | Event::Sentinel { .. }
         | Event::Fault { .. } => (None, false),
     };
-    let names = run.names();
+    let names = run.names().quoted();
     let writer = EventSentenceWriter {
         names,
         run,

@@ -38,7 +38,7 @@ impl EventSentenceWriter<'_> {
                 what, about, epoch, ..
             } => append!(
                 text,
-                format::format_sentinel_event(self.names, what, about, epoch)
+                format::format_sentinel_event(self.run.names(), what, about, epoch)
             ),
             Event::Fault {
                 of: of @ FaultKind::Shutdown,
@@ -52,7 +52,7 @@ impl EventSentenceWriter<'_> {
     }
 
     fn append_net(&self, at: Time, event: &TcpEvent<Message>, text: &mut DescriptionBuffer<'_>) {
-        let host = |host| self.run.host_name(host);
+        let host = |host| self.run.quoted_host(host);
         match *event {
             TcpEvent::Dialled { from, to, .. } => {
                 append!(text, "dials ", host(to), self.stall_remark(from, at))
@@ -87,7 +87,7 @@ impl EventSentenceWriter<'_> {
     }
 
     fn append_node(&self, node: NodeId, event: &ServerEvent, text: &mut DescriptionBuffer<'_>) {
-        let (names, host) = (self.names, |host| self.run.host_name(host));
+        let (names, host) = (self.names, |host| self.run.quoted_host(host));
         match *event {
             ServerEvent::Gate {
                 peer,
@@ -198,10 +198,10 @@ impl EventSentenceWriter<'_> {
                 continue;
             };
             if status.role == Role::Primary {
-                primaries.push(self.names.node(id));
+                primaries.push(self.names.quoted_node(id).to_string());
             } else if id != changed {
                 let is = RoleText(Role::Replica, status.primary).describe(self.names);
-                replicas.push(format!("{} is {is}", self.names.node(id)));
+                replicas.push(format!("{} is {is}", self.names.quoted_node(id)));
             }
         }
         match primaries[..] {
@@ -242,7 +242,7 @@ impl EventSentenceWriter<'_> {
         status: ReplicationStatus,
         text: &mut DescriptionBuffer<'_>,
     ) {
-        let (node, name) = (self.run.node(id), self.names.node(id));
+        let (node, name) = (self.run.node(id), self.names.quoted_node(id));
         let is = ReplicationStatusText(status, node.is.primary);
         match verdict {
             GateVerdict::Passed => append!(text, ": it passes all gates"),

@@ -15,7 +15,7 @@ use crate::run::{CommandAttemptKind, RunState};
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_net::{CloseReason, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
-use rebound_sim::scenario::DisplayNames;
+use rebound_sim::scenario::{DisplayNames, QuotedName};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, ServerEvent};
 
@@ -292,7 +292,8 @@ impl RepeatedEventCondenser {
             }
             let name = run.client(*client).command(*command);
             let name = name.map_or("command", |command| command.kind.name());
-            let between: Vec<_> = skipped.between.iter().map(String::as_str).collect();
+            let between =
+                Vec::from_iter(skipped.between.iter().map(|it| QuotedName(it).to_string()));
             let words = format!(
                 "… {} of {name} #{command} between {} until {}, each a BOUNCE",
                 format::count(count, "more redirect"),

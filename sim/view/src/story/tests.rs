@@ -200,16 +200,16 @@ fn a_failover_says_what_each_node_is() {
         story_of(&events),
         [
             "old starts as a primary (replid-0, offset 1000)",
-            "new starts as a replica of old, link up (replid-0, offset 1000)",
-            "old begins a failover to new (waiting-for-sync): writes are paused until the replica \
+            "new starts as a replica of `old`, link up (replid-0, offset 1000)",
+            "old begins a failover to `new` (waiting-for-sync): writes are paused until the replica \
              catches up",
             "old answers the operator's FAILOVER TO new 6379 TIMEOUT 10000: +OK",
-            "old hands over to new (failover-in-progress): it becomes a replica and asks the \
+            "old hands over to `new` (failover-in-progress): it becomes a replica and asks the \
              target to take over; writes stay paused",
-            "old demotes itself: it is a replica of new now, link down (replid-0, offset 1000); no \
-             node is a primary, since new is a replica of old",
+            "old demotes itself: it is a replica of `new` now, link down (replid-0, offset 1000); no \
+             node is a primary, since `new` is a replica of `old`",
             "new promotes itself: it is a primary now (replid-0, offset 1000)",
-            "old sees its failover to new succeed (no-failover): new has promoted itself, and the \
+            "old sees its failover to `new` succeed (no-failover): `new` has promoted itself, and the \
              pause is over",
         ]
     );
@@ -226,7 +226,7 @@ fn a_redirect_names_its_reason() {
         issued(1, CommandKind::Get),
         gate(OLD, (1, CommandKind::Get), redirected, handing_over()),
     ]);
-    let why = "and redirects it to new:6379, because old is a replica of new, \
+    let why = "and redirects it to new:6379, because `old` is a replica of `new`, \
                failover-in-progress, link down and the client sent CLIENT CAPA redirect";
     let lines = story_of(&events);
     assert_eq!(
@@ -266,14 +266,14 @@ fn long_runs_of_redirects_become_a_line() {
     assert_eq!(
         lines[lines.len() - 2..],
         [
-            "app/0 … 1,496 more redirects of SET #0 between new and old until 4.500000s, each a \
+            "app/0 … 1,496 more redirects of SET #0 between `new` and `old` until 4.500000s, each a \
              BOUNCE",
             "app/0 SET #0 is served, 3ms after it was issued, after 1,500 redirects and 1,499 \
              bounces",
         ]
     );
     assert!(lines.iter().any(|line| line
-        == "app/0 follows redirect 2 of SET #0 from new back to old: BOUNCE (old had already \
+        == "app/0 follows redirect 2 of SET #0 from `new` back to `old`: BOUNCE (`old` had already \
             redirected it)"));
     // A node's events are interleaved in time order.
     events.insert(3_000, role(NEW, Role::Primary, None, LinkState::None));
@@ -314,7 +314,7 @@ fn commands_that_are_served_at_once_are_counted() {
             "app/0 … 1 command served without delay until 0.003000s",
             "app/0 issues GET #1",
             "old starts as a primary (replid-0, offset 1000)",
-            "old handles GET #1 from app/0: it passes all gates (old is a primary)",
+            "old handles GET #1 from app/0: it passes all gates (`old` is a primary)",
             "app/0 GET #1 is served, 3ms after it was issued",
             "app/0 … 3 commands served without delay until 0.016000s",
         ]
@@ -402,10 +402,10 @@ fn acknowledgements_and_repetitions_are_left_out() {
     assert_eq!(
         story_of(&events),
         [
-            "old receives PING from new",
-            "new receives PSYNC replid-0 7 FAILOVER (\"take over\") from old",
+            "old receives PING from `new`",
+            "new receives PSYNC replid-0 7 FAILOVER (\"take over\") from `old`",
             &format!(
-                "new receives {} from old, sent 6.5ms earlier",
+                "new receives {} from `old`, sent 6.5ms earlier",
                 ErrorKind::Loading.text()
             ),
         ]
@@ -448,13 +448,13 @@ fn operator_commands_are_shown_with_their_replies() {
         [
             "old answers the operator's REPLICAOF: +OK",
             "old handles SET from the operator and postpones it, because of CLIENT \
-             PAUSE (old is a primary)",
+             PAUSE (`old` is a primary)",
         ]
     );
     let all = story_with("8.0.1", &StoryFilter::all(), &events);
     assert_eq!(
         all[0],
-        "old handles REPLICAOF from the operator: it passes all gates (old is a primary)"
+        "old handles REPLICAOF from the operator: it passes all gates (`old` is a primary)"
     );
 }
 
@@ -493,11 +493,11 @@ fn a_reconnect_names_the_stalled_command() {
         story_of_records("8.0.1", &StoryFilter::story(vec![APP]), &records),
         [
             "app/0 issues GET #0",
-            "old handles GET #0 from app/0: it passes all gates (old is a primary)",
-            "app/0 dials old (GET #0 has made no progress for 5s)",
+            "old handles GET #0 from app/0: it passes all gates (`old` is a primary)",
+            "app/0 dials `old` (GET #0 has made no progress for 5s)",
             "old learns that its connection with app/0 is closed (GET #0 has made no progress for \
              5.001s)",
-            "old handles GET #0 from app/0 again: it passes all gates (old is a primary)",
+            "old handles GET #0 from app/0 again: it passes all gates (`old` is a primary)",
             "app/0 GET #0 fails: the reply timed out, 3ms after it was issued",
         ]
     );
@@ -550,10 +550,10 @@ fn postponed_commands_are_followed() {
         story_of(&events)[1..],
         [
             "old handles SET #0 from app/0 and postpones it, because writes are \
-             paused for the failover (old is a primary, waiting-for-sync)",
+             paused for the failover (`old` is a primary, waiting-for-sync)",
             "old retries 1 postponed command",
             "old retries SET #0 of app/0 and postpones it, because \
-             its failover is in progress (old is a replica, \
+             its failover is in progress (`old` is a replica, \
              failover-in-progress, link down)",
         ]
     );

@@ -10,6 +10,7 @@ use rebound_sim::results::{
     BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic,
     Finding, RunExtensions, RunReport, StepOutcome, StepReport, StepSweepSummary, SweepReport,
 };
+use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
 
 use crate::render::text::format::{
@@ -404,7 +405,8 @@ impl ClientImpactMetrics<'_> {
         }
         let chains = || self.examples.iter().map(|finding| &finding.chain[..]);
         let chain = chains().max_by_key(|chain| chain.len()).unwrap_or_default();
-        let nodes: Vec<&str> = chain.iter().map(|hop| &*hop.what.node).unique().collect();
+        let nodes = chain.iter().map(|hop| &*hop.what.node).unique();
+        let nodes = nodes.map(QuotedName).collect_vec();
         let place = match (nodes.split_last(), chain) {
             (Some((last, others @ [_, ..])), [first, .., latest]) => {
                 // One command's chain does not measure a loop that catches one command after another.
@@ -417,7 +419,7 @@ impl ClientImpactMetrics<'_> {
                 let length = is_whole_loop.then(|| format!(" for {length}"));
                 format!(
                     " between {} and {last}{}",
-                    others.join(", "),
+                    others.iter().join(", "),
                     length.unwrap_or_default()
                 )
             }

@@ -7,6 +7,7 @@ use itertools::Itertools;
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause, RunExplanation};
 use rebound_engine::CompactSort;
 use rebound_sim::results::Owner;
+use rebound_sim::scenario::QuotedName;
 use rebound_view::join_names;
 
 use crate::render::text::format::{count, short_span};
@@ -194,7 +195,7 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
         let idle = if outage.ended { outage.idle_ns() } else { 0 };
         short_span(outage.length_ns().saturating_sub(idle))
     };
-    let shard = outage.shard.as_ref();
+    let shard = outage.shard.as_deref().map(QuotedName);
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));
     let groups = join_names(
         &outages

@@ -268,7 +268,7 @@ impl ExchangeRecorder {
         {
             let why = format!(
                 "{} answered {} with -{}.",
-                server.name(),
+                server.quoted_name(),
                 open.name,
                 quote(error)
             );

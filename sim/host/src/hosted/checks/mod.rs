@@ -239,7 +239,7 @@ impl Checks {
         self.safety.report(servers, index, context.effects);
         if servers[index].is_polling() {
             self.exchanges.blocked[index].end_turn(
-                servers[index].name(),
+                servers[index].quoted_name(),
                 context.now,
                 context.effects,
             );

@@ -50,7 +50,7 @@ pub(super) fn check(
             let why = format!(
                 "The append-only file of {} does not hold its data: {subject}{} was {before} \
                  in memory, and is {after} after DEBUG LOADAOF.",
-                deployment.servers()[index].name(),
+                deployment.servers()[index].quoted_name(),
                 found.key
             );
             (context.effects).push(Effect::DetailedViolation(

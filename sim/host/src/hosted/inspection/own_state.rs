@@ -50,7 +50,7 @@ pub(super) fn compare_with_file(
         .map(|table| table.get(id).map_or("a node without slots", String::as_str));
     let text = format!(
         "{} knows {id} as {known}, but its nodes.conf has it as {saved}.",
-        plan.node_name(node)
+        plan.quoted_node(node)
     );
     Some(SlotContradiction {
         cause: Cause::UnsavedSlots,
@@ -101,7 +101,7 @@ pub(super) fn find_stray_key(
         .find(|key| !own.has_slot(HashSlot::of(key)))?;
     let text = format!(
         "{} has the key {}, but neither owns nor imports its slot {}.",
-        plan.node_name(node),
+        plan.quoted_node(node),
         quoted(&String::from_utf8_lossy(key)),
         HashSlot::of(key).0
     );

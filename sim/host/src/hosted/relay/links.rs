@@ -312,7 +312,7 @@ impl PeerLinks {
                 let why = format!(
                     "{} replicated the writes of one transaction or script without MULTI and \
                      EXEC, so a replica can keep only a part of them.",
-                    server.name()
+                    server.quoted_name()
                 );
                 effects.push(Effect::Violation(Cause::SplitTransaction, why));
             }

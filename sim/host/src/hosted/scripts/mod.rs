@@ -269,7 +269,7 @@ impl NodeScriptRunner {
             && let Some(script) = self.foreground(host.index)
         {
             let what = "was still running at the end of the grace period, and was killed";
-            let text = script.describe_failure(host.servers[host.index].name(), what);
+            let text = script.describe_failure(host.servers[host.index].quoted_name(), what);
             context
                 .effects
                 .push(Effect::Violation(Cause::UnfinishedScript, text));

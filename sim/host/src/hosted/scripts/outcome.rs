@@ -103,8 +103,13 @@ impl NodeScriptRunner {
             ProgramExit::Code(_) => (Cause::ExitCode, true),
             ProgramExit::Signal(_) => (Cause::FatalSignal, true),
         };
-        let failure = script.describe_failure(host.servers[host.index].name(), &exit.to_string());
-        let violation = script.violation(cause, host.servers[host.index].name(), &exit.to_string());
+        let failure =
+            script.describe_failure(host.servers[host.index].quoted_name(), &exit.to_string());
+        let violation = script.violation(
+            cause,
+            host.servers[host.index].quoted_name(),
+            &exit.to_string(),
+        );
         match script.phase {
             ScriptPhase::Init | ScriptPhase::Start if script.is_terminated => {
                 context.effects.push(Effect::Exited(true))
@@ -153,7 +158,7 @@ impl NodeScriptRunner {
         what: &str,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        let text = script.describe_failure(host.servers[host.index].name(), what);
+        let text = script.describe_failure(host.servers[host.index].quoted_name(), what);
         if !host.servers.clock().in_scenario() {
             return Err(initial_start_error(host.servers, &text));
         }
@@ -166,7 +171,7 @@ impl NodeScriptRunner {
         );
         context
             .effects
-            .push(script.violation(cause, host.servers[host.index].name(), what));
+            .push(script.violation(cause, host.servers[host.index].quoted_name(), what));
         for member in self.pod_members(host.index) {
             let waits_for_script =
                 script.phase == ScriptPhase::Init && self.resumptions.contains_key(&member);
@@ -267,7 +272,7 @@ impl NodeScriptRunner {
                     format!("had not executed the server after {elapsed}, when the run ended");
                 (
                     Cause::UnfinishedScript,
-                    script.describe_failure(servers[*index].name(), &what),
+                    script.describe_failure(servers[*index].quoted_name(), &what),
                 )
             })
         };

@@ -152,7 +152,7 @@ impl ScriptProcess {
         Some(format!(
             "The {} of {} did not find {}. {advice}.",
             self.label,
-            servers[index].name(),
+            servers[index].quoted_name(),
             self.missing.join(", ")
         ))
     }

@@ -343,7 +343,8 @@ impl Turn<'_> {
                 // A sanitizer reports an error and then exits with a code.
                 let report = self.server().take_crash_report();
                 if is_fatal || (report.is_some() && matches!(exit, ProcessExit::Code(_))) {
-                    let what = format!("A child process of {} {exit}.", self.server().name());
+                    let what =
+                        format!("A child process of {} {exit}.", self.server().quoted_name());
                     context
                         .effects
                         .push(self.server().crash_effect(&what, exit, report));
@@ -651,7 +652,7 @@ impl Turn<'_> {
         }
         let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
-            let what = format!("{} {exit}.", server.name());
+            let what = format!("{} {exit}.", server.quoted_name());
             context
                 .effects
                 .push(server.crash_effect(&what, exit, report));

@@ -6,7 +6,7 @@ use super::counters::{IncrHistoryViolation, find_contradiction};
 use super::operation::{ClientOperation, OperationEffect};
 use super::operations::{OperationCommandAndNode, answered_by};
 use rebound_history::single::{self, is_linearizable};
-use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::{Plan, QuotedName};
 use rebound_server::valkey::{StoredValue, WriteId};
 
 /// The most operations that a finding lists.
@@ -66,7 +66,11 @@ pub(super) fn describe<'a>(
             let by = origin(*index).from.map(|from| answered_by(plan, from));
             let from = operation.invoked_at;
             let when = match &by {
-                Some(node) => format!("{from} to {}, at {node}", operation.returned_at),
+                Some(node) => format!(
+                    "{from} to {}, at {}",
+                    operation.returned_at,
+                    QuotedName(node)
+                ),
                 None => format!("from {from}, never acknowledged"),
             };
             let what = match operation.action {

@@ -60,9 +60,9 @@ fn a_finding_names_the_few_operations_that_show_it() {
     assert_eq!(
         found[0].why,
         "The operations on key 5 are not linearizable: the 5 before this one can be ordered, but not together with this one. 3 of them show it: \
-         SET #1 of app/0 (0.020000s to 0.030000s, at old); \
-         SET #2 of app/0 (0.040000s to 0.050000s, at old); \
-         GET #99 of app/0 (0.051000s to 0.052000s, at old) returned what SET #1 of app/0 wrote."
+         SET #1 of app/0 (0.020000s to 0.030000s, at `old`); \
+         SET #2 of app/0 (0.040000s to 0.050000s, at `old`); \
+         GET #99 of app/0 (0.051000s to 0.052000s, at `old`) returned what SET #1 of app/0 wrote."
     );
 }
 

@@ -144,7 +144,7 @@ impl Process for ServerHandle {
         let id = self.0;
         let model = run.modelled_server(id);
         if let Some(version) = model.server.unloadable_rdb_version(model.behaviour.base) {
-            let name = run.state.plan.node_name(id);
+            let name = run.state.plan.quoted_node(id);
             let why = format!(
                 "{name} refused to start: its version cannot load its file of RDB version {version}."
             );

@@ -17,7 +17,11 @@ pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
         && let Some(written) = plan.written["timeline"][index]["do"]["command"]["run"].as_array()
     {
         let texts = Vec::from_iter(written.iter().filter_map(|command| command.as_str()));
-        return format!("{} on {}", escape(&texts.join("; ")), plan.node_name(*node));
+        return format!(
+            "{} on {}",
+            escape(&texts.join("; ")),
+            plan.quoted_node(*node)
+        );
     }
     match (step.occasion, &step.action) {
         (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
@@ -31,7 +35,7 @@ pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
 /// Returns the subject and the state of a wait, such as `old` and `in-sync`.
 fn describe_wait(plan: &Plan, wait: StepWait) -> (String, &'static str) {
     match wait.process {
-        Some(process) => (plan.names().party(process), wait.state.name()),
+        Some(process) => (plan.names().quoted().party(process), wait.state.name()),
         None if wait.state == AwaitedState::Accepted => {
             ("the previous step".to_owned(), wait.state.name())
         }
@@ -48,7 +52,7 @@ pub(super) fn describe_problem(
     problem: TimelineStepProblem,
     error_replies: &[String],
 ) -> String {
-    let names = plan.names();
+    let names = plan.names().quoted();
     let process = |process| names.party(process);
     match problem {
         TimelineStepProblem::ErrorReply(by, error) => {
@@ -84,7 +88,7 @@ pub(super) fn describe_problem(
         ),
         TimelineStepProblem::NotRunning(dead) => format!("{} was not running.", process(dead)),
         TimelineStepProblem::AddressInUse(holder) => {
-            format!("{} was running at that address.", plan.node_name(holder))
+            format!("{} was running at that address.", plan.quoted_node(holder))
         }
         TimelineStepProblem::AlreadyRunning(alive) => {
             format!("{} was still running.", process(alive))
@@ -93,7 +97,7 @@ pub(super) fn describe_problem(
             format!("{} {state}", plan.groups[group].name)
         }
         TimelineStepProblem::StillBooting(node) => {
-            format!("{} was still booting.", names.node(node))
+            format!("{} was still booting.", names.quoted_node(node))
         }
         TimelineStepProblem::HostIsDown(dead) => {
             format!("The host of {} was down.", process(dead))
@@ -110,7 +114,7 @@ pub(super) fn describe_problem(
         }
         TimelineStepProblem::Unanswered(node, command) => format!(
             "{} had not completed {} when the run ended.",
-            names.node(node),
+            names.quoted_node(node),
             command.kind().name()
         ),
         TimelineStepProblem::Died(dead) => {
@@ -158,7 +162,7 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
     else {
         unreachable!("only a `when` step waits for a trigger");
     };
-    let name = |node| plan.node_name(node);
+    let name = |node| plan.quoted_node(node);
     let message = |message| match message {
         TriggerMessage::HandshakePing => "handshake-ping",
         TriggerMessage::PsyncFailover => "psync-failover",
@@ -177,7 +181,10 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
             if let RealServerTrigger::Request(_) = condition {
                 format!("no node {condition} for a program")
             } else {
-                format!("{} never {condition}", plan.names().party(*process))
+                format!(
+                    "{} never {condition}",
+                    plan.names().quoted().party(*process)
+                )
             }
         }
         Trigger::Says(None, event) => format!("no Sentinel logged {}", event.name()),
@@ -198,7 +205,7 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
 }
 
 fn describe_rejection(plan: &Plan, node: NodeId, command: Command, reply: Reply) -> String {
-    let node = plan.node_name(node);
+    let node = plan.quoted_node(node);
     let Reply::Error(error) = reply else {
         return format!("{node} answered {} with a redirect.", command.kind().name());
     };

@@ -104,7 +104,7 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
             .access_of(InstanceId::Node(first_primary(&plan.nodes)))
             .required_password;
     }
-    let describe = |id| (plan.names().party(id), plan.access_of(id));
+    let describe = |id| (plan.names().quoted().party(id), plan.access_of(id));
     let nodes: Vec<_> = plan
         .addresses
         .nodes()

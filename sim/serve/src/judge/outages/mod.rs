@@ -349,7 +349,7 @@ fn to_stall(
     };
     let shard = finder.shard.filter(|_| plan.cluster.is_some());
     let scope = shard.map_or(String::new(), |node| {
-        format!(" for the shard of {}", plan.node_name(node))
+        format!(" for the shard of {}", plan.quoted_node(node))
     });
     let end = if has_ended {
         ""

@@ -108,7 +108,7 @@ impl DurabilityChecks {
         let syncs_directories = server.binary().is_at_least(7, 2);
         let within = self.plan.extensions().checks.broken_durability.within;
         state.monitor = DurabilityMonitor::new(
-            server.name(),
+            server.quoted_name(),
             &started.config_text,
             syncs_directories,
             within,

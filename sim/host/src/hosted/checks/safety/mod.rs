@@ -511,7 +511,7 @@ impl SafetyRuleMonitor {
             (None, None) => {
                 watched
                     .failover
-                    .on_bytes_written(peer, servers[peer].name(), bytes, context)
+                    .on_bytes_written(peer, servers[peer].quoted_name(), bytes, context)
             }
         }
     }
@@ -638,7 +638,7 @@ impl SafetyRuleMonitor {
                     "Before the scenario's start, "
                 };
                 let (name, text) = (
-                    servers[index].name(),
+                    servers[index].quoted_name(),
                     addresses::with_names(&self.plan, &text),
                 );
                 let command = watched

@@ -88,6 +88,8 @@ pub(crate) struct StartedProcess {
 pub(crate) struct RealServerInstance {
     id: InstanceId,
     name: String,
+    /// The name as a sentence has it.
+    quoted_name: String,
     address: SocketAddrV4,
     binary: Arc<VerifiedServerBinary>,
     /// `address` and `binary` at the start of a run.
@@ -145,6 +147,7 @@ impl RealServerInstance {
         RealServerInstance {
             id,
             name,
+            quoted_name: plan.names().quoted().party(id),
             address,
             initial: (address, Arc::clone(&binary)),
             has_moved: false,
@@ -197,6 +200,10 @@ impl RealServerInstance {
             InstanceId::Node(node) => Some(node),
             InstanceId::Sentinel(_) => None,
         }
+    }
+
+    pub(crate) fn quoted_name(&self) -> &str {
+        &self.quoted_name
     }
 
     pub(crate) fn name(&self) -> &str {
