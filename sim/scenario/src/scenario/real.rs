@@ -284,7 +284,8 @@ impl Plan {
             .names()
             .sentinel(self.sentinels().find(|id| !resolves(id))?);
         Some(format!(
-            "{node} announces a host name, but {sentinel} lacks resolve-hostnames"
+            "{} announces a host name, but {sentinel} lacks resolve-hostnames",
+            super::QuotedName(node)
         ))
     }
 
