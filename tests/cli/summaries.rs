@@ -78,7 +78,7 @@ fn the_steps_of_a_finding_are_those_of_its_own_shard() {
         .stdout;
     assert!(text.contains("The shard of `c` had no primary"), "{text}");
     let steps = text.lines().find(|line| line.contains("It depends on"));
-    assert!(steps.unwrap().contains("crash `c`"), "{text}");
+    assert!(steps.unwrap().contains("`crash c`"), "{text}");
 }
 
 #[test]

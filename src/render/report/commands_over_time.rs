@@ -71,7 +71,7 @@ impl CommandRateChartInput<'_> {
         }
         let item = |step: &ExecutedTimelineStep| {
             let at = short_span(step.at_ns);
-            markup!("<li>{}: {}</li>\n", at, html::prose(&step.action))
+            markup!("<li>{}: {}</li>\n", at, step.action)
         };
         markup!(
             "<details{}><summary>Steps</summary>\n<ol class=\"steps\">\n{}</ol></details>\n",

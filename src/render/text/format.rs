@@ -539,7 +539,7 @@ fn required_steps(
     let steps = explanation.steps_of(finding)?;
     let actions = steps.iter().filter_map(|index| report.steps.get(*index));
     let mut named: Vec<String> =
-        (actions.take(MAX_NAMED).map(|it| it.action.to_string())).collect();
+        (actions.take(MAX_NAMED).map(|it| format!("`{}`", it.action))).collect();
     let more = steps.len().saturating_sub(MAX_NAMED) as u64;
     named.extend((more > 0).then(|| count(more, "more step")));
     Some(match steps.len() {

@@ -144,14 +144,7 @@ impl MonitoredPrimary {
                      address, bind and `sentinel auth-pass`.",
                 );
             }
-            // The roles in the replies are about to change, and Sentinel starts no second failover.
-            if entry.has_flag("failover_in_progress") {
-                notes.unknown(format!(
-                    "{}: a Sentinel shows failover_in_progress, but a drill starts with settled \
-                     roles. Ask again once the failover has ended.",
-                    entry.place()
-                ));
-            }
+            check_settled(entry, notes);
             if entry.field("quorum").is_none() {
                 notes.error(
                     entry.place(),
@@ -361,6 +354,17 @@ fn choose_service(
             }
             Ok((*first).to_owned())
         }
+    }
+}
+
+/// Notes an unknown during a failover: the roles are about to change, and Sentinel starts no second one.
+fn check_settled(entry: &SentinelReplyEntry, notes: &mut ImportNotes) {
+    if entry.has_flag("failover_in_progress") {
+        notes.unknown(format!(
+            "{}: a Sentinel shows failover_in_progress, but a drill starts with settled \
+             roles. Ask again once the failover has ended.",
+            entry.place()
+        ));
     }
 }
 

@@ -123,7 +123,7 @@ impl LostWriteAnalysis<'_> {
         match fact {
             WriteFateOnNode::Dropped(dropped) => self.describe_drop(name, dropped),
             WriteFateOnNode::Died => {
-                format!("{name} crashed at {at} with the write, and is still down")
+                format!("{name} went down at {at} with the write, and is still down")
             }
             WriteFateOnNode::Keeps => format!("{name} has it at the end, and is a replica"),
             // Rebound reads a real server's keys as a client does, and a node may refuse that.

@@ -298,7 +298,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} crashed at {t} with the write, and is still down\.",
+        r"{a} went down at {t} with the write, and is still down\.",
         |c| c.died("a"),
     ),
     (

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use rebound_server::sentinel::SentinelCommand;
 use rebound_server::valkey::{Addr, Command};
 
-use super::QuotedName;
 use super::action::{ActionKind, ActionTarget, SentinelAction, SentinelTarget, TimelineAction};
 use super::dns::DnsFault;
 use super::plan::{HostSelector, PathFault, Paths, Plan, SENTINEL};
@@ -13,25 +12,18 @@ use super::request::{cluster_id, request};
 use super::zones::OUTSIDE;
 
 impl TimelineAction {
-    /// Describes the action in a few words, such as "FAILOVER on `old`" or "crash `new`".
+    /// Describes the action in a few words, such as `FAILOVER on old` or `crash new`.
     #[doc(hidden)]
     pub fn text(&self, plan: &Plan) -> String {
         let target = if let ActionTarget::Paths(paths) = self.target() {
-            let name = |selector: HostSelector| {
-                let name = selector_name(plan, selector);
-                if matches!(selector, HostSelector::Node(_)) {
-                    QuotedName(&name).to_string()
-                } else {
-                    name
-                }
-            };
-            let names = paths.ends.iter().map(|(from, to)| (name(*from), name(*to)));
+            let names = paths
+                .ends
+                .iter()
+                .map(|(from, to)| (selector_name(plan, *from), selector_name(plan, *to)));
             let (from, to) = names.unzip();
             describe_connections(from, to, paths.both_ways)
         } else if let TimelineAction::Dns(DnsFault::Removed(record), _) = *self {
-            QuotedName(plan.dns().records[record].short_name()).to_string()
-        } else if let ActionTarget::Node(_) | ActionTarget::Name(_) = self.target() {
-            QuotedName(&self.target().name(plan).unwrap_or_default()).to_string()
+            plan.dns().records[record].short_name().to_owned()
         } else {
             self.target().name(plan).unwrap_or_default()
         };
@@ -140,7 +132,7 @@ fn command_texts(plan: &Plan, action: &TimelineAction) -> Option<Vec<String>> {
 /// Returns the phrases that follow the target. Most actions have none.
 fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
     if let TimelineAction::Point(_, nodes) = action {
-        let nodes = Vec::from_iter(nodes.iter().map(|it| plan.quoted_node(*it).to_string()));
+        let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
         vec![format!("to {}", nodes.join(", "))]
     } else if let TimelineAction::Paths(_, PathFault::Cut(Some(_)) | PathFault::Clog(Some(_)), _) =
         action
@@ -151,7 +143,7 @@ fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
         let host = changes
             .address
             .map(|(to, _)| &plan.addresses.entry(to).host);
-        let address = host.map(|host| format!("at {}", QuotedName(host)));
+        let address = host.map(|host| format!("at {host}"));
         version.into_iter().chain(address).collect()
     } else {
         Vec::new()

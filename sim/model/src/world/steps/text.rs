@@ -2,12 +2,13 @@
 
 use crate::world::steps::TimelineStepProblem;
 use rebound_scenario::scenario::{
-    ActionTarget, AwaitedState, Plan, RealServerTrigger, StepTiming, StepWait, TimelineAction,
-    Trigger, TriggerMessage, escape, nearest,
+    ActionTarget, AwaitedState, DisplayNames, Plan, RealServerTrigger, StepTiming, StepWait,
+    TimelineAction, Trigger, TriggerMessage, escape, nearest,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
-/// Describes a step by its action, or by its wait if it has no action.
+/// Describes a step by its action, or by its wait if it has no action. Names are not quoted,
+/// because reports and checkpoints store this text as the label of the step.
 pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
     let step = &plan.timeline[index];
     if let TimelineAction::Operator(node, commands) = &step.action
@@ -17,15 +18,11 @@ pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
         && let Some(written) = plan.written["timeline"][index]["do"]["command"]["run"].as_array()
     {
         let texts = Vec::from_iter(written.iter().filter_map(|command| command.as_str()));
-        return format!(
-            "{} on {}",
-            escape(&texts.join("; ")),
-            plan.quoted_node(*node)
-        );
+        return format!("{} on {}", escape(&texts.join("; ")), plan.node_name(*node));
     }
     match (step.occasion, &step.action) {
         (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
-            let (subject, state) = describe_wait(plan, wait);
+            let (subject, state) = describe_wait(plan.names(), wait);
             format!("wait until {subject} is {state}")
         }
         (_, action) => action.text(plan),
@@ -33,9 +30,9 @@ pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
 }
 
 /// Returns the subject and the state of a wait, such as `old` and `in-sync`.
-fn describe_wait(plan: &Plan, wait: StepWait) -> (String, &'static str) {
+fn describe_wait(names: DisplayNames<'_>, wait: StepWait) -> (String, &'static str) {
     match wait.process {
-        Some(process) => (plan.names().quoted().party(process), wait.state.name()),
+        Some(process) => (names.party(process), wait.state.name()),
         None if wait.state == AwaitedState::Accepted => {
             ("the previous step".to_owned(), wait.state.name())
         }
@@ -71,7 +68,7 @@ pub(super) fn describe_problem(
             let StepTiming::Then(Some(wait)) = plan.timeline[index].occasion else {
                 unreachable!("only a step with `wait_for` waits for a state");
             };
-            let (subject, state) = describe_wait(plan, wait);
+            let (subject, state) = describe_wait(plan.names().quoted(), wait);
             let end = if wait.within.is_some_and(|within| since + within <= until) {
                 "when \"within\" expired"
             } else {
