@@ -153,7 +153,7 @@ pub fn candidates(
             } else {
                 settings.join(" and ")
             },
-            details: format!("{} {}", change.description, change.cost),
+            details: format!("{} Cost: {}", change.description, change.cost),
             variations: change.overrides.into_iter().map(Variation::Set).collect(),
             procedure: (steps > 0).then_some((drill, candidate.label)),
             is_structural: false,

@@ -1,5 +1,7 @@
 //! The HTML page of `rebound audit`: the verdict, each finding with its evidence, and the coverage.
 
+use std::cmp::Ordering;
+
 use rebound_batch::audit::{AuditFinding, AuditReport};
 
 use super::{assets, audit_diagram};
@@ -45,6 +47,12 @@ pub fn page(report: &AuditReport) -> String {
     assets::page(&format!("Audit of {}", report.server), body, None)
 }
 
+/// Returns the end of a log line. Lines that end alike are usually two wordings of one event.
+fn last_clause(line: &str) -> &str {
+    let sentence = line.rsplit_once(". ").map_or(line, |it| it.1);
+    sentence.rsplit_once(": ").map_or(sentence, |it| it.1)
+}
+
 fn render_finding(finding: &AuditFinding) -> Markup {
     let evidence = &finding.evidence;
     let mut facts = vec![
@@ -71,11 +79,19 @@ fn render_finding(finding: &AuditFinding) -> Markup {
             .text("line")
             .text(server)
             .text(baseline);
+        // Each story begins with the last line that the builds share.
+        let differs = |[ours, theirs]: [&str; 2]| last_clause(ours) != last_clause(theirs);
+        let similar = wording::story_rows(stories).skip(1).position(differs);
+        let marked = 1 + similar.unwrap_or(0);
         for (index, row) in wording::story_rows(stories).enumerate() {
-            // Each story begins with the last line that the builds share.
-            let label = ["before", "first difference", "later"][index.min(2)];
+            let label = match index.cmp(&marked) {
+                Ordering::Less if index == 0 => "before",
+                Ordering::Less => "similar",
+                Ordering::Equal => "first difference",
+                Ordering::Greater => "later",
+            };
             let [ours, theirs] = row.map(|line| {
-                Cell::html(if index == 1 && !line.is_empty() {
+                Cell::html(if index == marked && !line.is_empty() {
                     markup!("<mark><code>{}</code></mark>", line)
                 } else {
                     markup!("<code>{}</code>", line)
