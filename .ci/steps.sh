@@ -10,10 +10,13 @@ scratch=$(mktemp -d)
 lanes=()
 # Steps that run only when they are named, at the end of the first lane.
 optional_steps=()
+# The steps that a busy machine can disturb. The others yield the processors to them.
+real_time_steps=()
 # A step appends the checks that it could not run.
 skipped=()
 # The folder that records passed steps. Without one, every step runs every time.
 records=
+first_tree=
 # For each step that has one, the variable that replaces its cases.
 declare -A sample_variables=()
 # The steps of this invocation. Each writes its result to $results/NAME.
@@ -46,7 +49,8 @@ finish() {
     done
     touch "$results/skipped"
     absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$results/skipped")
-    rm -rf "$scratch"
+    [ -z "$first_tree" ] || [ "$(tree_hash)" = "$first_tree" ] || notes+="; THE FILES CHANGED MEANWHILE"
+    rm -rf "$scratch" || true
     [ "${#left_out[@]}" -eq 0 ] || notes+="; LEFT OUT: ${left_out[*]}"
     [ "${#sampled[@]}" -eq 0 ] || notes+="; SAMPLED: ${sampled[*]}"
     [ "${#reused[@]}" -eq 0 ] || notes+="; passed earlier on this tree: ${reused[*]}"
@@ -77,7 +81,7 @@ tree_hash() {
     git read-tree HEAD && git add --all && {
         git write-tree
         rustc --version
-        env | sed -nE '/^(REBOUND_|PROPTEST_|RUSTFLAGS=|SEEDS_PER_SCENARIO=)/p' | sort
+        env | sed -nE '/^(REBOUND_|PROPTEST_|RUSTFLAGS=)/p' | sort
     } | git hash-object --stdin
 }
 
@@ -110,6 +114,7 @@ run_steps() { # [STEP…]
     rustc --version
     # Fails if Cargo.lock is out of date.
     cargo fetch --locked
+    [ -z "$records" ] || first_tree=$(tree_hash)
     read -ra selected <<< "${busy[*]}"
     if [ "${#busy[@]}" -gt 1 ]; then
         logs=$target/step-logs
@@ -160,6 +165,7 @@ run_step() { # NAME
     set +e
     (
         set -e
+        [[ -z $logs || " ${real_time_steps[*]} " == *" $1 "* ]] || renice -n 10 -p "$BASHPID" > /dev/null || true
         [ -z "$logs" ] || exec > "$logs/$1" 2>&1
         trap 'end_step "$skipped_file"' EXIT
         "step_$1"

@@ -142,7 +142,11 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
         ("ACTION=false; set passes", "passes", "in: passes"),
         ("", "breaks skips passes", "on this tree: samples"),
         ("echo >> tracked", all, "a tool"),
-        ("touch untracked; ACTION='touch meanwhile'", all, "a tool"),
+        (
+            "touch untracked; ACTION='touch meanwhile'",
+            all,
+            "a tool; THE FILES CHANGED MEANWHILE",
+        ),
         (
             "rm meanwhile",
             "breaks skips passes",
