@@ -44,9 +44,11 @@ def test_a_limit_fails_its_test(pytester: pytest.Pytester):
         ("def test_idle(rebound): pass", "started no failover"),
         ("def test_armed(rebound): rebound.failover('crash', after='GET')", "no request has"),
         (
-            "def test_late(rebound, request):\n"
-            "    request.addfinalizer(rebound.wait_recovered)\n"
-            "    rebound.failover('crash')",
+            (
+                "def test_late(rebound, request):\n"
+                "    request.addfinalizer(rebound.wait_recovered)\n"
+                "    rebound.failover('crash')"
+            ),
             "before the failover affected it",
         ),
         (CRASH + "    import os; os._exit(0)", "did not finish"),

@@ -114,7 +114,10 @@ fn cluster_clients_reach_a_moved_node_when_its_record_expires() {
         workspace.write("s.json", &scenario.to_string());
         let story = workspace.text("replay s.json --kind log --client app/0", &server);
         let summary = workspace.text("run s.json", &server);
-        assert_has(&summary, &["b.pods.example had resolved to an old address"]);
+        assert_has(
+            &summary,
+            &["`b.pods.example` had resolved to an old address"],
+        );
         assert_eq!(
             story.contains("b.pods.example resolves to the address moved"),
             follows,

@@ -92,7 +92,7 @@ fn a_lasting_state_names_the_sentinel_behind_it() {
         (
             "sentinel-keeps-old-address",
             2,
-            "sentinel/2 listed a as a replica of a after its address changed",
+            "sentinel/2 listed `a` as a replica of `a` after its address changed",
         ),
         (
             "sentinel-forgets-old-primary",
