@@ -1,7 +1,6 @@
 //! Stage 2: merges the parsed files into one description of the user's deployment.
 
 pub(crate) mod access;
-pub(crate) mod network;
 mod passwords;
 pub(crate) mod sentinel;
 pub(crate) mod service;

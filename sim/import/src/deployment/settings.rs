@@ -6,8 +6,8 @@ use serde_json::{Map, Value, json};
 
 use crate::catalog::{self, TOPOLOGY};
 use crate::deployment::access;
-use crate::deployment::network::NetworkSettings;
 use crate::directive::ConfigDirective;
+use crate::network::NetworkSettings;
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, ProcessConfig};
 use crate::report::SettingTreatment;

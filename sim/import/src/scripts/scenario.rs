@@ -7,7 +7,7 @@ use rebound_sim::scenario::{Plan, parse};
 use serde_json::{Value, json};
 
 use super::pods::DrillPod;
-use crate::deployment::network::is_host_name;
+use crate::network::is_host_name;
 
 /// The seconds that a drill allows for the scripts of one pod.
 const SCRIPT_SECONDS: u64 = 20;

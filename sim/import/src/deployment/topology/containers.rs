@@ -5,8 +5,8 @@ use itertools::Itertools;
 use super::ImportedNode;
 use super::replicated::invent_replica_name;
 use crate::deployment::ImportedDeployment;
-use crate::deployment::network::{is_host_name, is_loopback};
 use crate::deployment::settings::ImportedSettings;
+use crate::network::{is_host_name, is_loopback, resolves_in_cluster};
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, SecondStart};
 use crate::source::node_name;
@@ -79,23 +79,6 @@ fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
                 })
         }
     }
-}
-
-/// Returns whether the cluster's DNS has the name `host`, which starts with that of `pod` or of one
-/// of its Services.
-pub fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
-    let mut labels = host.split('.');
-    let first = labels.next().unwrap_or_default();
-    let has_service = pod.aliases.iter().any(|alias| alias == first)
-        || first == pod.host
-            && pod.subdomain.is_some()
-            && labels.next() == pod.subdomain.as_deref();
-    has_service
-        && labels
-            .next()
-            .zip(pod.namespace.as_deref())
-            .is_none_or(|(named, own)| named == own)
-        && labels.next().is_none_or(|it| it == "svc")
 }
 
 /// Notes the reason why `host` may not lead to the server at `index`, whose name it resembles.

@@ -8,10 +8,10 @@ use serde_json::Value;
 
 use super::DrillServers;
 use crate::deployment::ImportedDeployment;
-use crate::deployment::network::{is_host_name, is_loopback};
 use crate::deployment::settings::ImportedSettings;
 use crate::directive::ConfigDirective;
 use crate::drill::versions::is_before;
+use crate::network::{is_host_name, is_loopback};
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 use crate::process::ContainerFacts;

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::{DrillServers, ZONES};
-use crate::deployment::network::is_loopback;
+use crate::network::is_loopback;
 use crate::notes::ImportNotes;
 use crate::options::HostPlacement;
 use crate::variation::Variation;

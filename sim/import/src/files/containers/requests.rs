@@ -3,8 +3,7 @@
 use itertools::Itertools;
 
 use super::spec::PodSpec;
-use crate::deployment::network::{NetworkSettings, is_loopback};
-use crate::deployment::topology::resolves_in_cluster;
+use crate::network::{NetworkSettings, is_loopback, resolves_in_cluster};
 use crate::process::ProcessConfig;
 use crate::source::{InputLine, InputPlace, is_listed};
 use crate::template::{address_of, host_of, is_unknown};

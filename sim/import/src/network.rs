@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use rebound_sim::scenario::setting_name;
 
 use crate::directive::ConfigDirective;
-use crate::process::ProcessConfig;
+use crate::process::{ContainerFacts, ProcessConfig};
 use crate::template::find_placeholder;
 
 /// The last directive of each name. A Sentinel's subcommand is part of the name.
@@ -86,4 +86,21 @@ pub fn is_loopback(host: &str) -> bool {
 /// Returns whether `host` is neither an IP address nor a placeholder.
 pub fn is_host_name(host: &str) -> bool {
     host.parse::<IpAddr>().is_err() && find_placeholder(host).is_none()
+}
+
+/// Returns whether the cluster's DNS has the name `host`, which starts with that of `pod` or of one
+/// of its Services.
+pub fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
+    let mut labels = host.split('.');
+    let first = labels.next().unwrap_or_default();
+    let has_service = pod.aliases.iter().any(|alias| alias == first)
+        || first == pod.host
+            && pod.subdomain.is_some()
+            && labels.next() == pod.subdomain.as_deref();
+    has_service
+        && labels
+            .next()
+            .zip(pod.namespace.as_deref())
+            .is_none_or(|(named, own)| named == own)
+        && labels.next().is_none_or(|it| it == "svc")
 }
