@@ -157,7 +157,9 @@ run_and_record_step() { # NAME
 
 # Runs one step in a subshell, which ends at the step's first failing command.
 run_step() { # NAME
-    local code result=passed started=$SECONDS scratch=$scratch/step-$1 skipped_file=$results/$1.skipped
+    local code result=passed started=$SECONDS scratch=$scratch/step-$1
+    # This is not local, because `set -e` leaves the function before the trap runs.
+    skipped_file=$results/$1.skipped
     mkdir "$scratch"
     : > "$skipped_file"
     printf '\n== %s (%s s so far, %s of disk free)\n' "$1" "$SECONDS" "$(free_disk)"

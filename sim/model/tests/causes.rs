@@ -107,7 +107,7 @@ fn a_clusterdown_outage_keeps_its_cause_across_a_failover() {
     });
     let found = first_finding(CheckId::NoPrimary, cluster(), fields);
     assert_eq!(found.cause, "cluster-down");
-    assert!(found.why.starts_with("The shard of a "), "{}", found.why);
+    assert!(found.why.starts_with("The shard of `a` "), "{}", found.why);
 }
 
 #[test]

@@ -294,7 +294,7 @@ mod tests {
         let (first, second) = (outage(0), outage(1));
         assert_eq!(
             check.idle_nodes(&[&first, &first]),
-            ("old".to_owned(), "it")
+            ("`old`".to_owned(), "it")
         );
         assert_eq!(
             check.idle_nodes(&[&first, &second, &first]),
