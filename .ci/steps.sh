@@ -10,7 +10,8 @@ scratch=$(mktemp -d)
 lanes=()
 # Steps that run only when they are named, at the end of the first lane.
 optional_steps=()
-# The steps that a busy machine can disturb. The others yield the processors to them.
+# The steps that run in real time or have real-time limits, such as the limit for a server that
+# hangs. The others yield the processors to them.
 real_time_steps=()
 # A step appends the checks that it could not run.
 skipped=()
