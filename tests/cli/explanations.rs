@@ -209,7 +209,7 @@ fn a_malformed_step_is_quoted_as_written() {
     );
     assert_opens_with(
         &lab.run(&["run", "s.yaml"]).stdout,
-        &["(FAILOVER TO b on `a`)"],
+        &["(FAILOVER TO b on a)"],
     );
 }
 
