@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use proptest::prelude::*;
+use proptest::test_runner::TestRunner;
 use serde_json::Value;
 
 use super::{lab, table, warnings};
@@ -56,23 +57,30 @@ fn options_of(remedy: &Value) -> Option<String> {
     )
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 3, max_shrink_iters: 0, failure_persistence: None, ..ProptestConfig::default() })]
-
-    #[test]
-    #[ignore = "slow: runs every drill with each remedy"]
-    fn advice_keeps_its_promises_and_ends(
-        replicas in 1..3,
-        guard in 0..2,
-        aof in "yes|no",
-        down_after in "2000|8000|20000",
-        client in "redis-py|lettuce|go-redis|ioredis",
-    ) {
+#[test]
+#[ignore = "slow: runs every drill with each remedy"]
+fn advice_keeps_its_promises_and_ends() {
+    // A case takes half a minute. With the macro, `PROPTEST_CASES` would override their number.
+    let mut runner = TestRunner::new(ProptestConfig {
+        cases: 3,
+        max_shrink_iters: 0,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    });
+    let clients = "redis-py|lettuce|go-redis|ioredis";
+    let inputs = (1..3, 0..2, "yes|no", "2000|8000|20000", clients);
+    let result = runner.run(&inputs, |(replicas, guard, aof, down_after, client)| {
         let lab = lab();
-        lab.write("server", &format!("appendonly {aof}\nmin-replicas-to-write {guard}"));
+        lab.write(
+            "server",
+            &format!("appendonly {aof}\nmin-replicas-to-write {guard}"),
+        );
         lab.write("info", &format!("role:master\nconnected_slaves:{replicas}"));
         let timeout = format!("sentinel down-after-milliseconds s {down_after}");
-        lab.write("sentinel", &format!("sentinel monitor s 10.0.0.1 6379 2\n{timeout}"));
+        lab.write(
+            "sentinel",
+            &format!("sentinel monitor s 10.0.0.1 6379 2\n{timeout}"),
+        );
         let load = format!("--client {client} --clients 1 --set pace.closed.think=200ms");
         let mut line = format!("server info sentinel {load} --drill all --seeds 2");
         let (mut report, mut applied) = (table(&lab, &line).1, Vec::new());
@@ -86,15 +94,24 @@ proptest! {
                 let mut rows = next["drills"].as_array().unwrap().iter();
                 &rows.find(|it| it["drill"] == *drill).unwrap()["figures"]["measured"]
             };
-            prop_assert_eq!(figures(&advice["drill"]), &advice["remedy"]["harm"]["measured"]);
+            prop_assert_eq!(
+                figures(&advice["drill"]),
+                &advice["remedy"]["harm"]["measured"]
+            );
             for cost in advice["remedy"]["costs"].as_array().unwrap() {
                 prop_assert_eq!(figures(&cost["drill"]), &cost["after"]["measured"]);
             }
-            prop_assert!(warnings(&next).lines().all(|it| warnings(&report).contains(it)));
+            prop_assert!(
+                warnings(&next)
+                    .lines()
+                    .all(|it| warnings(&report).contains(it))
+            );
             applied.push(options);
             report = next;
         }
         // Without an AOF, a quick restart loses everything.
         prop_assert!(aof == "yes" || !applied.is_empty());
-    }
+        Ok(())
+    });
+    result.unwrap();
 }
