@@ -81,7 +81,7 @@ fn random_scenarios_are_generated_run_live_and_shrunk() {
         };
         let (code, report) = random("0..2", &[]);
         assert_eq!((code, &report["agree"]), (0, &Value::from(2)), "{report:#}");
-        // No real server has the bug of the first release candidate, even if it redirects.
+        // Redis does not redirect, so it differs from this version of the model.
         let (code, report) = random("0..1", &["--behaviour", "8.0.0-rc1", "--tries", "3"]);
         assert_eq!(code, 1, "{report:#}");
         let smallest = &report["runs"][0]["random"]["smallest"];
