@@ -170,6 +170,7 @@ run_step() { # NAME
         set -e
         [[ -z $logs || " ${real_time_steps[*]} " == *" $1 "* ]] || renice -n 10 -p "$BASHPID" > /dev/null || true
         [ -z "$logs" ] || exec > "$logs/$1" 2>&1
+        trap 'exit 130' INT
         trap 'end_step "$skipped_file"' EXIT
         "step_$1"
     )
