@@ -64,9 +64,9 @@ impl NetworkSettings {
         let matches = |port| {
             [false, true]
                 .into_iter()
-                .any(|is_tls| self.port(is_tls).is_none_or(|it| it == port))
+                .any(|is_tls| self.port(is_tls).is_none_or(|it| u64::from(it) == port))
         };
-        port.parse::<u16>().ok().is_none_or(matches)
+        port.parse::<u64>().ok().is_none_or(matches)
     }
 
     /// Returns the directive `name` if it has only loopback addresses.

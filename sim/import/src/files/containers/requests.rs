@@ -120,6 +120,7 @@ mod tests {
             ("-e", true, false),
             ("-p 26379", true, true),
             ("-p 6380", false, false),
+            ("-p 66379", false, false),
             ("-h ‹ip.db-1› -p ‹PORT›", false, true),
             ("-h db-1.db", false, true),
             ("-h db-1.dx", false, false),

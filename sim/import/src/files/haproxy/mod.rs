@@ -306,6 +306,7 @@ mod tests {
             ("listen valkey\nserver a a:6379", 1),
             ("backend valkey\nserver a a:6379", 1),
             ("listen valkey\nbind :6379\nserver a a", 1),
+            ("listen valkey\nbind :6379\nserver a a:", 1),
         ] {
             let mut notes = ImportNotes::default();
             ImportedProxy::parse(&InputPlace::default().with_lines(text), &mut notes).unwrap();

@@ -76,7 +76,10 @@ impl ProxySettings {
         self.has_bind |= keyword == "bind";
         match *words {
             ["server", _, address, ref options @ ..] => {
-                self.lacks_port |= !address.contains([':', '$']);
+                self.lacks_port |= !address.contains([':', '$']) || address.ends_with(':');
+                let address = address
+                    .trim_start_matches("ipv4@")
+                    .trim_start_matches("ipv6@");
                 let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
                 let address = (host.trim_matches(['[', ']']).to_owned(), port.to_owned());
                 let (options, result) = self.read_options(options);
