@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{self, Seek, SeekFrom};
+use std::io;
 use std::path::PathBuf;
 
 use rebound_sim::scenario::escape;
@@ -18,13 +18,16 @@ pub struct OpenedFiles {
     hashes: BTreeMap<String, Option<u64>>,
 }
 
+/// Returns the source of Python's cached bytecode. The bytecode holds a time and a path, which differ
+/// between equal installations.
+fn source_of_bytecode(path: &str) -> Option<String> {
+    let (folder, name) = path.strip_suffix(".pyc")?.rsplit_once("__pycache__/")?;
+    Some(format!("{folder}{}.py", name.split_once('.')?.0))
+}
+
 /// Returns `None` for a file that cannot be read.
 fn hash_file(path: &str) -> Option<u64> {
     let (mut file, mut hash) = (File::open(path).ok()?, Xxh3::new());
-    // The header of Python's bytecode has a time that differs between equal installations (PEP 552).
-    if path.ends_with(".pyc") {
-        file.seek(SeekFrom::Start(16)).ok()?;
-    }
     io::copy(&mut file, &mut hash).ok()?;
     Some(hash.digest())
 }
@@ -48,8 +51,11 @@ impl OpenedFiles {
         // These describe the machine. The libraries that the loader finds have hashes of their own.
         let ignored = ["/proc", "/sys", "/etc/ld.so.cache"];
         let stored = paths.filter(|it| !ignored.iter().any(|path| it.starts_with(path)));
+        // Shards may run in different folders.
+        let folder = std::env::current_dir().unwrap_or_default();
         let further = stored
-            .map(|it| it.to_string_lossy())
+            .map(|it| it.strip_prefix(&folder).unwrap_or(it).to_string_lossy())
+            .map(|it| source_of_bytecode(&it).map_or(it, Into::into))
             .filter(|it| !self.hashes.contains_key(&**it));
         OpenedFiles {
             control: self.control,
@@ -95,6 +101,14 @@ impl OpenedFiles {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_module_has_one_name_in_every_folder_and_as_bytecode() {
+        let folder = std::env::current_dir().unwrap();
+        let paths = ["a/m.py", "a/__pycache__/m.cpython-311.pyc"].map(|it| folder.join(it));
+        let files = OpenedFiles::default().further_files(paths.iter());
+        assert_eq!(Vec::from_iter(files.hashes.into_keys()), ["a/m.py"]);
+    }
 
     #[test]
     fn shards_must_agree_on_the_control_and_on_each_shared_file() {

@@ -49,12 +49,20 @@ const TESTED_SETTINGS: [(&[&str], ClientRemedy, &str); 6] = [
 
 pub(super) const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in REBOUND_PASSWORD, so that it authenticates on every new connection.";
 
-/// Returns whether the program's last refused request got this error.
+/// Returns whether the program's last refused request got this error, and its node has served no
+/// such command since. An error that the program has overcome explains no later failure.
 pub(super) fn was_last_refused_with(plan: &Plan, code: &str) -> bool {
-    let mut requests = plan.visit.iter().flat_map(|it| it.program_requests());
+    let requests = Vec::from_iter(plan.visit.iter().flat_map(|it| it.program_requests()));
     requests
-        .rfind(|it| it.is_refused)
-        .is_some_and(|it| it.failed_with(code))
+        .iter()
+        .rposition(|it| it.is_refused)
+        .is_some_and(|index| {
+            let refused = &requests[index];
+            let is_overcome = requests[index + 1..].iter().any(|it| {
+                !it.failed_or_empty && it.node == refused.node && it.command == refused.command
+            });
+            refused.failed_with(code) && !is_overcome
+        })
 }
 
 fn tested_setting(remedy: ClientRemedy, library: &str) -> Option<String> {
