@@ -140,6 +140,15 @@ def never_reconnects():
         time.sleep(20)
 
 
+def recovers_only_in_teardown():
+    old, _ = send("SET a 1")
+    rebound.failover("planned")
+    rebound.wait_recovered()
+    assert call((old, 6379), "SET a 2").startswith("-READONLY")
+    rebound.send("TEARDOWN")
+    send("DEL a")
+
+
 def writes_to_old_primary():
     old, _ = send("SET a 1")
     rebound.failover("planned")

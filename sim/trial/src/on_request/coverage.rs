@@ -12,10 +12,11 @@ const MOMENT: Duration = Duration::millis(20);
 
 /// A node gives these errors whatever its role, so they show nothing about a failover.
 fn is_invalid(request: &ProgramRequest) -> bool {
-    const ERRORS: [&str; 6] = [
+    const ERRORS: [&str; 7] = [
         "CROSSSLOT",
         "NOAUTH",
         "NOPERM",
+        "ERR syntax error",
         "ERR unknown command",
         "ERR unknown subcommand",
         "ERR wrong number of arguments",
@@ -28,7 +29,11 @@ impl ControlledRun<'_> {
     /// request, no outage shows that.
     pub(super) fn dials_only_old_primary(&self, failover: &RequestedFailover) -> bool {
         let since = failover.downtime.as_ref().map_or(Time::NEVER, |it| it.end);
-        let later = since..failover.repaired_at.unwrap_or(Time::NEVER);
+        let teardowns = self.log.tests.iter().filter_map(|it| it.teardown_at);
+        let ends = teardowns
+            .filter(|at| *at >= since)
+            .chain(failover.repaired_at);
+        let later = since..ends.min().unwrap_or(Time::NEVER);
         let mut dials = self.dials.iter().filter(|it| later.contains(&it.0));
         failover.moves_primary
             && dials.clone().next().is_some()
@@ -91,7 +96,7 @@ impl ControlledRun<'_> {
                 "The test used only other shards. Pass one of its keys to FAILOVER, with any prefix."
             }
             _ if own.is_empty() && !invalid.is_empty() => {
-                "Each request got an error that needs no failover, such as CROSSSLOT or NOAUTH."
+                "Each request got an error such as CROSSSLOT or NOAUTH. Check the command, and that new connections authenticate."
             }
             _ if is_rerouted || failover.name == FailoverKind::LostReply.name() => return None,
             _ if failover.name == FailoverKind::SlotMigration.name()

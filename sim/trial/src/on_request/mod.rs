@@ -108,7 +108,12 @@ pub fn outages_of_tests(
             // A kept connection can first fail in a later test. An older outage has been counted.
             let earlier = previous.filter(|earlier| earlier.ended_at <= Some(it.since));
             let since = it.since.max(earlier.and_then(closed_at).unwrap_or(first));
-            let (until, has_ended) = (it.until.min(end), it.has_ended && it.until <= end);
+            // A clean-up may use another connection, so its success shows no recovery of the test's.
+            let body_end = test.teardown_at.filter(|at| since <= *at).unwrap_or(end);
+            let (until, has_ended) = (
+                it.until.min(end),
+                it.has_ended && it.until <= body_end.min(end),
+            );
             (since < until)
                 .then(|| ClientOutage::new(it.client, it.kind, it.shard, [since, until], has_ended))
         }));
