@@ -12,7 +12,7 @@ lanes=()
 optional_steps=()
 # The steps that run in real time or have real-time limits, such as the limit for a server that
 # hangs. The others yield the processors to them.
-real_time_steps=()
+priority_steps=()
 # A step appends the checks that it could not run.
 skipped=()
 # The folder that records passed steps. Without one, every step runs every time.
@@ -33,7 +33,7 @@ if [ -n "${CI:-}" ]; then
 fi
 
 finish() {
-    local code=$? name seconds result absent notes="" failed=() stopped=() sampled=() reused=()
+    local code=$? name seconds result absent has_changed="" notes="" failed=() stopped=() sampled=() reused=()
     [ "${#selected[@]}" -gt 0 ] || stopped=(setup)
     echo
     for name in "${selected[@]}"; do
@@ -50,7 +50,8 @@ finish() {
     done
     touch "$results/skipped"
     absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$results/skipped")
-    [ -z "$first_tree" ] || [ "$(tree_hash)" = "$first_tree" ] || notes+="; THE FILES CHANGED MEANWHILE"
+    [ -z "$first_tree" ] || [ "$(tree_hash)" = "$first_tree" ] || has_changed=true
+    notes+=${has_changed:+; THE FILES CHANGED MEANWHILE}
     rm -rf "$scratch" || true
     [ "${#left_out[@]}" -eq 0 ] || notes+="; LEFT OUT: ${left_out[*]}"
     [ "${#sampled[@]}" -eq 0 ] || notes+="; SAMPLED: ${sampled[*]}"
@@ -60,6 +61,9 @@ finish() {
         exit $((code == 0 ? 1 : code))
     elif [ "${#failed[@]}" -gt 0 ]; then
         echo "ci: FAILED after $SECONDS s in: ${failed[*]}${absent:+; NOT CHECKED: $absent}$notes"
+        exit 1
+    elif [ -n "$has_changed" ]; then
+        echo "ci: FAILED after $SECONDS s, because the steps did not check one tree$notes"
         exit 1
     elif [ -n "$absent" ]; then
         echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: $absent$notes"
@@ -168,7 +172,7 @@ run_step() { # NAME
     set +e
     (
         set -e
-        [[ -z $logs || " ${real_time_steps[*]} " == *" $1 "* ]] || renice -n 10 -p "$BASHPID" > /dev/null || true
+        [[ -z $logs || " ${priority_steps[*]} " == *" $1 "* ]] || renice -n 10 -p "$BASHPID" > /dev/null || true
         [ -z "$logs" ] || exec > "$logs/$1" 2>&1
         trap 'exit 130' INT
         trap 'end_step "$skipped_file"' EXIT

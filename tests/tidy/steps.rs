@@ -160,6 +160,11 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
         assert_eq!(Vec::from_iter(ran).join(" "), expected, "{before}: {text}");
         assert!(text.ends_with(end), "{before}: {text}");
     }
+    for (action, expected) in [("true", 0), ("touch later", 1)] {
+        let script = format!("ACTION='{action}'{RECORDING_SCRIPT}");
+        let (code, text) = run_script(&folder, &script, &["passes"]);
+        assert_eq!(code, Some(expected), "{text}");
+    }
 }
 
 #[test]
