@@ -113,3 +113,25 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         body
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::last_clause;
+
+    #[test]
+    fn a_reworded_line_ends_alike_and_another_event_does_not() {
+        let success = last_clause("MASTER <-> REPLICA sync: Finished with success");
+        assert_eq!(
+            success,
+            last_clause("PRIMARY <-> REPLICA sync: Finished with success")
+        );
+        assert_ne!(
+            success,
+            last_clause("MASTER <-> REPLICA sync: Flushing old data")
+        );
+        assert_ne!(
+            last_clause("Connection lost."),
+            last_clause("Election won.")
+        );
+    }
+}
