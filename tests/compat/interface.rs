@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::cases::one_in;
 use crate::release::Release;
-use crate::schema::{SearchSchema, types_at};
+use crate::schema::SearchSchema;
 
 /// Fields of a sweep's report that now need `--timing`.
 const TIMING_FIELDS: [&str; 3] = [".wall_ns", ".events_per_s", ".seeds_per_s"];
@@ -133,18 +133,7 @@ fn behaviours_remedies_and_policies_keep_their_names() {
 fn outputs_keep_their_exit_codes_fields_and_types() {
     assert_no_breaks(|release| {
         let mut breaks = Vec::new();
-        for (line, mut old) in offered(release).outputs {
-            // The form of an outage depends on the result, so one sample does not show all forms.
-            if line.starts_with("init ") && release.path("init.schema.json").exists() {
-                let schema = release.json("init.schema.json");
-                for (path, types) in &mut old.paths {
-                    types.extend(
-                        types_at(&schema, &schema, path)
-                            .into_iter()
-                            .map(String::from),
-                    );
-                }
-            }
+        for (line, old) in offered(release).outputs {
             let mut new = observe(release, &line);
             if old.paths.contains_key(TIMING_FIELDS[0]) {
                 let mut timed = observe(release, &format!("{line} --timing")).paths;

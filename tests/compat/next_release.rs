@@ -59,7 +59,6 @@ test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep test
 test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --shard 2/2 --resume shard-test-2.json -- /usr/bin/env python3 pinned.py
 shrink scenarios/small.json -j 1 --out shrunk.json
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
-schema init > init.schema.json
 init --clients 2 --drill primary-crash --out drill.json
 report sweep.json --out pages/sweep.html";
 

@@ -52,7 +52,7 @@ fn names_cause(path: &str) -> bool {
 }
 
 /// Returns the types that `schema`, a part of `root`, declares at `path`.
-pub fn types_at<'a>(root: &'a Value, schema: &'a Value, path: &str) -> Vec<&'a str> {
+fn types_at<'a>(root: &'a Value, schema: &'a Value, path: &str) -> Vec<&'a str> {
     let reference = schema["$ref"].as_str();
     let target = reference.and_then(|it| root.pointer(it.trim_start_matches('#')));
     let lists = ["anyOf", "oneOf", "allOf"].map(|keyword| schema[keyword].as_array());

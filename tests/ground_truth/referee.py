@@ -99,7 +99,7 @@ class Referee:
             code, output = self.call("init", *case.init, "--seeds=1", "--no-advice", *options)
             report = json.loads(output)
             row = report["drills"][0]
-            return code, row["result"], row["figures"], report["scenario"]
+            return code, row["result"], (row["figures"] or {}).get("measured"), report["scenario"]
         if case.init:
             self.call("init", *case.init, "--force", "--out", "drill.json")
         if not self.server:

@@ -112,6 +112,9 @@ pub struct FailoverFigures {
     /// True if a probe lost writes. Those are not in `lost_writes`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub probe_lost_writes: bool,
+    /// True if a probe's outage did not end by itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub probe_needs_repair: bool,
 }
 
 impl FailoverFigures {
@@ -148,6 +151,7 @@ impl FailoverFigures {
             read_outage: longer(self.read_outage, other.read_outage),
             loses_old_data: self.loses_old_data || other.loses_old_data,
             probe_lost_writes: self.probe_lost_writes || other.probe_lost_writes,
+            probe_needs_repair: self.probe_needs_repair || other.probe_needs_repair,
         }
     }
 

@@ -11,7 +11,7 @@ use rebound_server::valkey::Behaviour;
 
 use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
-use crate::observation::TrialRun;
+use crate::observation::{TrialRun, is_probe};
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
 use crate::rhythm::RequestSilence;
 
@@ -193,6 +193,7 @@ impl FailoverFigures {
             .outage_ns
             .max(length.known_ns().unwrap_or(outage.length_ns()));
         self.recovered &= outage.ended;
+        self.probe_needs_repair |= is_probe(&outage.group) && length.needs_repair();
     }
 }
 
@@ -230,6 +231,7 @@ impl TrialRun {
                 it.check == CheckId::LostWrite && Time(it.at_ns) + OLD_DATA < self.began_at()
             }),
             probe_lost_writes: self.lost_by_probes > 0,
+            probe_needs_repair: false,
         };
         for outage in &self.outages {
             let length = if outage.ended {

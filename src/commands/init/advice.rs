@@ -39,7 +39,7 @@ pub struct DrillAdvice {
     harm: DrillHarm,
     /// The number of changes that were tried.
     tried: usize,
-    /// The best of them. Null if none helped.
+    /// The best of them. Null if none helped, unless it `is_withheld`.
     remedy: Option<DrillRemedy>,
     /// The reason why the most promising change is not the remedy, or why none was tried.
     obstacle: Option<String>,
@@ -63,6 +63,8 @@ pub struct DrillRemedy {
     costs: Vec<RemedyCost>,
     /// The drills that cannot show its cost, because they have no firm answer.
     untried_drills: Vec<&'static str>,
+    /// True if it changes nothing, because the remaining changes concern assumed settings.
+    is_withheld: bool,
 }
 
 /// The answers of another drill without and with a remedy.
@@ -124,7 +126,26 @@ impl RemedyCost {
     }
 }
 
+fn ask_for<'a>(inputs: impl Iterator<Item = &'a &'static str>) -> Option<String> {
+    let inputs = inputs.unique().join(", and ");
+    (!inputs.is_empty())
+        .then(|| format!("Settings that are only assumed get no advice: pass {inputs}."))
+}
+
 impl DrillRemedy {
+    /// Returns the request for the inputs that `advice` lacks. Null would mean that no change helps.
+    fn withheld(advice: &DrillAdvice) -> Option<DrillRemedy> {
+        Some(DrillRemedy {
+            with: "no change".to_owned(),
+            details: ask_for(advice.missing_inputs.iter())?,
+            harm: advice.harm,
+            set: Vec::new(),
+            costs: Vec::new(),
+            untried_drills: Vec::new(),
+            is_withheld: true,
+        })
+    }
+
     fn describe(&self) -> String {
         let mut text = format!(
             "With {}, it {}. {}",
@@ -151,17 +172,16 @@ impl DrillRemedy {
 }
 
 impl DrillAdvice {
+    fn change(&self) -> Option<&DrillRemedy> {
+        self.remedy.as_ref().filter(|it| !it.is_withheld)
+    }
+
     /// Describes the remedies, then the harms without one, and then the inputs that those lack.
     pub fn describe_all(all: &[DrillAdvice]) -> impl Iterator<Item = String> {
-        let open = all.iter().filter(|it| it.remedy.is_none());
-        let inputs = open
-            .flat_map(|it| &it.missing_inputs)
-            .unique()
-            .join(", and ");
-        let hint = (!inputs.is_empty())
-            .then(|| format!("Settings that are only assumed get no advice: pass {inputs}."));
+        let open = all.iter().filter(|it| it.change().is_none());
+        let hint = ask_for(open.flat_map(|it| &it.missing_inputs));
         all.iter()
-            .sorted_by_key(|it| it.remedy.is_none())
+            .sorted_by_key(|it| it.change().is_none())
             .map(Self::describe)
             .chain(hint)
     }
@@ -172,7 +192,7 @@ impl DrillAdvice {
             HarmKind::Outage => "Worst outage",
         };
         let mut text = format!("{label}: {} {}. ", self.drill, self.harm.describe());
-        if let Some(remedy) = &self.remedy {
+        if let Some(remedy) = self.change() {
             return text + &remedy.describe();
         }
         text += &match self.tried {
@@ -225,7 +245,7 @@ pub fn conclude(
         .map(|(kind, (row, harm))| search.advise(kind, row, harm))
         .try_collect()?;
     advice.dedup_by(|next, last| {
-        let remedies = next.remedy.as_ref().zip(last.remedy.as_ref());
+        let remedies = next.change().zip(last.change());
         next.drill == last.drill
             && remedies.is_some_and(|(one, other)| one.describe() == other.describe())
     });
@@ -305,9 +325,10 @@ impl RemedySearch<'_> {
             });
             self.confirm(screened.remove(best).0, row.failover, &mut advice)?;
             if advice.remedy.is_some() {
-                break;
+                return Ok(advice);
             }
         }
+        advice.remedy = DrillRemedy::withheld(&advice);
         Ok(advice)
     }
 
@@ -437,6 +458,7 @@ impl RemedySearch<'_> {
             set,
             costs,
             untried_drills,
+            is_withheld: false,
         });
         Ok(())
     }

@@ -11,9 +11,10 @@ pub const SECOND: u64 = 1_000_000_000;
 /// The answer of a drill. Only `measured` tells an unknown figure from zero.
 #[derive(Copy, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillHarm {
-    /// The worst client's outage of writes.
+    /// The worst client's outage of writes. If it lasted until the fault ended although the probes
+    /// recovered, this is the drill's longest outage, and only `measured` says what ended it.
     write_outage: OutageLength,
-    /// The worst client's outage of reads.
+    /// The same for reads.
     read_outage: OutageLength,
     /// The longest part of an outage in which a node could have served the client, in nanoseconds.
     client_outage_ns: u64,
@@ -29,7 +30,14 @@ pub struct DrillHarm {
 
 impl From<FailoverFigures> for DrillHarm {
     fn from(figures: FailoverFigures) -> DrillHarm {
-        let [write_outage, read_outage] = figures.outages();
+        // Released programs expect a length here whenever the probes recover by themselves.
+        let [write_outage, read_outage] = figures.outages().map(|outage| {
+            if outage.ends_with_fault() && !figures.probe_needs_repair {
+                OutageLength::Ns(figures.outage_ns)
+            } else {
+                outage
+            }
+        });
         DrillHarm {
             write_outage,
             read_outage,

@@ -30,20 +30,27 @@ fn a_pair_gets_min_replicas_only_with_a_second_replica() {
 
 #[test]
 fn a_guessed_setting_gets_no_advice() {
-    let found = advice("sentinel-fast.conf --drill quick-restart");
-    assert!(
-        found["remedy"].is_null() && found["missing_inputs"].to_string().contains("valkey.conf"),
-        "{found}"
-    );
-    let found = advice("no-config.txt --drill quick-restart");
-    assert!(found["remedy"].is_null() && found["tried"] == 0, "{found}");
+    for input in ["sentinel-fast.conf", "no-config.txt"] {
+        let found = advice(&format!("{input} --drill quick-restart"));
+        let remedy = &found["remedy"];
+        assert!(
+            remedy["is_withheld"] == true && remedy["with"] == "no change",
+            "{found}"
+        );
+        assert_eq!(remedy["harm"], found["harm"]);
+        assert!(
+            remedy["details"].to_string().contains("valkey.conf"),
+            "{found}"
+        );
+        assert!(input != "no-config.txt" || found["tried"] == 0, "{found}");
+    }
 }
 
-/// Returns the options that apply a remedy, unless it changes a procedure.
+/// Returns the options that apply a remedy, unless it changes a procedure or nothing.
 fn options_of(remedy: &Value) -> Option<String> {
     let with = remedy["with"]
         .as_str()
-        .filter(|it| *it != "another procedure")?;
+        .filter(|it| *it != "another procedure" && remedy["is_withheld"] == false)?;
     let set = remedy["set"]
         .as_array()?
         .iter()

@@ -29,10 +29,14 @@ fn a_probe_adds_to_no_loss() {
 #[test]
 fn a_wait_for_a_read_is_no_think_time() {
     let (_, found) = figures("--clients 1 --drill zone-loss --max-outage 1m");
-    assert_eq!(
-        [&found["write_outage"], &found["read_outage"]],
-        ["until-restarted"; 2]
-    );
+    for outage in ["write_outage", "read_outage"] {
+        assert_eq!(found["measured"][outage], "until-restarted");
+        // The probes recover, so the released field has a length, which covers the fault's 50 s.
+        assert!(
+            found[outage]["ns"].as_u64() > Some(50_000_000_000),
+            "{found}"
+        );
+    }
 }
 
 #[test]
