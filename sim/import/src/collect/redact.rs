@@ -10,7 +10,7 @@ use crate::source::is_listed;
 
 const INFO_FIELDS: &str = "*_version *_mode tcp_port configured_hz connected_clients maxclients used_memory \
     aof_last_write_status rdb_last_bgsave_status sentinel_tilt loading async_loading \
-    cluster_connections mem_not_counted_for_evict \
+    cluster_connections mem_not_counted_for_evict paused_actions shutdown_in_milliseconds db* \
     maxmemory maxmemory_policy aof_enabled instantaneous_ops_per_sec role connected_slaves slave* master* \
     repl_backlog_size cluster_enabled sentinel_masters";
 /// The settings that no run uses, but that decide whether processes can connect or fail together.

@@ -10,7 +10,9 @@ use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
 
 /// The values of `INFO` with which a server may refuse writes, or a Sentinel starts no failover.
-const FAULTS: [(&str, &str); 7] = [
+const FAULTS: [(&str, &str); 9] = [
+    ("paused_actions", "write"),
+    ("paused_actions", "all"),
     ("loading", "1"),
     ("async_loading", "1"),
     ("master_failover_state", "waiting-for-sync"),
@@ -29,8 +31,12 @@ fn exhausted_limits(info: &InfoOutput) -> Vec<&'static str> {
     let limit = |name: &str| info.number(name).filter(|it| *it > 0);
     // The usage of a full server varies around the limit with its clients' buffers, so 99% is full.
     let memory = number("used_memory").saturating_sub(number("mem_not_counted_for_evict"));
-    let lacks_memory = info.get("maxmemory_policy") == Some("noeviction")
-        && limit("maxmemory").is_some_and(|it| memory >= it - it / 100);
+    // A `volatile-*` policy evicts only keys with a TTL, and acts like `noeviction` without any.
+    let policy = info.get("maxmemory_policy").unwrap_or_default();
+    let mut expiring = info.list("db").filter_map(|it| member(it, "expires"));
+    let can_evict = policy.starts_with("allkeys-")
+        || policy.starts_with("volatile-") && expiring.any(|it| it != "0");
+    let lacks_memory = !can_evict && limit("maxmemory").is_some_and(|it| memory >= it - it / 100);
     // Replicas and the cluster bus count towards `maxclients`, but not as `connected_clients`.
     let counts = [
         "connected_clients",
@@ -62,6 +68,9 @@ pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
         }
         let mut faults = FAULTS.to_vec();
         faults.retain(|it| info.get(it.0) == Some(it.1));
+        // Only a server that is shutting down, and has paused writes for that, has this field.
+        let shutdown = "shutdown_in_milliseconds";
+        faults.extend(info.get(shutdown).map(|it| (shutdown, it)));
         for replica in info.list("slave") {
             let is_long = |lag: &&str| lag.parse::<u64>().is_ok_and(|it| it > MAX_LAG);
             let state = member(replica, "state").filter(|it| *it != "online");
@@ -173,6 +182,18 @@ mod tests {
         for (fields, is_healthy) in [
             ("loading:0 master_failover_state:no-failover", true),
             ("loading:1", false),
+            ("paused_actions:none", true),
+            ("paused_actions:write", false),
+            ("shutdown_in_milliseconds:9000", false),
+            ("maxmemory:1000", false),
+            (
+                "maxmemory:1000 maxmemory_policy:volatile-lru db0:keys=9,expires=0",
+                false,
+            ),
+            (
+                "maxmemory:1000 maxmemory_policy:volatile-lru db0:keys=9,expires=5",
+                true,
+            ),
             ("master_failover_state:waiting-for-sync", false),
             ("maxmemory:1000 maxmemory_policy:noeviction", false),
             ("maxmemory:1000 maxmemory_policy:allkeys-lru", true),
