@@ -4,11 +4,12 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use itertools::Itertools;
 use rebound_sim::scenario::setting_name;
 
 use crate::directive::ConfigDirective;
 use crate::process::{ContainerFacts, ProcessConfig};
-use crate::template::find_placeholder;
+use crate::template::{find_placeholder, host_of};
 
 /// The last directive of each name. A Sentinel's subcommand is part of the name.
 #[derive(Clone, Default)]
@@ -69,6 +70,22 @@ impl NetworkSettings {
         port.parse::<u64>().ok().is_none_or(matches)
     }
 
+    /// Returns whether `bind` may cover `host`, an address of the process's own machine. A socket on
+    /// the loopback interface gets no connection to another interface, and vice versa.
+    pub fn may_bind(&self, host: &str) -> bool {
+        // Linux connects to the loopback interface if the destination is 0.0.0.0.
+        let uses_loopback = is_loopback(host) || host == "0.0.0.0";
+        let covers = |entry: &str| {
+            let entry = host_of(entry.trim_start_matches('-'));
+            ["*", "::*"].contains(&entry)
+                || entry.parse::<IpAddr>().is_ok_and(|it| it.is_unspecified())
+                || find_placeholder(entry).or(find_placeholder(host)).is_some()
+                || is_loopback(entry) == uses_loopback
+        };
+        self.get("bind")
+            .is_none_or(|it| it.value().split_whitespace().any(covers))
+    }
+
     /// Returns the directive `name` if it has only loopback addresses.
     pub fn only_loopback(&self, name: &str) -> Option<&ConfigDirective> {
         self.get(name)
@@ -88,19 +105,38 @@ pub fn is_host_name(host: &str) -> bool {
     host.parse::<IpAddr>().is_err() && find_placeholder(host).is_none()
 }
 
-/// Returns whether the cluster's DNS has the name `host`, which starts with that of `pod` or of one
-/// of its Services.
-pub fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
-    let mut labels = host.split('.');
-    let first = labels.next().unwrap_or_default();
-    let has_service = pod.aliases.iter().any(|alias| alias == first)
-        || first == pod.host
-            && pod.subdomain.is_some()
-            && labels.next() == pod.subdomain.as_deref();
-    has_service
+/// Returns whether `text` is a placeholder or a port to which a client can connect.
+pub fn may_be_port(text: &str) -> bool {
+    text.parse::<u16>().is_ok_and(|it| it > 0) || find_placeholder(text).is_some()
+}
+
+/// Returns the cluster domain in `host`, which is empty if the search list supplies it. Returns `None`
+/// unless `host` is a DNS name of `pod` or of one of its Services. DNS ignores case.
+pub fn cluster_domain(pod: &ContainerFacts, host: &str) -> Option<String> {
+    let mut labels = host.split_terminator('.');
+    let first = labels.next()?;
+    let is_same = |(named, own): (&str, &str)| named.eq_ignore_ascii_case(own);
+    let has_service = pod.aliases.iter().any(|it| it.eq_ignore_ascii_case(first))
+        || first.eq_ignore_ascii_case(&pod.host)
+            && labels
+                .next()
+                .zip(pod.subdomain.as_deref())
+                .is_some_and(is_same);
+    let fits = has_service
         && labels
             .next()
             .zip(pod.namespace.as_deref())
-            .is_none_or(|(named, own)| named == own)
-        && labels.next().is_none_or(|it| it == "svc")
+            .is_none_or(is_same)
+        && labels
+            .next()
+            .is_none_or(|it| it.eq_ignore_ascii_case("svc"));
+    let domain = labels.join(".").to_ascii_lowercase();
+    // A final dot turns the search list off.
+    let is_incomplete = host.ends_with('.') && domain.is_empty();
+    (fits && !is_incomplete).then_some(domain)
+}
+
+/// Returns whether DNS may lead from `host` to `pod`, whichever domain the cluster has.
+pub fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
+    cluster_domain(pod, host).is_some()
 }

@@ -12,7 +12,7 @@ use crate::deployment::settings::ImportedSettings;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 pub use cluster::leaves_slots_uncovered;
-pub use containers::find_by_name;
+pub use containers::{check_cluster_domain, find_by_name};
 
 /// A node of the scenario.
 pub struct ImportedNode {

@@ -11,7 +11,7 @@ use super::hidden_access::entries;
 use super::machines::host_in;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
-use crate::deployment::topology::find_by_name;
+use crate::deployment::topology::{check_cluster_domain, find_by_name};
 use crate::directive::{MASK, sha256};
 use crate::drill::PROXY;
 use crate::drill::warnings::acl::AclUser;
@@ -81,7 +81,8 @@ fn listens_at(server: &ImportedSettings, host: &str, port: &str) -> bool {
         let resolves = if facts.is_pod {
             resolves_in_cluster(facts, host)
         } else {
-            !host.contains('.') || facts.host == host || facts.aliases.iter().any(|it| it == host)
+            let mut names = facts.aliases.iter().chain([&facts.host]);
+            !host.contains('.') || names.any(|it| it.eq_ignore_ascii_case(host))
         };
         resolves && (is_forwarded || server.network.may_listen_on(port))
     })
@@ -95,7 +96,23 @@ fn check_containers(proxy: &ImportedProxy, servers: &[&ImportedSettings], notes:
         // An SRV record and Swarm's `tasks.NAME` list the instances of a service.
         let name = host.split_once("._tcp.").map_or(host.as_str(), |it| it.1);
         let name = name.trim_start_matches("tasks.");
-        if !servers.iter().any(|it| listens_at(it, name, port)) && !notes.is_ignored(host) {
+        let listeners = servers.iter().filter(|it| listens_at(it, name, port));
+        let containers = listeners.flat_map(|it| &it.container).collect_vec();
+        if let Some(first) = containers.first() {
+            check_cluster_domain(first, name, notes);
+        }
+        // Unlike a template, a `server` line checks one pod of a Service, which can be any of them.
+        let is_ambiguous = proxy.servers.iter().any(|it| it.0 == *host)
+            && containers
+                .iter()
+                .any(|it| it.is_pod && it.host != containers[0].host);
+        if is_ambiguous && !notes.is_ignored(host) {
+            notes.unknown(format!(
+                "{}: {host} leads to several pods. Name one pod in each server line, or use \
+                 server-template.",
+                proxy.place
+            ));
+        } else if containers.is_empty() && !notes.is_ignored(host) {
             notes.unknown(format!(
                 "{}: no server of the drill listens at {host}:{port}. Correct the address, or pass \
                  --ignore {host} if it leads to one.",
@@ -130,7 +147,9 @@ fn may_lead_to(host: &str, port: &str, node: &str) -> bool {
     let mut labels = host.split('.').zip(own.split('.'));
     !host.is_empty()
         && may_have_port(node, port)
-        && (!is_host_name(host) || !is_host_name(own) || labels.all(|it| it.0 == it.1))
+        && (!is_host_name(host)
+            || !is_host_name(own)
+            || labels.all(|it| it.0.eq_ignore_ascii_case(it.1)))
 }
 
 impl DrillServers {
@@ -232,6 +251,7 @@ impl DrillServers {
 mod tests {
     use super::*;
     use crate::process::ContainerFacts;
+    use crate::source::InputPlace;
 
     #[test]
     fn an_address_needs_the_domain_and_port_of_its_server() {
@@ -248,6 +268,9 @@ mod tests {
             ("db-1.db", "6379", true),
             ("db-1.db.shop.svc.cluster.local", "6379", true),
             ("db-1.db.shop.cluster.local", "6379", false),
+            ("DB-1.DB.Shop.SVC", "6379", true),
+            ("db-1.db.shop.svc.cluster.local.", "6379", true),
+            ("db-1.db.", "6379", false),
             ("db-1.db.other", "6379", false),
             ("db-1.dx", "6379", false),
             ("dx-1.db", "6379", false),
@@ -256,6 +279,38 @@ mod tests {
             assert_eq!(listens_at(&pod, host, port), fits, "{host}");
             assert_eq!(may_lead_to(host, port, "db-1.db.shop.svc"), fits, "{host}");
             assert_eq!(may_lead_to(host, port, "10.0.0.1:6379"), port == "6379");
+        }
+    }
+
+    #[test]
+    fn a_server_line_names_one_pod_in_the_default_domain() {
+        let pods = ["db-0", "db-1"].map(|host| {
+            let facts = ContainerFacts {
+                host: host.to_owned(),
+                subdomain: Some("db".to_owned()),
+                aliases: vec!["db".to_owned()],
+                is_pod: true,
+                ..ContainerFacts::default()
+            };
+            let mut pod = ImportedSettings::default();
+            pod.container = Some(facts);
+            pod
+        });
+        for (line, unknowns) in [
+            ("server a db-1.db.shop.svc", 0),
+            ("server a db-1.db.shop.svc.Cluster.Local.", 0),
+            ("server a db-1.db.shop.svc.", 1),
+            ("server a db-1.db.shop.svc.cluster", 1),
+            ("server a db-1.db.shop.svc.cluster.locl", 1),
+            ("server a db", 1),
+            ("server-template a 2 db", 0),
+        ] {
+            let text = format!("listen valkey\nbind :6379\n{line}:6379");
+            let lines = InputPlace::default().with_lines(&text);
+            let mut notes = ImportNotes::default();
+            let proxy = ImportedProxy::parse(&lines, &mut notes).unwrap();
+            check_containers(&proxy, &pods.each_ref(), &mut notes);
+            assert_eq!(notes.unknowns.len(), unknowns, "{line}");
         }
     }
 }

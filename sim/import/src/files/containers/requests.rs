@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::spec::PodSpec;
-use crate::network::{NetworkSettings, is_loopback, resolves_in_cluster};
+use crate::network::{NetworkSettings, is_loopback, may_be_port, resolves_in_cluster};
 use crate::process::ProcessConfig;
 use crate::source::{InputLine, InputPlace, is_listed};
 use crate::template::{address_of, host_of, is_unknown};
@@ -81,12 +81,17 @@ impl CliRequest {
 
 /// Returns whether a call in `pod` may connect to `process`. An unknown value may be the right one.
 pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) -> bool {
-    let (mut host, mut port) = ("localhost", "6379");
+    let network = NetworkSettings::of(process);
+    let is_uncertain = process.container.as_ref().is_some_and(|it| it.is_uncertain);
+    let (mut host, mut port, mut uses_tls) = ("localhost", "6379", Some(false));
     for (option, value) in command.iter().map(|it| it.text.as_str()).tuple_windows() {
         match option {
             "-h" => host = host_of(value),
             "-p" => port = value,
-            "-s" | "-u" => return true,
+            "-s" => return is_uncertain || network.get("unixsocket").is_some(),
+            "-u" => return true,
+            _ if value == "--tls" => uses_tls = Some(true),
+            _ if is_unknown(value) && !is_listed(option, OPTIONS_WITH_VALUE) => uses_tls = None,
             _ => {}
         }
     }
@@ -94,18 +99,23 @@ pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) 
         || is_unknown(host)
         || ["0.0.0.0", pod.host_name.as_str()].contains(&host)
         || pod.facts.has_address(host) && resolves_in_cluster(&pod.facts, host);
-    let network = NetworkSettings::of(process);
-    let listens = if process.is_sentinel && !process.sets("port") {
-        port == "26379" || port != "6379" && network.may_listen_on(port)
-    } else {
-        network.may_listen_on(port)
+    // A port accepts either TLS or plain connections, and 0 disables it.
+    let accepts = |is_tls: bool| {
+        let own = if process.is_sentinel && !is_tls && !process.sets("port") {
+            Some(26379)
+        } else {
+            network.port(is_tls)
+        };
+        own.is_none_or(|own| own > 0 && port.parse::<u16>().ok().is_none_or(|it| it == own))
     };
-    is_local && (listens || process.container.as_ref().is_some_and(|it| it.is_uncertain))
+    let listens = uses_tls.map_or(accepts(false) || accepts(true), accepts);
+    is_local && (is_uncertain || may_be_port(port) && listens && network.may_bind(host))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::directive::ConfigDirective;
 
     #[test]
     fn a_call_reaches_a_process_only_at_its_host_and_port() {
@@ -133,6 +143,42 @@ mod tests {
                 ..ProcessConfig::default()
             };
             assert_eq!(may_reach(&command, &pod, &process), reaches, "{options}");
+        }
+    }
+
+    #[test]
+    fn a_call_needs_a_listener_with_its_transport_and_interface() {
+        let pod = PodSpec {
+            host_name: "db-1".to_owned(),
+            ..PodSpec::default()
+        };
+        for (options, name, value, reaches) in [
+            ("--tls", "port", "6379", false),
+            ("-p 0", "port", "6379", false),
+            ("-p valkey", "port", "6379", false),
+            ("-p 6380 --tls", "tls-port", "6380", true),
+            ("-p 6380 ‹FLAGS›", "tls-port", "6380", true),
+            ("-p 6380 -a ‹PASSWORD›", "tls-port", "6380", false),
+            ("-e", "bind", "‹ip.db-1›", false),
+            ("-e", "bind", "‹ip.db-1› 127.0.0.1", true),
+            ("-e", "bind", "‹BIND›", true),
+            ("-e", "bind", "* -::*", true),
+            ("-e", "bind", "0.0.0.0", true),
+            ("-h db-1", "bind", "‹ip.db-1›", true),
+            ("-h db-1", "bind", "127.0.0.1", false),
+            ("-s /run/db", "port", "6379", false),
+            ("-s /run/db", "unixsocket", "/run/db", true),
+        ] {
+            let place = InputPlace::default();
+            let directive = ConfigDirective::new(&place, name, &[value]);
+            let process = ProcessConfig::of_file(&place, vec![directive]);
+            let words = format!("valkey-cli {options} ping").replace(' ', "\n");
+            let command = place.with_lines(&words);
+            assert_eq!(
+                may_reach(&command, &pod, &process),
+                reaches,
+                "{options} with {name} {value}"
+            );
         }
     }
 }

@@ -320,8 +320,8 @@ fn report_probes(
         } else if is_misdirected && !notes.is_ignored(probe.field) {
             let (place, field) = (&probe.command[0].place, probe.field);
             notes.unknown(format!(
-                "{place}: the {field} connects to a host or port other than its container's. \
-                 Correct -h and -p, or pass --ignore {field}."
+                "{place}: the {field} does not connect to a listener of its own container. \
+                 Compare -h, -p, -s and --tls with the server's settings, or pass --ignore {field}."
             ));
         }
     }

@@ -199,7 +199,9 @@ impl ImportedProxy {
         let backend = read(with_defaults(&sections, index), &name, notes);
         // HAProxy then uses the port to which the client connected, and has none for a check.
         if backend.lacks_port {
-            notes.unknown(format!("{place}: a server has no port. Write HOST:PORT."));
+            notes.unknown(format!(
+                "{place}: a server has no valid port. Write HOST:PORT."
+            ));
         }
         let limits = frontends
             .iter()
@@ -307,6 +309,9 @@ mod tests {
             ("backend valkey\nserver a a:6379", 1),
             ("listen valkey\nbind :6379\nserver a a", 1),
             ("listen valkey\nbind :6379\nserver a a:", 1),
+            ("listen valkey\nbind :6379\nserver a a:0", 1),
+            ("listen valkey\nbind :6379\nserver a a:63x9", 1),
+            ("listen valkey\nbind :6379\nserver a a:${PORT}", 0),
         ] {
             let mut notes = ImportNotes::default();
             ImportedProxy::parse(&InputPlace::default().with_lines(text), &mut notes).unwrap();

@@ -3,6 +3,7 @@
 use rebound_engine::Duration;
 use rebound_sim::scenario::ProxyHealthCheck;
 
+use crate::network::may_be_port;
 use crate::source::is_listed;
 
 /// These only log or report. An `acl` acts through other rules, and error pages need HTTP.
@@ -30,7 +31,7 @@ pub struct ProxySettings {
     pub servers: Vec<((String, String), ProxyServerOptions)>,
     /// The host and port of each `server-template`. The port is empty for an SRV record.
     pub templates: Vec<(String, String)>,
-    /// Whether the address of a `server` has no port.
+    /// Whether the address of a `server` has no valid port.
     pub lacks_port: bool,
     pub has_bind: bool,
     /// `default-server` applies only to the servers that follow it.
@@ -81,6 +82,8 @@ impl ProxySettings {
                     .trim_start_matches("ipv4@")
                     .trim_start_matches("ipv6@");
                 let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
+                // The last colon can belong to a variable's default value.
+                self.lacks_port |= !may_be_port(port) && !address.contains('$');
                 let address = (host.trim_matches(['[', ']']).to_owned(), port.to_owned());
                 let (options, result) = self.read_options(options);
                 self.servers.push((address, options));
