@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+import unittest
 from collections.abc import Iterator
 from typing import Any
 
@@ -71,6 +72,27 @@ class InnerSession:
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self.control.send("TEST", nodeid)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_call(self, item: pytest.Item) -> None:
+        """Ends the body before the clean-up of unittest, which pytest runs as part of the call."""
+        case = getattr(item, "instance", None)
+        if not isinstance(case, unittest.TestCase):
+            return
+        original, async_original = case.tearDown, getattr(case, "asyncTearDown", None)
+
+        def tear_down() -> None:
+            self.control.send("TEARDOWN")
+            return original()
+
+        vars(case)["tearDown"] = tear_down
+        if async_original:
+
+            async def async_tear_down() -> None:
+                self.control.send("TEARDOWN")
+                await async_original()
+
+            vars(case)["asyncTearDown"] = async_tear_down
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_teardown(self) -> None:
@@ -166,6 +188,7 @@ class OuterSession:
         elif config.getoption("capture") == "no":
             self.summary += output
         self.summary += [f"{row['test']}: {headline(row)}" for row in result["failovers"]]
+        self.summary += [it["why"] for it in result["remarks"] if it["result"] == "ok"]
         self.summary += [it for it in result["program"].get("warnings", []) if "RDRAND" not in it]
         servers = ("" if result["real_servers"] else "the model of ") + result["behaviour"]
         self.summary.append(f"On {servers}, seed {result['seed']}, trace {result['trace_hash']}")

@@ -62,6 +62,24 @@ def test_a_session_that_proves_nothing_fails(pytester: pytest.Pytester, source: 
     assert message in result.stdout.str()
 
 
+def test_the_clean_up_of_unittest_does_not_meet_the_failover(pytester: pytest.Pytester):
+    source = """
+import pytest, unittest
+from rebound_valkey import Rebound
+pytestmark = pytest.mark.usefixtures("rebound")
+class Plain(unittest.TestCase):
+    def tearDown(self): Rebound().wait_recovered()
+    def test_early(self): Rebound().failover("crash")
+    def test_waits(self): Rebound().failover("crash"); Rebound().wait_recovered()
+class Async(unittest.IsolatedAsyncioTestCase):
+    async def asyncTearDown(self): Rebound().wait_recovered()
+    async def test_early(self): Rebound().failover("crash")
+"""
+    result = run(pytester, source)
+    result.assert_outcomes(failed=2, passed=1)
+    result.stdout.fnmatch_lines(2 * ["*test_early: crash: not-tested*"] + ["*no data request*"])
+
+
 def test_no_test_finds_the_keys_of_another(pytester: pytest.Pytester):
     source = """
 import pytest, valkey
