@@ -21,6 +21,8 @@ pub struct UnmetLimit {
     /// False if the figure is unknown.
     pub is_exceeded: bool,
     pub why: String,
+    /// The index of the run that shows it.
+    pub run: usize,
 }
 
 impl HarmLimits {
@@ -53,6 +55,7 @@ impl HarmLimits {
                 limit,
                 is_exceeded,
                 why,
+                run: 0,
             });
         };
         if let Some(limit) = self.outage {

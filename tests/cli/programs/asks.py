@@ -170,6 +170,17 @@ def subscribes_at_replica():
     call(rebound.nodes[1], "SUBSCRIBE news")
 
 
+def writes_to_replica():
+    rebound.failover("lagging-replica")
+    assert call(rebound.nodes[1], "SET a 1").startswith("-READONLY")
+
+
+def aborts_transaction():
+    rebound.failover("crash")
+    rebound.wait_recovered()
+    assert call(rebound.nodes[1], "MULTI", "SET a 1", "SET a", "EXEC").startswith("-EXECABORT")
+
+
 def deaf_subscriber():
     with socket.create_connection((rebound.host, rebound.port)) as link:
         link.sendall(b"SUBSCRIBE news\r\n")

@@ -220,6 +220,7 @@ fn a_failover_that_misses_the_test_is_not_tested() {
 fn an_invalid_request_does_not_meet_the_failover() {
     let lines = "inline 'FAILOVER lagging-replica a' 'data MGET a b' RESET";
     assert_prints("--mode cluster", lines, 3, &["not tested", "CROSSSLOT"]);
+    assert_prints("", "aborts_transaction", 3, &["needs no failover"]);
 }
 
 #[test]
@@ -264,6 +265,7 @@ fn a_client_that_never_follows_the_failover_does_not_pass() {
     for (program, code, text) in [
         ("writes_to_old_primary", 1, "the limit is 5s"),
         ("dials_old_primary", 3, "dialled only the old primary"),
+        ("writes_to_replica", 3, "before the failover affected"),
         ("subscribes_at_replica", 3, "before the failover affected"),
     ] {
         assert_prints("--max-outage 5s", program, code, &[text]);

@@ -41,6 +41,23 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
 }
 
 #[test]
+fn an_error_that_the_program_overcame_gets_no_remedy() {
+    let lab = Lab::empty();
+    lab.write("late_auth.py", include_str!("late_auth.py"));
+    let options = "--failover crash --max-time 0 --set requirepass=hunter2xyz";
+    let text = output(
+        &lab,
+        &format!("{TEST} {options} -- python3 -S late_auth.py"),
+        1,
+    );
+    assert_in_order(
+        &text,
+        &["remedy The program exited before it was served again"],
+    );
+    assert!(!text.contains("Give the client the password"), "{text}");
+}
+
+#[test]
 fn a_failure_names_its_request_and_its_commands_replay_and_keep_it() {
     let lab = lab();
     let programs = format!("--program 'good={CLIENT}' --program '<bad>={CLIENT} resends-writes'");

@@ -306,7 +306,7 @@ impl Placement<'_> {
             )
             .reproduce(&run.report)?;
         }
-        let is_miss_explained = measured.failure_explains_miss(&remarks);
+        let is_miss_explained = measured.has_fault_stopped_program(&remarks);
         for remark in remarks {
             let list = match remark.result {
                 TrialResult::NotTested if remark.check == MISSED => {

@@ -73,15 +73,18 @@ impl TrialRun {
     /// Returns whether the program failed before it was served again. One that dies of its first
     /// error has no outage, but has left before the servers recovered.
     pub fn exits_during_outage(&self) -> bool {
+        // An outage that ended before the fault shows no recovery from it.
+        let began_at = self.began_at();
+        let has_no_outage = self.outages.iter().all(|it| it.until_ns < began_at.0);
         self.fails_during_load()
             && (self.outages.iter().any(|it| !it.ended)
-                || self.outages.is_empty()
+                || has_no_outage
                     && self.plan.visit.is_some()
                     && last_contact(&self.plan)
                         < self
                             .promoted_at
                             .or(self.restarted_at)
-                            .unwrap_or(self.began_at() + REACTION_TIME))
+                            .unwrap_or(began_at + REACTION_TIME))
     }
 
     /// A program can notice a loss only if it is served again, by a node that lacks the write.

@@ -9,9 +9,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::figures::OutageLength;
-use crate::limits::HarmLimits;
+use crate::limits::{HarmLimits, UnmetLimit};
 use crate::measure::MeasuredTrial;
 use crate::observation::last_contact;
+use crate::prolong::PROLONGATION;
 use crate::rhythm::RequestSilence;
 use TrialResult::{Failed, Harm, Inconclusive, NotTested};
 
@@ -189,9 +190,8 @@ impl MeasuredTrial {
         }
         remarks.extend(missed.map(|why| TrialRemark::new(NotTested, MISSED, why)));
         let is_tested = remarks.iter().all(|it| it.result != NotTested);
-        for unmet in criteria
-            .limits
-            .unmet_by(&self.figures)
+        for unmet in self
+            .unmet_limits(criteria.limits)
             .into_iter()
             .filter(|it| it.is_exceeded || is_tested || is_stuck_or_dead)
         {
@@ -200,7 +200,10 @@ impl MeasuredTrial {
             } else {
                 Inconclusive
             };
-            remarks.push(TrialRemark::new(result, unmet.option, unmet.why));
+            remarks.push(TrialRemark {
+                run: unmet.run,
+                ..TrialRemark::new(result, unmet.option, unmet.why)
+            });
         }
         if is_tested {
             remarks.extend(self.missing_failover(has_passed));
@@ -217,7 +220,7 @@ impl MeasuredTrial {
 
     /// Returns whether the failover was cut short only because the fault stopped the program. Any
     /// other miss must outlive a failure, because the user can accept that failure.
-    pub fn failure_explains_miss(&self, remarks: &[TrialRemark]) -> bool {
+    pub fn has_fault_stopped_program(&self, remarks: &[TrialRemark]) -> bool {
         let first = &self.runs[0];
         let fails = |check: &str| {
             remarks
@@ -230,6 +233,34 @@ impl MeasuredTrial {
         let mut steps = first.report.steps.iter();
         (fails(STOPPED_EARLY) || has_met_fault && is_stuck_or_dead)
             && !steps.any(|it| it.failed() && it.outcome == StepOutcome::Rejected)
+    }
+
+    /// Returns the limits that the trial has not been shown to meet.
+    pub fn unmet_limits(&self, limits: HarmLimits) -> Vec<UnmetLimit> {
+        let mut unmet = limits.unmet_by(&self.figures);
+        unmet.extend(self.excess_loss_in_longer_run(limits));
+        unmet
+    }
+
+    /// The figures omit counts that grow with the fault's length, but a limit applies to every run.
+    fn excess_loss_in_longer_run(&self, limits: HarmLimits) -> Option<UnmetLimit> {
+        let limit = limits
+            .lost_writes
+            .filter(|limit| self.figures.lost_writes <= Some(*limit))?;
+        let mut longer_runs = self.runs.iter().enumerate().skip(1);
+        let (run, lost) = longer_runs.find_map(|(index, run)| {
+            Some((index, run.figures().lost_writes.filter(|it| *it > limit)?))
+        })?;
+        let why = format!(
+            "A fault that lasted {PROLONGATION} longer raised the number of lost writes to {lost}, and the limit is {limit}."
+        );
+        Some(UnmetLimit {
+            option: "--max-lost-writes",
+            limit: limit.to_string(),
+            is_exceeded: true,
+            why,
+            run,
+        })
     }
 
     /// Turns a program's failure into harm if even a correct program could have failed.

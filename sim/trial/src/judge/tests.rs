@@ -173,10 +173,25 @@ fn a_loss_in_the_prolonged_run_counts_against_a_limit_of_zero() {
 }
 
 #[test]
+fn a_loss_that_grows_with_the_fault_counts_against_any_limit() {
+    let edit: Edit = |run, end| {
+        outage(lose(run, Scenario), end, Scenario);
+        if end > 18 {
+            lose(run, Scenario);
+        }
+    };
+    for (limit, expected) in [(1, Failed), (2, Harm)] {
+        let mut criteria = TrialCriteria::default();
+        criteria.limits.lost_writes = Some(limit);
+        assert_eq!(result(edit, criteria), expected);
+    }
+}
+
+#[test]
 fn only_a_program_that_the_fault_has_stopped_explains_a_miss() {
     let explains = |edit: Edit| {
         let measured = measure(edit);
-        measured.failure_explains_miss(&measured.judge(TrialCriteria::default()))
+        measured.has_fault_stopped_program(&measured.judge(TrialCriteria::default()))
     };
     assert!(explains(|run, _| _ = outage(exit(run, 11), 11, Scenario)));
     assert!(!explains(|run, _| _ = exit(run, 90)));

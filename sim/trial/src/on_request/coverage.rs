@@ -1,39 +1,54 @@
 //! The evidence that a test has met its failover. Without that, a passed assertion proves nothing.
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::scenario::programs::control::{FailoverTarget, RequestedFailover};
+use rebound_scenario::scenario::programs::control::{
+    ControlledTest, FailoverTarget, RequestedFailover,
+};
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 
-use super::{ControlledRun, shard_of};
+use super::{ControlledRun, body_end, shard_of};
 use crate::catalogue::FailoverKind;
 
 /// An ordinary redirect takes less than this, and so does the start of a repair that need not wait.
 const MOMENT: Duration = Duration::millis(20);
 
-/// A node gives these errors whatever its role, so they show nothing about a failover.
-fn is_invalid(request: &ProgramRequest) -> bool {
-    const ERRORS: [&str; 7] = [
-        "CROSSSLOT",
-        "NOAUTH",
-        "NOPERM",
-        "ERR syntax error",
-        "ERR unknown command",
-        "ERR unknown subcommand",
-        "ERR wrong number of arguments",
+const ENDED_EARLY: &str =
+    "The test ended before the failover affected it. Send WAIT-RECOVERED first.";
+
+/// Returns whether a request got an error that shows nothing about a failover. The possible mistakes
+/// are countless, so this lists the codes that a failover can cause, and any other is no evidence.
+fn has_unrelated_error(request: &ProgramRequest) -> bool {
+    const FAILOVER_CODES: [&str; 12] = [
+        "ASK",
+        "CLUSTERDOWN",
+        "LOADING",
+        "MASTERDOWN",
+        "MOVED",
+        "NOGROUP",
+        "NOREPLICAS",
+        "NOSCRIPT",
+        "READONLY",
+        "REDIRECT",
+        "TRYAGAIN",
+        "UNBLOCKED",
     ];
-    ERRORS.iter().any(|error| request.failed_with(error))
+    request.error.as_ref().is_some_and(|error| {
+        // `EXEC` or a script may have wrapped the code.
+        let mut words = error.split([' ', '-']);
+        !words.any(|word| FAILOVER_CODES.contains(&word))
+    })
 }
 
 impl ControlledRun<'_> {
     /// Returns whether a test did nothing after the downtime but dial the replaced primary. Without a
     /// request, no outage shows that.
-    pub(super) fn dials_only_old_primary(&self, failover: &RequestedFailover) -> bool {
+    pub(super) fn dials_only_old_primary(
+        &self,
+        test: &ControlledTest,
+        failover: &RequestedFailover,
+    ) -> bool {
         let since = failover.downtime.as_ref().map_or(Time::NEVER, |it| it.end);
-        let teardowns = self.log.tests.iter().filter_map(|it| it.teardown_at);
-        let ends = teardowns
-            .filter(|at| *at >= since)
-            .chain(failover.repaired_at);
-        let later = since..ends.min().unwrap_or(Time::NEVER);
+        let later = since..body_end(test, since).min(failover.repaired_at.unwrap_or(Time::NEVER));
         let mut dials = self.dials.iter().filter(|it| later.contains(&it.0));
         failover.moves_primary
             && dials.clone().next().is_some()
@@ -44,9 +59,7 @@ impl ControlledRun<'_> {
     pub(super) fn why_untested(&self, number: usize, index: usize) -> Option<String> {
         let (plan, test) = (&*self.run.plan, &self.log.tests[number]);
         let (failover, ended_at) = (&test.failovers[index], test.ended_at.unwrap_or(Time::NEVER));
-        // No assertion of the test depends on its clean-up.
-        let teardown_at = test.teardown_at.filter(|at| *at >= failover.began_at);
-        let end = teardown_at.unwrap_or(ended_at);
+        let end = body_end(test, failover.began_at);
         let is_in_shard = |it: &ProgramRequest| {
             Some(plan.cluster.as_ref()?.initial_owner(it.slot?)? == shard_of(plan, failover))
         };
@@ -63,8 +76,16 @@ impl ControlledRun<'_> {
         };
         let (invalid, own): (Vec<&ProgramRequest>, Vec<&ProgramRequest>) = later
             .filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none()))
-            .partition(|it| is_invalid(it));
+            .partition(|it| has_unrelated_error(it));
         let down = failover.downtime.clone().unwrap_or_default();
+        // Until the downtime, a replica answers as it would without a failover.
+        let is_at_replica = |it: &ProgramRequest| {
+            it.node.is_some_and(|node| {
+                node != failover.primary && plan.shard_of(node) == plan.shard_of(failover.primary)
+            })
+        };
+        let uses_only_replicas =
+            end < down.start && !own.is_empty() && own.iter().copied().all(is_at_replica);
         // The old primary has refused a request, or another node has served one. A replica serves
         // reads and subscriptions without any failover.
         let is_rerouted = own.iter().any(|it| {
@@ -96,8 +117,9 @@ impl ControlledRun<'_> {
                 "The test used only other shards. Pass one of its keys to FAILOVER, with any prefix."
             }
             _ if own.is_empty() && !invalid.is_empty() => {
-                "Each request got an error such as CROSSSLOT or NOAUTH. Check the command, and that new connections authenticate."
+                "Each request got an error that needs no failover, such as CROSSSLOT or NOAUTH. Check the command, and that new connections authenticate."
             }
+            _ if uses_only_replicas => ENDED_EARLY,
             _ if is_rerouted || failover.name == FailoverKind::LostReply.name() => return None,
             _ if failover.name == FailoverKind::SlotMigration.name()
                 && !self.requests.is_empty() =>
@@ -105,7 +127,7 @@ impl ControlledRun<'_> {
                 "No request had to leave the slot's old owner. Use the slot while or after it moves."
             }
             _ if outlasts || is_held_up || dials_in_vain => return None,
-            _ => "The test ended before the failover affected it. Send WAIT-RECOVERED first.",
+            _ => ENDED_EARLY,
         };
         Some(why.to_owned())
     }

@@ -92,6 +92,14 @@ fn closed_at(test: &ControlledTest) -> Option<Time> {
     test.repair.clone().and_then(Result::ok).or(test.ended_at)
 }
 
+/// Returns the end of a test's body, because no assertion depends on its clean-up. If `since` is in
+/// the clean-up, returns the end of the test.
+fn body_end(test: &ControlledTest, since: Time) -> Time {
+    let end = test.ended_at.unwrap_or(Time::NEVER);
+    let teardown_at = test.teardown_at.filter(|at| since <= *at);
+    teardown_at.map_or(end, |at| at.min(end))
+}
+
 /// Cuts the outages to their tests, and adds the servers' downtime: a test that only waits for the
 /// recovery has no failed request, but its outage is not zero.
 pub fn outages_of_tests(
@@ -109,10 +117,9 @@ pub fn outages_of_tests(
             let earlier = previous.filter(|earlier| earlier.ended_at <= Some(it.since));
             let since = it.since.max(earlier.and_then(closed_at).unwrap_or(first));
             // A clean-up may use another connection, so its success shows no recovery of the test's.
-            let body_end = test.teardown_at.filter(|at| since <= *at).unwrap_or(end);
             let (until, has_ended) = (
                 it.until.min(end),
-                it.has_ended && it.until <= body_end.min(end),
+                it.has_ended && it.until <= body_end(test, since),
             );
             (since < until)
                 .then(|| ClientOutage::new(it.client, it.kind, it.shard, [since, until], has_ended))
@@ -321,7 +328,7 @@ impl ControlledRun<'_> {
                 "The outage did not end by itself, so more calls may fail.",
             ));
         }
-        if limits.outage.is_some() && self.dials_only_old_primary(failover) {
+        if limits.outage.is_some() && self.dials_only_old_primary(test, failover) {
             let why = "The test dialled only the old primary, so it may exceed --max-outage.";
             remarks.push(remark(Inconclusive, why));
         }
