@@ -115,8 +115,8 @@ impl DrillFigures {
         }
         let outages = measured.runs.iter().flat_map(|run| &run.outages);
         let mut longest = outages.filter(|it| it.length_ns() == figures.outage_ns);
-        let exceeded = limits
-            .unmet_by(&figures)
+        let exceeded = measured
+            .unmet_limits(limits)
             .into_iter()
             .filter(|it| it.is_exceeded);
         DrillFigures {
