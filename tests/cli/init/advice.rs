@@ -30,20 +30,18 @@ fn a_pair_gets_min_replicas_only_with_a_second_replica() {
 
 #[test]
 fn a_guessed_setting_gets_no_advice() {
-    for input in ["sentinel-fast.conf", "no-config.txt"] {
-        let found = advice(&format!("{input} --drill quick-restart"));
-        let remedy = &found["remedy"];
-        assert!(
-            remedy["is_withheld"] == true && remedy["with"] == "no change",
-            "{found}"
-        );
-        assert_eq!(remedy["harm"], found["harm"]);
-        assert!(
-            remedy["details"].to_string().contains("valkey.conf"),
-            "{found}"
-        );
-        assert!(input != "no-config.txt" || found["tried"] == 0, "{found}");
+    let found = advice("sentinel-fast.conf --drill quick-restart");
+    let remedy = &found["remedy"];
+    assert!(
+        remedy["is_withheld"] == true && remedy["with"] == "no change",
+        "{found}"
+    );
+    assert_eq!(remedy["harm"], found["harm"]);
+    for request in [&remedy["details"], &found["missing_inputs"]] {
+        assert!(request.to_string().contains("valkey.conf"), "{found}");
     }
+    let found = advice("no-config.txt --drill quick-restart");
+    assert!(found["remedy"].is_null() && found["tried"] == 0, "{found}");
 }
 
 /// Returns the options that apply a remedy, unless it changes a procedure or nothing.
