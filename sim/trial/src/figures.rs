@@ -28,6 +28,15 @@ pub enum OutageLength {
 }
 
 impl OutageLength {
+    /// Returns a length, which is a lower bound unless the run shows the whole outage.
+    pub(crate) fn observed(nanos: u64, is_whole: bool) -> OutageLength {
+        if is_whole {
+            Self::Ns(nanos)
+        } else {
+            Self::AtLeastNs(nanos)
+        }
+    }
+
     /// Returns a key by which a more severe outage is greater.
     pub fn severity(self) -> (u64, u8) {
         match self {
@@ -96,6 +105,9 @@ pub struct FailoverFigures {
     pub failed_calls: Option<u64>,
     /// Acknowledged writes that were lost. Null if the run could not be judged for that.
     pub lost_writes: Option<u64>,
+    /// Published messages that a subscriber did not receive. Missing if none was seen to be lost.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub lost_messages: u64,
     /// Commands that changed the data twice. Null if the traffic does not show it.
     pub duplicates: Option<u64>,
     /// Redirects back to a node that had already redirected the command.
@@ -117,15 +129,15 @@ pub struct FailoverFigures {
     pub probe_needs_repair: bool,
 }
 
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
 impl FailoverFigures {
     /// Returns the outages of writes and of reads.
     pub fn outages(self) -> [OutageLength; 2] {
-        let length = if self.recovered {
-            OutageLength::Ns
-        } else {
-            OutageLength::AtLeastNs
-        };
-        [self.write_outage, self.read_outage].map(|it| it.unwrap_or(length(self.outage_ns)))
+        let longest = OutageLength::observed(self.outage_ns, self.recovered);
+        [self.write_outage, self.read_outage].map(|outage| outage.unwrap_or(longest))
     }
 
     pub fn outage(self) -> OutageLength {
@@ -145,6 +157,7 @@ impl FailoverFigures {
             recovered: self.recovered && other.recovered,
             failed_calls: larger(self.failed_calls, other.failed_calls),
             lost_writes: larger(self.lost_writes, other.lost_writes),
+            lost_messages: self.lost_messages.max(other.lost_messages),
             duplicates: larger(self.duplicates, other.duplicates),
             bounces: self.bounces.max(other.bounces),
             write_outage: longer(self.write_outage, other.write_outage),
@@ -155,34 +168,49 @@ impl FailoverFigures {
         }
     }
 
-    /// Returns a phrase for each figure that keeps a trial from being "ok", the most serious first.
+    /// Returns whether any figure keeps a trial from being "ok".
+    pub fn shows_harm(self) -> bool {
+        !self.harms().is_empty()
+    }
+
+    /// Returns a phrase for each such figure, the most serious first.
     pub fn harms(self) -> Vec<String> {
+        let mut harms = Vec::new();
+
         let old = if self.loses_old_data {
             ", including old data"
         } else {
             ""
         };
-        let loss = match self.lost_writes {
-            Some(lost @ 1..) => Some(format!("loses {}{old}", count(lost, "write"))),
+        if let Some(lost @ 1..) = self.lost_writes {
+            harms.push(format!("loses {}{old}", count(lost, "write")));
+        } else if self.probe_lost_writes {
             // The user's clients happened not to write at the wrong moment.
-            Some(0) | None => self
-                .probe_lost_writes
-                .then(|| format!("can lose writes{old}")),
-        };
-        let repeats = self
-            .duplicates
-            .filter(|it| *it > 0)
-            .map(|it| format!("repeats {}", count(it, "write")));
+            harms.push(format!("can lose writes{old}"));
+        }
+
+        if let Some(repeated @ 1..) = self.duplicates {
+            harms.push(format!("repeats {}", count(repeated, "write")));
+        }
+        if self.lost_messages > 0 {
+            harms.push(format!("loses {}", count(self.lost_messages, "message")));
+        }
+
         let outage = self.outage();
-        let down = match outage.known_ns() {
-            Some(_) if !self.recovered => Some("ends before it recovers".to_owned()),
-            Some(nanos) => (nanos > LONG_OUTAGE.0).then(|| format!("down for {outage}")),
-            None => Some(format!("down {outage}")),
-        };
-        let delay = self
-            .client_outage_ns
-            .filter(|nanos| *nanos > REACTION_TIME.0 && outage.ends());
-        let delay = delay.map(|nanos| format!("the client adds {}", short_span(nanos)));
-        [loss, repeats, down, delay].into_iter().flatten().collect()
+        match outage.known_ns() {
+            None => harms.push(format!("down {outage}")),
+            Some(_) if !self.recovered => harms.push("ends before it recovers".to_owned()),
+            Some(nanos) if nanos > LONG_OUTAGE.0 => harms.push(format!("down for {outage}")),
+            Some(_) => {}
+        }
+
+        if let Some(delay) = self.client_outage_ns
+            && delay > REACTION_TIME.0
+            && outage.ends()
+        {
+            harms.push(format!("the client adds {}", short_span(delay)));
+        }
+
+        harms
     }
 }

@@ -5,9 +5,11 @@
 //! 1. `catalogue` gives the steps of a failover at a `site`.
 //! 2. `measure` has the scenario executed, and `observation` collects what the run shows. If an
 //!    outage lasts as long as its fault, `prolong` gives a second scenario with a longer fault.
-//! 3. `judge` turns the `figures` and the user's `limits` into a result.
+//! 3. `whole_run` collects the `facts`, whose `figures` come from a `tally`.
+//! 4. `judge` turns the facts and the user's `limits` into a result. Read it first.
 //!
-//! `benchmark` varies the servers, and compares their figures instead of judging them.
+//! `on_request` collects the same facts for each failover that a test asks for. `benchmark` varies
+//! the servers, and compares the figures of the runs that the judge accepts as measurements.
 //!
 //! This crate executes nothing itself. It is internal to Rebound, and has no stable API.
 
@@ -15,6 +17,8 @@
 pub mod benchmark;
 #[doc(hidden)]
 pub mod catalogue;
+#[doc(hidden)]
+pub mod facts;
 #[doc(hidden)]
 pub mod figures;
 #[doc(hidden)]
@@ -37,4 +41,8 @@ pub mod rollout;
 #[doc(hidden)]
 pub mod site;
 mod steps;
+#[doc(hidden)]
+pub mod tally;
 mod undo;
+#[doc(hidden)]
+pub mod whole_run;

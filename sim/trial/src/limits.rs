@@ -3,8 +3,10 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
 use serde::Serialize;
+use strum::VariantArray;
 
-use crate::figures::FailoverFigures;
+use crate::facts::{HiddenOutage, TrialFacts};
+use crate::figures::OutageLength;
 
 /// The harm that fails a trial, whoever caused it.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -14,20 +16,82 @@ pub struct HarmLimits {
     pub lost_writes: Option<u64>,
 }
 
+/// A figure that can have a limit.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
+pub enum LimitKind {
+    Outage,
+    FailedCalls,
+    LostWrites,
+}
+
+impl LimitKind {
+    pub fn option(self) -> &'static str {
+        match self {
+            LimitKind::Outage => "--max-outage",
+            LimitKind::FailedCalls => "--max-failed-calls",
+            LimitKind::LostWrites => "--max-lost-writes",
+        }
+    }
+}
+
 /// A limit that a trial has not been shown to meet.
+#[derive(Clone, Debug)]
 pub struct UnmetLimit {
-    pub option: &'static str,
+    pub kind: LimitKind,
+    /// The value of its option.
     pub limit: String,
-    /// False if the figure is unknown.
-    pub is_exceeded: bool,
-    pub why: String,
+    pub evidence: LimitEvidence,
     /// The index of the run that shows it.
     pub run: usize,
 }
 
-impl HarmLimits {
-    pub const OPTIONS: [&str; 3] = ["--max-outage", "--max-failed-calls", "--max-lost-writes"];
+/// The fact that exceeds a limit, or leaves it open.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum LimitEvidence {
+    LongOutage(OutageLength),
+    HighCount(u64),
+    /// The count of the run with this index, whose fault was longer.
+    HighCountInLongerRun {
+        run: usize,
+        count: u64,
+    },
+    /// The outage was within the limit when it was last observed.
+    OpenOutage(OutageLength),
+    DialsOldPrimary,
+    UnknownCount,
+    /// Calls were still failing when the fault or the test ended.
+    GrowingCount,
+    ProbeLoss,
+}
 
+impl UnmetLimit {
+    fn new(kind: LimitKind, limit: impl ToString, evidence: LimitEvidence) -> UnmetLimit {
+        let run = if let LimitEvidence::HighCountInLongerRun { run, .. } = evidence {
+            run
+        } else {
+            0
+        };
+
+        UnmetLimit {
+            kind,
+            limit: limit.to_string(),
+            evidence,
+            run,
+        }
+    }
+
+    /// Returns false if the limit may still hold.
+    pub fn is_exceeded(&self) -> bool {
+        use LimitEvidence::*;
+
+        match self.evidence {
+            LongOutage(_) | HighCount(_) | HighCountInLongerRun { .. } => true,
+            OpenOutage(_) | DialsOldPrimary | UnknownCount | GrowingCount | ProbeLoss => false,
+        }
+    }
+}
+
+impl HarmLimits {
     /// Takes each missing limit from the test that saved `plan`.
     pub fn or_saved_in(self, plan: &Plan) -> HarmLimits {
         let saved = plan.extensions().saved_limits;
@@ -42,79 +106,85 @@ impl HarmLimits {
         self != HarmLimits::default()
     }
 
-    pub fn unmet_by(self, figures: &FailoverFigures) -> Vec<UnmetLimit> {
+    /// Returns whether an outage of this length would exceed the limit.
+    pub(crate) fn is_too_long(self, length: Duration) -> bool {
+        self.outage.is_some_and(|limit| length > limit)
+    }
+
+    /// Returns the limits that the facts do not show to hold.
+    pub(crate) fn unmet_by(self, facts: &TrialFacts) -> Vec<UnmetLimit> {
         let mut unmet = Vec::new();
-        let mut add = |option, limit: String, is_exceeded, fact: String| {
-            let why = if is_exceeded {
-                format!("{fact}, and the limit is {limit}.")
-            } else {
-                format!("{fact}, so the limit may be exceeded.")
-            };
-            unmet.push(UnmetLimit {
-                option,
-                limit,
-                is_exceeded,
-                why,
-                run: 0,
-            });
-        };
-        if let Some(limit) = self.outage {
-            let outage = figures.outage();
-            // A real fault can last longer than any limit.
-            let is_exceeded = outage.known_ns().is_none_or(|nanos| nanos > limit.0);
-            if is_exceeded || !outage.ends() {
-                add(
-                    "--max-outage",
-                    limit.to_string(),
-                    is_exceeded,
-                    format!("The outage lasts {outage}"),
-                );
-            }
-        }
-        for (option, limit, figure, what) in [
-            (
-                "--max-failed-calls",
-                self.failed_calls,
-                figures.failed_calls,
-                "failed calls",
-            ),
-            (
-                "--max-lost-writes",
-                self.lost_writes,
-                figures.lost_writes,
-                "lost writes",
-            ),
-        ] {
-            if let Some(limit) = limit.filter(|limit| figure.is_none_or(|count| count > *limit)) {
-                let count = figure.map_or("unknown".to_owned(), |count| count.to_string());
-                add(
-                    option,
-                    limit.to_string(),
-                    figure.is_some(),
-                    format!("The number of {what} was {count}"),
-                );
-            }
-        }
-        if let Some(limit) = self
-            .failed_calls
-            .filter(|_| figures.outage().needs_repair())
-            && figures
-                .failed_calls
-                .is_some_and(|count| (1..=limit).contains(&count))
+
+        if let Some(limit) = self.outage
+            && let Some(evidence) = check_outage(limit, facts)
         {
-            let fact = "Calls fail for as long as the fault lasts";
-            add(
-                "--max-failed-calls",
-                limit.to_string(),
-                false,
-                fact.to_owned(),
-            );
+            unmet.push(UnmetLimit::new(LimitKind::Outage, limit, evidence));
         }
-        // A probe's writes do not count, but they refute the claim that none can be lost.
-        if figures.probe_lost_writes && [self.lost_writes, figures.lost_writes] == [Some(0); 2] {
-            let fact = "A probe lost writes, and busier clients (--clients) would too";
-            add("--max-lost-writes", "0".to_owned(), false, fact.to_owned());
+
+        if let Some(limit) = self.failed_calls
+            && let Some(evidence) = check_failed_calls(limit, facts)
+        {
+            unmet.push(UnmetLimit::new(LimitKind::FailedCalls, limit, evidence));
         }
+
+        if let Some(limit) = self.lost_writes
+            && let Some(evidence) = check_lost_writes(limit, facts)
+        {
+            unmet.push(UnmetLimit::new(LimitKind::LostWrites, limit, evidence));
+        }
+
         unmet
     }
+}
+
+fn check_outage(limit: Duration, facts: &TrialFacts) -> Option<LimitEvidence> {
+    let outage = facts.figures.outage();
+
+    // An outage that lasts as long as its fault has no length, and a real fault outlasts any limit.
+    if outage.known_ns().is_none_or(|nanos| nanos > limit.0) {
+        Some(LimitEvidence::LongOutage(outage))
+    } else if facts.may_hide(HiddenOutage::DialsOldPrimary) {
+        Some(LimitEvidence::DialsOldPrimary)
+    } else if !outage.ends() {
+        Some(LimitEvidence::OpenOutage(outage))
+    } else {
+        None
+    }
+}
+
+fn check_failed_calls(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
+    let Some(count) = facts.figures.failed_calls else {
+        return Some(LimitEvidence::UnknownCount);
+    };
+    if count > limit {
+        return Some(LimitEvidence::HighCount(count));
+    }
+
+    // The count is final only if the outage ended by itself, or if no call fails in it.
+    let outage = facts.figures.outage();
+    let grows_with_fault = outage.needs_repair() && count > 0;
+    let is_cut_short = facts.may_end_early() && !outage.ends();
+    (grows_with_fault || is_cut_short).then_some(LimitEvidence::GrowingCount)
+}
+
+fn check_lost_writes(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
+    let figures = facts.figures;
+    let excess = |lost: Option<u64>| lost.filter(|count| *count > limit);
+    if let Some(count) = excess(figures.lost_writes) {
+        return Some(LimitEvidence::HighCount(count));
+    }
+
+    // The figures omit counts that grow with the fault's length, but a limit applies to every run.
+    for (run, longer) in facts.runs.iter().enumerate().skip(1) {
+        if let Some(count) = excess(longer.lost_writes) {
+            return Some(LimitEvidence::HighCountInLongerRun { run, count });
+        }
+    }
+
+    if figures.lost_writes.is_none() {
+        return Some(LimitEvidence::UnknownCount);
+    }
+
+    // A probe's writes do not count, but they refute the claim that none can be lost.
+    (limit == 0 && figures.probe_lost_writes).then_some(LimitEvidence::ProbeLoss)
 }

@@ -5,19 +5,15 @@ use std::sync::Arc;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, JudgedExtent, Owner};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::Behaviour;
 
 use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
-use crate::observation::{TrialRun, is_probe};
+use crate::observation::TrialRun;
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
 use crate::rhythm::RequestSilence;
-
-/// A lost write is old if it preceded the failover by this much. No replication lag or `fsync`
-/// interval explains that.
-const OLD_DATA: Duration = Duration::secs(3);
+use crate::tally::MeasuredOutage;
 
 /// A deployment, a failover and some clients.
 #[derive(Clone)]
@@ -38,6 +34,23 @@ pub struct MeasuredTrial {
     /// The kinds of request that a program neglected. The caller adds them.
     pub silences: Vec<(String, RequestSilence)>,
     pub intent: FailoverIntent,
+}
+
+impl MeasuredTrial {
+    /// Returns the regular requests that the program did not resume.
+    pub fn stopped_work(&self) -> impl Iterator<Item = &str> {
+        self.silences
+            .iter()
+            .filter(|(_, silence)| matches!(silence, RequestSilence::Stopped(_)))
+            .map(|(request, _)| request.as_str())
+    }
+
+    /// Returns whether the program resumed a regular request after a long pause.
+    pub fn has_paused(&self, request: &str) -> bool {
+        let mut silences = self.silences.iter();
+        silences
+            .any(|(own, silence)| own == request && matches!(silence, RequestSilence::Paused(_)))
+    }
 }
 
 /// Returns the reason why the model cannot run `plan`, as a clause.
@@ -74,6 +87,14 @@ impl Trial {
                 .then(|| "It needs --server once for each version.".to_owned()))
     }
 
+    /// Returns the same trial with a longer load after its faults, unless that would be too long.
+    pub fn with_longer_load(&self) -> Option<Trial> {
+        Some(Trial {
+            plan: Arc::new(with_longer_load(&self.plan)?),
+            ..self.clone()
+        })
+    }
+
     /// Measures the trial. `execute` runs a scenario.
     pub fn measure<E>(
         &self,
@@ -81,7 +102,7 @@ impl Trial {
     ) -> Result<MeasuredTrial, E> {
         let mut runs = vec![execute(Arc::clone(&self.plan))?];
         let followed_for = follow_program(&mut runs[0], &execute)?;
-        let mut figures = runs[0].figures();
+        let mut figures = runs[0].tally().figures();
         let least = self
             .intent
             .arbitrary_length
@@ -100,15 +121,18 @@ impl Trial {
                 .map(|plan| execute(Arc::new(plan)))
                 .transpose()?;
             for outage in open {
-                figures.include(outage, whole_length(outage, end, longer.as_ref()));
+                let length = whole_length(outage, end, longer.as_ref());
+                figures.include(&MeasuredOutage::new(outage, length));
             }
             let Some(longer) = longer else { continue };
             // The counts of a fault that only the trial ends would measure its arbitrary length.
             if !figures.outage().ends_with_fault() {
-                figures = figures.worst(longer.figures());
+                figures = figures.worst(longer.tally().figures());
             } else if figures.lost_writes == Some(0) {
                 // A loss that only the longer fault causes still refutes "none".
-                figures.lost_writes = figures.lost_writes.max(longer.figures().lost_writes);
+                figures.lost_writes = figures
+                    .lost_writes
+                    .max(longer.tally().figures().lost_writes);
             }
             // No client is to blame for giving up on servers that stayed down.
             if longer
@@ -130,26 +154,31 @@ impl Trial {
 }
 
 /// Tells a program that recovers late, as when a DNS cache expires, from one that never does. A longer
-/// run replaces `run` if it shows the recovery. Otherwise this returns the length of its outage.
+/// run replaces `run` if it shows the recovery. If the same outage is still open at the end of
+/// that run, this returns its length.
 fn follow_program<E>(
     run: &mut TrialRun,
     execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
 ) -> Result<Option<Duration>, E> {
     let is_open = run.plan.programs().is_some()
-        && run.figures().outage() == OutageLength::NeverEnds
+        && run.tally().figures().outage() == OutageLength::NeverEnds
         && !run.has_no_primary();
     let Some(plan) = is_open.then(|| with_longer_load(&run.plan)).flatten() else {
         return Ok(None);
     };
     let longer = execute(Arc::new(plan))?;
-    let open = longer.outages.iter().filter(|it| !it.ended);
-    let length = open.map(|it| Duration(it.length_ns())).max();
-    // The longer run must show the whole wait, or the program's fault would vanish with it.
-    let shows_wait = longer
+
+    // An outage that begins later is a relapse, whose length says nothing about this one.
+    let continued = longer
         .outages
         .iter()
-        .any(|it| spans(it, run.plan.limits.load_until));
-    if length.is_none() && longer.is_complete() && shows_wait {
+        .filter(|outage| spans(outage, run.plan.limits.load_until));
+    let still_open = continued.clone().filter(|outage| !outage.ended);
+    let length = still_open.map(|outage| Duration(outage.length_ns())).max();
+
+    // The longer run must show the whole wait, or the program's fault would vanish with it.
+    let shows_wait = continued.count() > 0;
+    if shows_wait && longer.is_complete() && !longer.has_open_outage() {
         *run = longer;
     }
     Ok(length)
@@ -179,73 +208,4 @@ fn whole_length(
         }
     })
     .fold(OutageLength::Ns(outage.length_ns()), OutageLength::worst)
-}
-
-impl FailoverFigures {
-    pub(crate) fn include(&mut self, outage: &ExplainedOutage, length: OutageLength) {
-        let known = if outage.of_writes {
-            &mut self.write_outage
-        } else {
-            &mut self.read_outage
-        };
-        *known = Some(known.map_or(length, |known| known.worst(length)));
-        self.outage_ns = self
-            .outage_ns
-            .max(length.known_ns().unwrap_or(outage.length_ns()));
-        self.recovered &= outage.ended;
-        self.probe_needs_repair |= is_probe(&outage.group) && length.needs_repair();
-    }
-}
-
-impl TrialRun {
-    pub(crate) fn figures(&self) -> FailoverFigures {
-        let report = &self.report;
-        let longest_part = |owner| {
-            self.outages
-                .iter()
-                .map(|it| it.owned_ns(owner))
-                .fold(0, u64::max)
-        };
-        // A run that did only a part of the failover shows only a part of its harm.
-        let no_outage = Some(if self.is_complete() && !self.exits_during_outage() {
-            OutageLength::Ns(0)
-        } else {
-            OutageLength::AtLeastNs(0)
-        });
-        let may_repeat = self.count(Cause::IdenticalRequests) > 0
-            || report.writes.duplicated > 0 && report.checks_off.contains(&CheckId::DuplicateWrite);
-        let lost = report.writes.lost.saturating_sub(self.lost_by_probes);
-        let mut figures = FailoverFigures {
-            outage_ns: 0,
-            client_outage_ns: Some(longest_part(Owner::Client))
-                .filter(|known| *known >= longest_part(Owner::Unknown)),
-            recovered: true,
-            failed_calls: self.extensions.calls.as_ref().map(|calls| calls.failed),
-            lost_writes: JudgedExtent::of_run(CheckId::LostWrite, report).known(lost),
-            duplicates: Some(self.count(Cause::EffectAgain))
-                .filter(|certain| *certain > 0 || !may_repeat),
-            bounces: report.bounces.total,
-            write_outage: no_outage,
-            read_outage: no_outage,
-            loses_old_data: report.findings.iter().any(|it| {
-                it.check == CheckId::LostWrite && Time(it.at_ns) + OLD_DATA < self.began_at()
-            }),
-            probe_lost_writes: self.lost_by_probes > 0,
-            probe_needs_repair: false,
-        };
-        for outage in &self.outages {
-            let length = if outage.ended {
-                OutageLength::Ns(outage.length_ns())
-            } else if report.stopped.is_none()
-                && Time(outage.until_ns) + REACTION_TIME >= self.plan.limits.load_until
-            {
-                OutageLength::NeverEnds
-            } else {
-                // The run or the program ended before the client had to have recovered.
-                OutageLength::AtLeastNs(outage.length_ns())
-            };
-            figures.include(outage, length);
-        }
-        figures
-    }
 }

@@ -1,4 +1,4 @@
-//! The facts that one run of a trial shows.
+//! The record of one run of a trial, and the sink that collects it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -76,8 +76,7 @@ impl TrialRun {
 
     /// Returns the number of findings with `cause`.
     pub(crate) fn count(&self, cause: Cause) -> u64 {
-        let causes = self.report.causes.get(cause.check().name());
-        (causes.and_then(|causes| causes.get(cause.name()))).map_or(0, |count| count.findings)
+        count_findings(&self.report, cause)
     }
 
     /// Returns the request of a program that a finding is about.
@@ -86,6 +85,13 @@ impl TrialRun {
         let request = clients.command_request(data.client?, data.command?.0)?;
         Some(request.label(&request.key))
     }
+}
+
+/// Returns the number of findings with `cause`, including those that the report omits.
+pub(crate) fn count_findings(report: &RunReport, cause: Cause) -> u64 {
+    let of_check = report.causes.get(cause.check().name());
+    let of_cause = of_check.and_then(|causes| causes.get(cause.name()));
+    of_cause.map_or(0, |count| count.findings)
 }
 
 /// Returns the last time at which the program of a recorded run had a connection or tried for one.
@@ -134,13 +140,14 @@ impl TrialObserver {
         }
     }
 
-    pub(crate) fn has_one_primary_in_each_shard(&self) -> bool {
+    /// Returns the number of running primaries in each shard.
+    pub(crate) fn primaries_by_shard(&self) -> Vec<u32> {
         let mut primaries = BTreeMap::<_, u32>::new();
         for (id, node) in self.state.nodes() {
             *primaries.entry(self.state.plan.shard_of(id)).or_default() +=
                 u32::from(node.up && node.is.role == Role::Primary);
         }
-        primaries.values().all(|it| *it == 1)
+        primaries.into_values().collect()
     }
 
     /// Completes the observation. If there were outages, it calls `repeat` to explain them.

@@ -6,12 +6,15 @@ use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_batch::verify::RunSpec;
 use rebound_import::drill::START;
-use rebound_sim::results::{Cause, CheckId, Verdict};
+use rebound_sim::results::{Cause, Verdict};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
-use rebound_trial::judge::{MISSED, NO_FAILOVER, TrialCriteria, TrialResult};
+use rebound_trial::judge::{
+    ReasonKind, TrialJudgement, TrialPolicy, TrialReason, TrialResult, judge,
+};
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::measure::{MeasuredTrial, Trial};
+use rebound_trial::whole_run::ProgramHabits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -99,7 +102,7 @@ pub struct DrillFigures {
 }
 
 impl DrillFigures {
-    fn new(measured: &MeasuredTrial, limits: HarmLimits, is_conclusive: bool) -> DrillFigures {
+    fn new(measured: &MeasuredTrial, judgement: &TrialJudgement) -> DrillFigures {
         let (run, figures) = (&measured.runs[0], measured.figures);
         let mut owners = BTreeMap::<String, Vec<String>>::new();
         let findings = run
@@ -115,10 +118,19 @@ impl DrillFigures {
         }
         let outages = measured.runs.iter().flat_map(|run| &run.outages);
         let mut longest = outages.filter(|it| it.length_ns() == figures.outage_ns);
-        let exceeded = measured
-            .unmet_limits(limits)
-            .into_iter()
-            .filter(|it| it.is_exceeded);
+
+        let mut exceeds = Vec::new();
+        for reason in judgement.reasons(TrialResult::Failed) {
+            if let TrialReason::Limit(unmet) = reason {
+                exceeds.push(format!("{} {}", unmet.kind.option(), unmet.limit));
+            }
+        }
+
+        // That a deployment stays down for want of a failover is a firm answer.
+        let stays_down = figures.outage().needs_repair();
+        let is_conclusive =
+            doubts(judgement).all(|doubt| stays_down && doubt.kind() == ReasonKind::NoFailover);
+
         DrillFigures {
             outage_ns: figures.outage_ns,
             recovery_ns: figures.recovered.then(|| {
@@ -137,9 +149,40 @@ impl DrillFigures {
                 .any(|it| it.contains_key(Cause::UnknownInput.name())),
             knows_lost_writes: figures.lost_writes.is_some(),
             is_conclusive,
-            exceeds: Vec::from_iter(exceeded.map(|it| format!("{} {}", it.option, it.limit))),
+            exceeds,
         }
     }
+}
+
+/// Returns the reasons why a drill has no firm answer.
+fn doubts(judgement: &TrialJudgement) -> impl Iterator<Item = &TrialReason> {
+    judgement
+        .remarks
+        .iter()
+        .filter(|remark| remark.result.verdict() == Verdict::Inconclusive)
+        .map(|remark| &remark.reason)
+}
+
+/// Returns the result with its first check or its main harm, and the harm that has no column.
+fn short_summary(judgement: &TrialJudgement, figures: FailoverFigures) -> String {
+    let result = judgement.result();
+    let mut harms = Vec::new();
+    if result == TrialResult::Harm {
+        harms = judgement.harms(figures);
+        harms.truncate(1);
+    }
+
+    let without_column = FailoverFigures {
+        duplicates: figures.duplicates,
+        lost_messages: figures.lost_messages,
+        probe_lost_writes: figures.probe_lost_writes && figures.lost_writes < Some(1),
+        recovered: true,
+        ..FailoverFigures::default()
+    };
+    harms.extend(judgement.harms(without_column));
+
+    let check = judgement.deciding_names().first().copied().unwrap_or("");
+    result_cell(result, check, &harms.into_iter().unique().collect_vec())
 }
 
 impl DrillOutcome {
@@ -225,64 +268,21 @@ impl DrillOutcome {
                 ..row
             };
         }
-        // The clients are models of the user's, so a user who sets limits asks only about those.
-        let remarks = measured.judge(TrialCriteria {
-            limits,
-            tolerates_clients: limits.is_given(),
-            ..TrialCriteria::default()
-        });
-        let result = remarks
-            .iter()
-            .map(|it| it.result)
-            .fold(TrialResult::Ok, Ord::max);
-        let mut doubts = (remarks.iter()).filter(|it| it.result.verdict() == Verdict::Inconclusive);
-        // That a deployment stays down for want of a failover is a firm answer.
-        let stays_down = measured.figures.outage().needs_repair();
-        let is_conclusive = doubts
-            .clone()
-            .all(|it| it.check == NO_FAILOVER && stays_down);
-        let (harms, others): (Vec<_>, Vec<_>) = remarks
-            .iter()
-            .partition(|it| it.result == TrialResult::Harm);
-        let checks = others
-            .iter()
-            .filter(|it| it.result == result)
-            .map(|it| it.check);
-        let checks = checks.filter(|it| {
-            *it != MISSED && !CheckId::named(it).is_some_and(CheckId::is_inconclusive)
-        });
-        let phrases = |figures: FailoverFigures| {
-            figures
-                .harms()
-                .into_iter()
-                .chain(harms.iter().filter_map(|it| it.summary.clone()))
-        };
-        let harm = phrases(measured.figures).unique().collect_vec();
-        let without_column = FailoverFigures {
-            duplicates: measured.figures.duplicates,
-            probe_lost_writes: measured.figures.probe_lost_writes
-                && measured.figures.lost_writes < Some(1),
-            recovered: true,
-            ..FailoverFigures::default()
-        };
-        let main = harm
-            .first()
-            .filter(|_| result == TrialResult::Harm)
-            .cloned();
-        let short = main
-            .into_iter()
-            .chain(phrases(without_column))
-            .unique()
-            .collect_vec();
+
+        let facts = measured.facts(ProgramHabits::default());
+        let judgement = judge(&facts, &TrialPolicy::drill(limits));
+        let result = judgement.result();
+        let checks = judgement.deciding_names().join(", ");
+
         DrillOutcome {
             description: measured.runs[0].plan.written["description"]
                 .as_str()
                 .map(Into::into),
             verdict: Some(report.verdict),
-            short_summary: result_cell(result, checks.clone().next().unwrap_or(""), &short),
-            summary: result_cell(result, &checks.unique().join(", "), &harm),
-            reason: caveat.or(doubts.next().map(|it| it.why.clone())),
-            figures: Some(DrillFigures::new(measured, limits, is_conclusive)),
+            short_summary: short_summary(&judgement, facts.figures),
+            summary: result_cell(result, &checks, &judgement.harms(facts.figures)),
+            reason: caveat.or(doubts(&judgement).next().map(TrialReason::why)),
+            figures: Some(DrillFigures::new(measured, &judgement)),
             ..Self::not_run(drill, Some(result), "")
         }
     }

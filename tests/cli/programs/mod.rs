@@ -10,6 +10,7 @@ mod known_failures;
 pub mod network;
 pub mod observing;
 pub mod on_request;
+pub mod one_judge;
 mod owners;
 pub mod secrets;
 mod suite;

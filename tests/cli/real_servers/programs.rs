@@ -154,6 +154,20 @@ fn failovers_on_request_can_be_repeated_and_their_losses_are_counted() {
 }
 
 #[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn every_failover_has_the_same_harm_on_request() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    crate::programs::one_judge::check_every_failover(&servers, 6);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn work_that_waits_for_a_lock_to_expire_has_only_paused() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    crate::programs::one_judge::check_pause_for_a_lock(&servers);
+}
+
+#[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn the_other_shards_are_down_during_an_election_on_request() {
     let servers = format!("--server '{}'", super::server("9.1.0").display());

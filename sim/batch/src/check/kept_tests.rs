@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use rebound_sim::results::{CheckOutcome, Owner, Verdict};
-use rebound_trial::judge::{OUTAGE, PAUSED, TrialResult};
-use rebound_trial::limits::HarmLimits;
+use rebound_trial::judge::{ReasonKind, TrialResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -36,7 +35,8 @@ impl KeptTestResult {
         let checks =
             |list: &[TestFinding]| BTreeSet::from_iter(list.iter().map(|it| it.check.clone()));
         let mut harms = checks(&row.harms);
-        harms.retain(|it| it != OUTAGE && it != PAUSED);
+        harms.remove(ReasonKind::Outage.name());
+        harms.remove(ReasonKind::Paused.name());
         harms.extend(
             row.worst
                 .filter(|it| it.outage().needs_repair())
@@ -119,9 +119,10 @@ impl RegressionTask {
         );
         let mut judged = judged(outcome, text);
         // A failure is the client's, harm is another owner's, and a limit holds for all.
-        let exceeds_limit = HarmLimits::OPTIONS
+        let exceeds_limit = row
+            .failures
             .iter()
-            .any(|it| found.failures.contains(*it));
+            .any(|failure| matches!(failure.kind(), Some(ReasonKind::Limit(_))));
         let counts = |owner: &Owner| {
             exceeds_limit
                 || if *owner == Owner::Client {

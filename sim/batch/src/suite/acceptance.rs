@@ -6,9 +6,7 @@ use std::str::FromStr;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::no_such;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
-use rebound_trial::judge::{PAUSED, STOPPED_EARLY, TrialResult};
-use rebound_trial::limits::HarmLimits;
-use strum::VariantArray;
+use rebound_trial::judge::{ReasonKind, TrialResult};
 
 use super::report::{FailoverResult, FailureChange, TestFinding, TestReport};
 use crate::baseline::FindingBaselineStatus::{New, Ongoing, Regressed, Resolved};
@@ -17,25 +15,23 @@ use crate::baseline::FindingBaselineStatus::{New, Ongoing, Regressed, Resolved};
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct AcceptedFailure {
     pub failover: FailoverKind,
-    check: Option<&'static str>,
+    check: Option<ReasonKind>,
 }
 
 /// Returns the checks that a user can judge. The others say that the failover was not tested.
-fn acceptable_checks() -> impl Iterator<Item = &'static str> {
-    let untested = [CheckId::NotSimulated, CheckId::BudgetExceeded];
-    let checks = CheckId::VARIANTS
-        .iter()
-        .copied()
-        .filter(move |it| !untested.contains(it));
-    checks
-        .map(CheckId::name)
-        .chain([STOPPED_EARLY, PAUSED])
-        .chain(HarmLimits::OPTIONS)
+fn acceptable_checks() -> impl Iterator<Item = ReasonKind> {
+    ReasonKind::all().filter(|kind| match kind {
+        ReasonKind::Check(check) => {
+            !matches!(check, CheckId::NotSimulated | CheckId::BudgetExceeded)
+        }
+        ReasonKind::StoppedEarly | ReasonKind::Paused | ReasonKind::Limit(_) => true,
+        ReasonKind::Missed | ReasonKind::NoFailover | ReasonKind::Outage => false,
+    })
 }
 
 /// Returns a check's name as `--accept` spells it. A limit loses the dashes of its option.
-fn spelled(check: &str) -> &str {
-    check.trim_start_matches('-')
+fn spelled(kind: ReasonKind) -> &'static str {
+    kind.name().trim_start_matches('-')
 }
 
 impl FromStr for AcceptedFailure {
@@ -57,7 +53,7 @@ impl FromStr for AcceptedFailure {
         })?;
         let check = check.map(str::trim).map(|name| {
             acceptable_checks()
-                .find(|it| spelled(it) == spelled(name))
+                .find(|kind| spelled(*kind) == name.trim_start_matches('-'))
                 .ok_or_else(|| {
                     no_such(
                         "acceptable check",
@@ -85,7 +81,7 @@ impl fmt::Display for AcceptedFailure {
 impl FailoverResult {
     /// Returns the narrowest value of `--accept` for one of its findings, if there is one.
     pub fn acceptance_of(&self, finding: &TestFinding) -> Option<AcceptedFailure> {
-        let check = acceptable_checks().find(|it| *it == finding.check);
+        let check = acceptable_checks().find(|kind| kind.name() == finding.check);
         check.and(self.worst).map(|_| AcceptedFailure {
             failover: self.failover,
             check,

@@ -9,7 +9,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
-use rebound_trial::judge::TrialResult;
+use rebound_trial::judge::{TrialPolicy, TrialResult};
 use rebound_trial::observation::TrialObserver;
 use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
 use schemars::JsonSchema;
@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{DiscoveryMode, TestOptions};
+use super::{DiscoveryMode, TestOptions, remedies};
 use crate::Error;
 
 /// With one second to settle, this is the longest run that a scenario can have.
@@ -54,7 +54,7 @@ pub struct OnRequestReport {
 /// A sink that has every finding kept, and notes the times of bounces and of the program's dials.
 struct FullTally<'a> {
     plan: &'a Plan,
-    bounces: Vec<(Time, u32)>,
+    bounces: Vec<(Time, u64)>,
     dials: Vec<(Time, NodeId)>,
 }
 
@@ -65,8 +65,9 @@ impl Sink for FullTally<'_> {
 
     fn record(&mut self, record: &Record) {
         if let Event::Client(_, ClientEvent::Ended { bounces, .. }) = record.event {
-            self.bounces
-                .extend((bounces > 0).then_some((record.at, bounces)));
+            if bounces > 0 {
+                self.bounces.push((record.at, bounces.into()));
+            }
         } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event {
             let node = self.plan.client_at(from).and(self.plan.node_at(to));
             self.dials.extend(node.map(|it| (record.at, it)));
@@ -121,7 +122,13 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         bounces: tally.bounces,
         dials: tally.dials,
     };
-    let (failovers, remarks) = (controlled.results(options.limits), controlled.remarks());
+
+    let policy = TrialPolicy::on_request(options.limits);
+    let failovers = controlled.results(&policy, &|remark, outages| {
+        remedies::sentences(remark, &run, outages, None)
+    });
+    let remarks = controlled.remarks(&policy);
+
     let results = failovers
         .iter()
         .map(|it| it.result)

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use rebound_diagnosis::report::ClientRemedy::{
     self, ReconnectOnReadonly, ResolveAgain, SetTimeout,
 };
+use rebound_diagnosis::report::ExplainedOutage;
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestRisk;
-use rebound_trial::judge::{OUTAGE, STOPPED_EARLY, TrialRemark, TrialResult};
+use rebound_trial::judge::{ReasonKind, TrialReason, TrialRemark, TrialResult};
+use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
-
-use super::placement::Placement;
 
 /// The settings with which reports/clients.md has tested libraries, by their `LIB-NAME`.
 const TESTED_SETTINGS: [(&[&str], ClientRemedy, &str); 6] = [
@@ -100,82 +100,104 @@ fn with_settings(remedy: ClientRemedy, run: &TrialRun) -> String {
 fn of_rule(
     remark: &TrialRemark,
     run: &TrialRun,
-    placement: &Placement<'_>,
+    placed_at: Option<RequestRisk>,
 ) -> Option<&'static str> {
-    let has_exited =
-        remark.check == CheckId::ProgramFailed.name() && remark.result == TrialResult::Failed;
-    let is_loss = remark.check == CheckId::LostWrite.name() && remark.result == TrialResult::Harm;
-    let is_unserved =
-        [CheckId::StuckClient.name(), CheckId::ErrorSurfaced.name()].contains(&remark.check);
+    let reason = &remark.reason;
+    let has_failed = remark.result == TrialResult::Failed;
+
+    let has_exited = has_failed && is_exit(reason);
+    let is_unserved = matches!(
+        reason.kind(),
+        ReasonKind::Check(CheckId::StuckClient | CheckId::ErrorSurfaced)
+    );
+    let may_lack_job =
+        placed_at == Some(RequestRisk::Consumes) && run.outages.iter().all(|outage| outage.ended);
+
+    let is_blameless_loss = reason.fact().is_some_and(|fact| {
+        fact.finding.check == CheckId::LostWrite
+            && matches!(fact.finding.owner(), Owner::Scenario | Owner::Servers)
+    });
+    let is_excess_loss = has_failed && reason.kind() == ReasonKind::Limit(LimitKind::LostWrites);
+    // Without a replica, `WAIT` never succeeds, and the program would repeat its write for ever.
+    let has_replica = run.plan.nodes.iter().any(|node| node.replica_of.is_some());
+
     if (has_exited || is_unserved) && was_last_refused_with(&run.plan, "NOAUTH") {
         Some(AUTHENTICATE)
     } else if has_exited && run.exits_during_outage() {
         Some(
             "The program exited before it was served again. Catch the error, and retry on a new connection.",
         )
-    } else if has_exited
-        && placement.kind.example.risk == RequestRisk::Consumes
-        && run.outages.iter().all(|it| it.ended)
-    {
+    } else if has_exited && may_lack_job {
         Some(
             "The fault met a pop. If a job is missing, keep each job on the server until it is done, with LMOVE or a consumer group, and read the unfinished ones again after an error.",
         )
-    } else if remark.check == STOPPED_EARLY {
+    } else if reason.kind() == ReasonKind::StoppedEarly {
         Some("Catch errors inside the loop that does this work, or restart it when it ends.")
-    } else if is_loss || remark.check == "--max-lost-writes" && remark.result == TrialResult::Failed
-    {
+    } else if (is_blameless_loss || is_excess_loss) && has_replica {
         Some("Confirm each write that must survive with WAIT, and repeat it if no replica has it.")
     } else {
         None
     }
 }
 
-/// Returns the remedies for a remark. The list is empty if the diagnosis proves none.
+fn is_exit(reason: &TrialReason) -> bool {
+    reason.fact().is_some_and(|fact| fact.exit.is_some())
+}
+
+fn has_got_readonly(run: &TrialRun) -> bool {
+    let mut findings = run.report.findings.iter().flat_map(|finding| &finding.data);
+    was_last_refused_with(&run.plan, "READONLY")
+        || findings.any(|data| data.cause == Cause::Error("READONLY"))
+}
+
+/// Returns the remedies for the longest delays. One for a much shorter delay would change no result.
+fn of_delays(outages: &[ExplainedOutage]) -> impl Iterator<Item = ClientRemedy> {
+    let delay = |outage: &ExplainedOutage| outage.owned_ns(Owner::Client);
+    let least = outages.iter().map(delay).max().unwrap_or(0) / 5;
+
+    outages
+        .iter()
+        .filter(move |outage| delay(outage) >= least)
+        .flat_map(ExplainedOutage::remedies)
+}
+
+/// Returns the remedies for a remark on a failover with these `outages`, which was `placed_at` a
+/// request with that risk. The list is empty if the diagnosis proves none.
 pub(super) fn sentences(
     remark: &TrialRemark,
     run: &TrialRun,
-    placement: &Placement<'_>,
+    outages: &[ExplainedOutage],
+    placed_at: Option<RequestRisk>,
 ) -> Vec<String> {
-    let mut remedies = remark.finding.as_ref().map_or(Vec::new(), |it| {
-        ClientRemedy::of_finding(it, &run.plan, &run.outages)
-    });
-    let is_about_time = [
-        CheckId::StuckClient.name(),
-        OUTAGE,
-        "--max-outage",
-        "--max-failed-calls",
-    ]
-    .contains(&remark.check);
-    let has_got_readonly = was_last_refused_with(&run.plan, "READONLY")
-        || run
-            .report
-            .findings
-            .iter()
-            .flat_map(|it| &it.data)
-            .any(|it| it.cause == Cause::Error("READONLY"));
-    if remark.check == CheckId::ProgramFailed.name()
-        && run.exits_during_outage()
-        && has_got_readonly
-        && remedies.is_empty()
+    let reason = &remark.reason;
+    let mut remedies = match reason.fact() {
+        Some(fact) => ClientRemedy::of_finding(&fact.finding, &run.plan, outages),
+        None => Vec::new(),
+    };
+
+    if remedies.is_empty() && is_exit(reason) && run.exits_during_outage() && has_got_readonly(run)
     {
         remedies.push(ReconnectOnReadonly);
     }
-    // The remedy for a much shorter delay would not change the result.
-    let delays = run.outages.iter().map(|it| it.owned_ns(Owner::Client));
-    let least = delays.max().unwrap_or(0) / 5;
-    for remedy in run
-        .outages
-        .iter()
-        .filter(|it| is_about_time && it.owned_ns(Owner::Client) >= least)
-        .flat_map(|it| it.remedies())
-    {
-        if !remedies.contains(&remedy) {
-            remedies.push(remedy);
+
+    let is_about_time = matches!(
+        reason.kind(),
+        ReasonKind::Check(CheckId::StuckClient)
+            | ReasonKind::Outage
+            | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls)
+    );
+    if is_about_time {
+        for remedy in of_delays(outages) {
+            if !remedies.contains(&remedy) {
+                remedies.push(remedy);
+            }
         }
     }
-    let diagnosed = remedies.into_iter().map(|it| with_settings(it, run));
-    diagnosed
-        .chain(of_rule(remark, run, placement).map(str::to_owned))
+
+    remedies
+        .into_iter()
+        .map(|remedy| with_settings(remedy, run))
+        .chain(of_rule(remark, run, placed_at).map(str::to_owned))
         .collect()
 }
 

@@ -8,7 +8,7 @@ use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::{NO_FAILOVER, TrialResult};
+use rebound_trial::judge::{ReasonKind, TrialResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -189,6 +189,11 @@ pub struct TestFinding {
 }
 
 impl TestFinding {
+    /// Returns the kind that `check` names, unless a later release has stored it.
+    pub fn kind(&self) -> Option<ReasonKind> {
+        ReasonKind::named(&self.check)
+    }
+
     pub(super) fn is_like(&self, other: &TestFinding) -> bool {
         (&self.check, &self.cause, &self.subject) == (&other.check, &other.cause, &other.subject)
     }
@@ -247,7 +252,11 @@ impl FailoverResult {
             .fold(0, u64::saturating_add);
         if !self.failures.is_empty() {
             TrialResult::Failed
-        } else if self.doubts.iter().any(|doubt| doubt.check != NO_FAILOVER) {
+        } else if self
+            .doubts
+            .iter()
+            .any(|doubt| doubt.kind() != Some(ReasonKind::NoFailover))
+        {
             TrialResult::Inconclusive
         } else if !self.doubts.is_empty() || self.worst.is_none() || missed >= self.runs {
             TrialResult::NotTested

@@ -10,10 +10,11 @@ use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::{MISSED, TrialCriteria, TrialRemark, TrialResult};
+use rebound_trial::judge::{TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
+use rebound_trial::whole_run::ProgramHabits;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
@@ -101,7 +102,7 @@ impl Placement<'_> {
 
     fn finding(
         &self,
-        remark: TrialRemark,
+        remark: &TrialRemark,
         options: &TestOptions,
         scenario: &Value,
     ) -> Result<TestFinding, Error> {
@@ -109,18 +110,24 @@ impl Placement<'_> {
         let servers = (case.behaviour.binaries())
             .map_or(String::new(), |_| format!(" {}", case.behaviour.options()));
         let is_placed = self.failover != FailoverKind::Drill;
+
+        let reason = &remark.reason;
+        let summary = if remark.result == TrialResult::Harm {
+            reason.summary()
+        } else {
+            None
+        };
+
         Ok(TestFinding {
-            check: remark.check.to_owned(),
-            cause: remark.cause().to_owned(),
+            check: reason.kind().name().to_owned(),
+            cause: reason.cause().to_owned(),
             is_doubt: remark.result == TrialResult::Inconclusive,
             subject: String::new(),
             remedies: Vec::new(),
             diagnosis: None,
-            request: remark.request.unwrap_or(self.kind.pattern.clone()),
-            why: remark.why,
-            summary: remark
-                .summary
-                .filter(|_| remark.result == TrialResult::Harm),
+            request: reason.request().unwrap_or(&self.kind.pattern).to_owned(),
+            why: reason.why(),
+            summary,
             placed_at: String::from_iter(is_placed.then_some(&*self.kind.pattern)),
             stage: self.stage,
             replay: case.replay(),
@@ -134,19 +141,49 @@ impl Placement<'_> {
     }
 
     /// Returns the [subject](TestFinding::subject) of a remark. A stuck client is stuck at any request.
-    fn subject(&self, remark: &TrialRemark, run: &TrialRun) -> String {
-        let is =
-            |check: CheckId| remark.check == check.name() && remark.result != TrialResult::Harm;
-        if is(CheckId::ProgramFailed) {
-            let message = run
-                .executions()
-                .filter_map(|it| it.last_message.as_deref())
-                .next_back();
-            return FindingDetail::site_of_exit("exit", message.unwrap_or_default());
+    fn subject(&self, remark: &TrialRemark) -> Option<String> {
+        if remark.result == TrialResult::Harm {
+            return None;
         }
-        let request = (remark.request.as_ref())
-            .filter(|_| is(CheckId::DuplicateWrite) || is(CheckId::LostMessage));
-        String::from_iter(request.map(|it| self.control.pattern_of(it)))
+
+        let fact = remark.reason.fact()?;
+        if let Some(exit) = &fact.exit {
+            let message = exit.last_message.as_deref().unwrap_or_default();
+            return Some(FindingDetail::site_of_exit("exit", message));
+        }
+
+        let request = fact.request.as_ref()?;
+        let harms_data = matches!(
+            fact.finding.check,
+            CheckId::DuplicateWrite | CheckId::LostMessage
+        );
+        harms_data.then(|| self.control.pattern_of(request).to_owned())
+    }
+
+    /// Measures a trial, with the regular requests that the program neglected in it.
+    fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, RunError> {
+        let measure = |trial: &Trial| -> Result<MeasuredTrial, RunError> {
+            let mut measured =
+                trial.measure(|plan| trials::observe(&self.case(options, &plan.written)?))?;
+            measured.silences = self.silences(options, &measured)?;
+            Ok(measured)
+        };
+        let measured = measure(trial)?;
+
+        // Work that waits for a lock to expire has only paused, which takes a longer run to show.
+        if measured.stopped_work().next().is_some()
+            && let Some(longer) = trial.with_longer_load()
+        {
+            let followed = measure(&longer)?;
+            if measured
+                .stopped_work()
+                .all(|request| followed.has_paused(request))
+            {
+                return Ok(followed);
+            }
+        }
+
+        Ok(measured)
     }
 
     /// Finds the regular requests that the program neglected because of the fault.
@@ -191,18 +228,16 @@ impl Placement<'_> {
             .recorded()
     }
 
-    fn criteria(
+    fn habits(
         &self,
         options: &TestOptions,
         run: &TrialRun,
         works_until: Option<Time>,
-    ) -> Result<TrialCriteria, Error> {
+    ) -> Result<ProgramHabits, Error> {
         let wind_down = Time(run.plan.limits.load_until.0 - WIND_DOWN.0);
         let has_failed = run.finding(CheckId::ProgramFailed).is_some();
         let periods = self.control.regular_work.iter().map(|it| it.longest_gap);
-        Ok(TrialCriteria {
-            limits: options.limits,
-            tolerates_clients: false,
+        Ok(ProgramHabits {
             // A test suite may have filled the first control, but its first test is no start-up.
             is_at_start: self.is_at_start()
                 && (!has_failed
@@ -237,6 +272,7 @@ impl Placement<'_> {
             scenario["reproduces"]["limits"] = json!(options.limits);
         }
         scenario["description"] = script.description.into();
+
         let trial = Trial {
             plan: self.case(options, &scenario)?.plan,
             behaviour: deployment.behaviour,
@@ -254,88 +290,118 @@ impl Placement<'_> {
             execution: None,
             files: self.opened_files(options, &[]),
         };
+
         let doubt = |check: CheckId, why| {
-            let remark = TrialRemark::new(TrialResult::Inconclusive, check.name(), why);
-            self.finding(remark, options, &scenario)
+            let reason = TrialReason::NotMeasured { check, why };
+            let remark = TrialPolicy::test(options.limits).weigh(reason);
+            self.finding(&remark, options, &scenario)
         };
         if let Some(why) = trial.obstacle() {
             result.doubts.push(doubt(CheckId::NotSimulated, why)?);
             return Ok(result);
         }
-        let mut measured =
-            match trial.measure(|plan| trials::observe(&self.case(options, &plan.written)?)) {
-                Ok(measured) => measured,
-                Err(RunError::Job(error)) => return Err(error),
-                Err(RunError::Process(why)) => {
-                    result
-                        .doubts
-                        .push(doubt(CheckId::NotJudged, why.to_string())?);
-                    return Ok(result);
-                }
-            };
-        measured.silences = self.silences(options, &measured)?;
+
+        let measured = match self.measure(options, &trial) {
+            Ok(measured) => measured,
+            Err(RunError::Job(error)) => return Err(error),
+            Err(RunError::Process(why)) => {
+                result
+                    .doubts
+                    .push(doubt(CheckId::NotJudged, why.to_string())?);
+                return Ok(result);
+            }
+        };
+
         let first = &measured.runs[0];
         // Another placement must not make up for a run that the program has ended with its traffic.
         if let Some(stop) = &first.report.stopped {
             let why = format!("The run stopped early: raise {}.", stop.setting);
             result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);
         }
+
         result.scenario = Some(Value::clone(&first.plan.written));
         result.execution = stored_execution(first);
         result.files = self.opened_files(options, &measured.runs);
-        let remarks = measured.judge(self.criteria(options, first, works_until)?);
-        self.add_remarks(&mut result, remarks, options, &measured)?;
+
+        let habits = self.habits(options, first, works_until)?;
+        self.add_judgement(&mut result, options, &measured, habits)?;
         Ok(result)
     }
 
-    /// Adds the findings of a measured trial. A failure is repeated once, to prove that it reproduces.
-    fn add_remarks(
+    /// Judges a measured trial, and stores the first remark of each kind.
+    fn add_judgement(
         &self,
         result: &mut PlacementResult,
-        remarks: Vec<TrialRemark>,
+        options: &TestOptions,
+        measured: &MeasuredTrial,
+        habits: ProgramHabits,
+    ) -> Result<(), Error> {
+        let facts = measured.facts(habits);
+        let judgement = judge(&facts, &TrialPolicy::test(options.limits));
+
+        // A failure is repeated once, to prove that it reproduces.
+        if let Some(failure) = judgement.reasons(TrialResult::Failed).next() {
+            let run = &measured.runs[failure.run()];
+            let behaviour = options.deployment.behaviour;
+            RunSpec::new(Arc::clone(&run.plan), behaviour, options.seed).reproduce(&run.report)?;
+        }
+
+        for remark in judgement.explained() {
+            // A miss is no finding, because another placement may meet the program.
+            if let TrialReason::Missed(miss) = &remark.reason {
+                if !measured.has_fault_stopped_program(&facts) {
+                    result.not_judged.get_or_insert_with(|| miss.to_string());
+                }
+            } else {
+                self.add_remark(result, remark, options, measured)?;
+            }
+        }
+
+        // The figures of a miss would pass for those of a harmless failover.
+        let is_harmed = !result.failures.is_empty() || measured.figures.shows_harm();
+        if is_harmed || result.not_judged.is_none() {
+            result.figures = Some(measured.figures);
+        }
+        Ok(())
+    }
+
+    fn add_remark(
+        &self,
+        result: &mut PlacementResult,
+        remark: &TrialRemark,
         options: &TestOptions,
         measured: &MeasuredTrial,
     ) -> Result<(), Error> {
-        let failure = remarks.iter().find(|it| it.result == TrialResult::Failed);
-        let failed_run = failure.map(|it| &measured.runs[it.run]);
-        if let Some(run) = failed_run {
-            RunSpec::new(
-                Arc::clone(&run.plan),
-                options.deployment.behaviour,
-                options.seed,
-            )
-            .reproduce(&run.report)?;
+        let list = match remark.result {
+            TrialResult::Failed => &mut result.failures,
+            TrialResult::Inconclusive | TrialResult::NotTested => &mut result.doubts,
+            TrialResult::Accepted | TrialResult::Harm | TrialResult::Ok => &mut result.harms,
+        };
+
+        let reason = &remark.reason;
+        let subject = self.subject(remark).unwrap_or_default();
+        let is_known = list.iter().any(|known| {
+            known.kind() == Some(reason.kind())
+                && known.cause == reason.cause()
+                && known.subject == subject
+        });
+        if is_known {
+            return Ok(());
         }
-        let is_miss_explained = measured.has_fault_stopped_program(&remarks);
-        for remark in remarks {
-            let list = match remark.result {
-                TrialResult::NotTested if remark.check == MISSED => {
-                    result.not_judged = result
-                        .not_judged
-                        .take()
-                        .or(Some(remark.why))
-                        .filter(|_| !is_miss_explained);
-                    continue;
-                }
-                TrialResult::Failed => &mut result.failures,
-                TrialResult::Inconclusive | TrialResult::NotTested => &mut result.doubts,
-                TrialResult::Accepted | TrialResult::Harm | TrialResult::Ok => &mut result.harms,
-            };
-            let run = &measured.runs[remark.run];
-            let subject = self.subject(&remark, run);
-            if list.iter().all(|it| {
-                (&*it.check, &*it.cause, &it.subject) != (remark.check, remark.cause(), &subject)
-            }) {
-                list.push(TestFinding {
-                    remedies: remedies::sentences(&remark, run, self),
-                    subject,
-                    diagnosis: Some(diagnose(run, measured.followed_for)),
-                    ..self.finding(remark, options, &run.plan.written)?
-                });
-            }
-        }
-        result.figures = Some(measured.figures).filter(|it| {
-            result.not_judged.is_none() || failed_run.is_some() || !it.harms().is_empty()
+
+        // Only the first run was followed with a longer load.
+        let followed_for = if reason.run() == 0 {
+            measured.followed_for
+        } else {
+            None
+        };
+
+        let run = &measured.runs[reason.run()];
+        list.push(TestFinding {
+            remedies: remedies::sentences(remark, run, &run.outages, Some(self.kind.example.risk)),
+            subject,
+            diagnosis: Some(diagnose(run, followed_for)),
+            ..self.finding(remark, options, &run.plan.written)?
         });
         Ok(())
     }

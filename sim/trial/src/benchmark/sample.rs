@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use rebound_scenario::results::{CheckId, JudgedExtent, RunReport};
+use rebound_scenario::results::RunReport;
 use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::catalogue::FailoverIntent;
+use crate::facts::{FindingFact, ServerOutcome, TrialFacts, TrialMiss};
+use crate::judge::{TrialPolicy, TrialResult, judge};
 use crate::measure::Trial;
 use crate::observation::TrialObserver;
-use crate::prolong::with_longer_load;
+use crate::tally::{HarmTally, MeasuredOutage};
 
 /// The figures of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -43,58 +44,44 @@ impl BenchmarkRun {
         trial: &Trial,
         mut execute: impl FnMut(Arc<Plan>, &mut TrialObserver) -> Result<RunReport, E>,
     ) -> Result<BenchmarkRun, E> {
-        let mut observe = |plan: Arc<Plan>| {
-            let mut observer = TrialObserver::with_final_state(&plan);
-            let report = execute(plan, &mut observer)?;
-            Ok((
-                Self::new(&observer, &report, trial.intent),
-                report.commands.unfinished > 0,
-            ))
+        let mut observe = |trial: &Trial| {
+            let mut observer = TrialObserver::with_final_state(&trial.plan);
+            let report = execute(Arc::clone(&trial.plan), &mut observer)?;
+            let facts = collect_facts(trial, &observer, &report);
+            Ok((Self::new(&facts), report))
         };
-        let (run, has_waited) = observe(Arc::clone(&trial.plan))?;
-        let is_open = !has_waited && run.sample().is_some_and(|it| !it.recovered);
-        match is_open.then(|| with_longer_load(&trial.plan)).flatten() {
-            Some(longer) => Ok(observe(Arc::new(longer))?.0),
-            None => Ok(run),
+
+        let (run, report) = observe(trial)?;
+        let has_waited = report.commands.unfinished > 0;
+        let is_down = run.sample().is_some_and(|sample| !sample.recovered);
+
+        if is_down
+            && !has_waited
+            && let Some(longer) = trial.with_longer_load()
+        {
+            let (longer_run, _) = observe(&longer)?;
+            return Ok(longer_run);
         }
+        Ok(run)
     }
 
-    /// Reads the figures without explaining the outage, which would take a second run.
-    fn new(observer: &TrialObserver, report: &RunReport, intent: FailoverIntent) -> BenchmarkRun {
-        // A server that crashes by itself causes another failover than the one that is compared.
-        let obstacles = [CheckId::ServerCrash, CheckId::NotSimulated];
-        if let Some(finding) = report
-            .findings
-            .iter()
-            .find(|it| obstacles.contains(&it.check))
-        {
-            return Self::NotMeasured(format!("{}: {}", finding.check.name(), finding.why));
-        } else if let Some(stop) = &report.stopped {
-            return Self::NotMeasured(format!("The run stopped early, at {}.", stop.setting));
-        } else if let Some(step) = report.steps.iter().find(|it| it.failed()) {
-            let reason = String::from_iter(step.reason.iter().map(|it| format!(" {it}")));
-            return Self::NotMeasured(format!(
-                "The step \"{}\" did not take effect.{reason}",
-                step.action
-            ));
-        } else if report.commands.served == 0 {
-            return Self::NotMeasured("No write succeeded, even before the fault.".to_owned());
+    fn new(facts: &TrialFacts) -> BenchmarkRun {
+        let judgement = judge(facts, &TrialPolicy::benchmark());
+        let mut remarks = judgement.remarks.iter();
+
+        if let Some(obstacle) = remarks.find(|remark| remark.result > TrialResult::Harm) {
+            let why = obstacle.reason.why();
+            return Self::NotMeasured(match obstacle.reason.fact() {
+                Some(fact) => format!("{}: {why}", fact.finding.check.name()),
+                None => why,
+            });
         }
-        // Two primaries have not lost their writes yet, and the client may not use a dead shard.
-        let is_settled = observer.has_one_primary_in_each_shard();
-        let outages = || observer.outages.iter().map(|(outage, _)| outage);
+
         Self::Measured(BenchmarkSample {
-            outage_ns: outages()
-                .map(|it| it.until.since(it.since).0)
-                .fold(0, u64::max),
-            // A primary that merely outlasted its fault was not replaced.
-            recovered: is_settled
-                && outages().all(|it| it.has_ended)
-                && (observer.promoted_at.is_some() || !intent.moves_primary),
-            lost_writes: JudgedExtent::of_run(CheckId::LostWrite, report)
-                .known(report.writes.lost)
-                .filter(|_| is_settled),
-            bounces: report.bounces.total,
+            outage_ns: facts.figures.outage_ns,
+            recovered: facts.figures.recovered && facts.servers == ServerOutcome::Recovered,
+            lost_writes: facts.figures.lost_writes,
+            bounces: facts.figures.bounces,
         })
     }
 
@@ -103,5 +90,47 @@ impl BenchmarkRun {
             Self::Measured(sample) => Some(*sample),
             Self::NotMeasured(_) => None,
         }
+    }
+}
+
+/// Collects the facts of a run without explaining its outages, which would take a second run.
+fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) -> TrialFacts {
+    // The client may not use a dead shard, so only the final state shows one.
+    let primaries = observer.primaries_by_shard();
+    let servers = if primaries.contains(&0) {
+        ServerOutcome::NoPrimary
+    } else if primaries.iter().any(|count| *count > 1) {
+        ServerOutcome::TwoPrimaries
+    } else if trial.intent.moves_primary && observer.promoted_at.is_none() {
+        ServerOutcome::NotPromoted
+    } else {
+        ServerOutcome::Recovered
+    };
+
+    let outages = observer
+        .outages
+        .iter()
+        .map(|(outage, _)| MeasuredOutage::unexplained(outage, &trial.plan));
+    let tally = HarmTally::of_report(report, outages.collect());
+
+    // Such servers have not lost all their writes yet, and a lower bound cannot be compared.
+    let mut figures = tally.figures();
+    if matches!(
+        servers,
+        ServerOutcome::NoPrimary | ServerOutcome::TwoPrimaries
+    ) {
+        figures.lost_writes = None;
+    }
+
+    let never_served = (report.commands.served == 0).then_some(TrialMiss::NeverServed);
+    TrialFacts {
+        figures,
+        runs: vec![tally.into()],
+        findings: report.findings.iter().map(FindingFact::new).collect(),
+        checks_off: report.checks_off.clone(),
+        miss: TrialMiss::of_steps(report, &trial.plan).or(never_served),
+        moves_primary: trial.intent.moves_primary,
+        servers,
+        ..TrialFacts::default()
     }
 }

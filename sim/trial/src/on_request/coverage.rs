@@ -1,19 +1,19 @@
 //! The evidence that a test has met its failover. Without that, a passed assertion proves nothing.
 
+use std::ops::Range;
+
+use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::scenario::programs::control::{
-    ControlledTest, FailoverTarget, RequestedFailover,
-};
+use rebound_scenario::scenario::programs::control::FailoverTarget;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 
-use super::{ControlledRun, body_end, shard_of};
+use super::period::FailoverPeriod;
+use super::{body_end, shard_of};
 use crate::catalogue::FailoverKind;
+use crate::facts::TrialMiss;
 
 /// An ordinary redirect takes less than this, and so does the start of a repair that need not wait.
 const MOMENT: Duration = Duration::millis(20);
-
-const ENDED_EARLY: &str =
-    "The test ended before the failover affected it. Send WAIT-RECOVERED first.";
 
 /// Returns whether a request got an error that shows nothing about a failover. The possible mistakes
 /// are countless, so this lists the codes that a failover can cause, and any other is no evidence.
@@ -39,96 +39,150 @@ fn has_unrelated_error(request: &ProgramRequest) -> bool {
     })
 }
 
-impl ControlledRun<'_> {
-    /// Returns whether a test did nothing after the downtime but dial the replaced primary. Without a
-    /// request, no outage shows that.
-    pub(super) fn dials_only_old_primary(
-        &self,
-        test: &ControlledTest,
-        failover: &RequestedFailover,
-    ) -> bool {
-        let since = failover.downtime.as_ref().map_or(Time::NEVER, |it| it.end);
-        let later = since..body_end(test, since).min(failover.repaired_at.unwrap_or(Time::NEVER));
-        let mut dials = self.dials.iter().filter(|it| later.contains(&it.0));
-        failover.moves_primary
-            && dials.clone().next().is_some()
-            && dials.all(|it| it.1 == failover.primary)
-            && !self.requests.iter().any(|it| later.contains(&it.sent_at))
+impl FailoverPeriod<'_> {
+    /// Returns the reason why the failover did not meet its test, given its outages.
+    pub(super) fn miss(&self, outages: &[ExplainedOutage]) -> Option<TrialMiss> {
+        let failover = self.failover;
+        match &failover.recovery {
+            None => return Some(TrialMiss::StillRecovering),
+            Some(Err(why)) => return Some(TrialMiss::Incomplete(why.clone())),
+            Some(Ok(())) => {}
+        }
+        if self.uses_only_other_shards() {
+            return Some(TrialMiss::OtherShards);
+        }
+
+        let has_one_shard = self.session.run.plan.cluster.is_none();
+        let (invalid, valid): (Vec<_>, Vec<_>) = self
+            .requests_since(failover.began_at)
+            .filter(|request| self.is_key_in_shard(request).unwrap_or(has_one_shard))
+            .partition(|request| has_unrelated_error(request));
+        if valid.is_empty() && !invalid.is_empty() {
+            return Some(TrialMiss::UnrelatedErrors);
+        }
+
+        // Until the downtime, a replica answers as it would without a failover.
+        let uses_only_replicas =
+            !valid.is_empty() && valid.iter().all(|request| self.is_at_replica(request));
+        if uses_only_replicas && self.body_end() < self.downtime().start {
+            return Some(TrialMiss::TestEndedFirst);
+        }
+
+        let is_rerouted = valid.iter().any(|request| self.is_rerouted(request));
+        if is_rerouted || failover.name == FailoverKind::LostReply.name() {
+            return None;
+        }
+        if failover.name == FailoverKind::SlotMigration.name() && !self.session.requests.is_empty()
+        {
+            return Some(TrialMiss::SlotNotFollowed);
+        }
+
+        // An error such as NOPERM starts an outage of its own.
+        let is_held_up = invalid.iter().all(|request| !request.is_refused)
+            && outages.iter().any(|outage| self.holds_up_body(outage));
+        let dials_in_vain = valid.is_empty() && self.dials_during_downtime();
+
+        let is_affected = is_held_up || dials_in_vain || self.outlasts_recovery();
+        (!is_affected).then_some(TrialMiss::TestEndedFirst)
     }
 
-    pub(super) fn why_untested(&self, number: usize, index: usize) -> Option<String> {
-        let (plan, test) = (&*self.run.plan, &self.log.tests[number]);
-        let (failover, ended_at) = (&test.failovers[index], test.ended_at.unwrap_or(Time::NEVER));
-        let end = body_end(test, failover.began_at);
-        let is_in_shard = |it: &ProgramRequest| {
-            Some(plan.cluster.as_ref()?.initial_owner(it.slot?)? == shard_of(plan, failover))
+    /// Returns whether a test did nothing after the downtime but dial the replaced primary. Without a
+    /// request, no outage shows that.
+    pub(super) fn dials_only_old_primary(&self) -> bool {
+        let failover = self.failover;
+        let Some(downtime) = &failover.downtime else {
+            return false;
         };
-        let all = self
-            .requests
-            .iter()
-            .filter(|it| it.sent_at < end && self.test_at(it.sent_at) == number);
-        let later = all.clone().filter(|it| it.sent_at >= failover.began_at);
-        // A test that names a key may be about the other shards, so any use of that one will do.
-        let uses: Vec<bool> = match failover.target {
-            FailoverTarget::Default => later.clone().filter_map(is_in_shard).collect(),
-            FailoverTarget::Key => all.filter_map(is_in_shard).collect(),
-            FailoverTarget::MatchingRequest => Vec::new(),
+
+        let repaired_at = failover.repaired_at.unwrap_or(Time::NEVER);
+        let later = downtime.end..body_end(self.test, downtime.end).min(repaired_at);
+        let mut requests = self.session.requests.iter();
+        if !failover.moves_primary || requests.any(|request| later.contains(&request.sent_at)) {
+            return false;
+        }
+
+        let dials = self.session.dials.iter();
+        let mut dials = dials.filter(|(time, _)| later.contains(time)).peekable();
+        dials.peek().is_some() && dials.all(|(_, node)| *node == failover.primary)
+    }
+
+    fn body_end(&self) -> Time {
+        body_end(self.test, self.failover.began_at)
+    }
+
+    fn downtime(&self) -> Range<Time> {
+        self.failover.downtime.clone().unwrap_or_default()
+    }
+
+    /// Returns the requests of the test's body from `start` on.
+    fn requests_since(&self, start: Time) -> impl Iterator<Item = &ProgramRequest> {
+        let period = start..self.body_end();
+        self.session.requests.iter().filter(move |request| {
+            period.contains(&request.sent_at) && self.is_in_test(request.sent_at)
+        })
+    }
+
+    /// Returns `None` for a request without a slot, and outside a cluster.
+    fn is_key_in_shard(&self, request: &ProgramRequest) -> Option<bool> {
+        let plan = &self.session.run.plan;
+        let owner = plan.cluster.as_ref()?.initial_owner(request.slot?)?;
+        Some(owner == shard_of(plan, self.failover))
+    }
+
+    fn uses_only_other_shards(&self) -> bool {
+        let start = match self.failover.target {
+            FailoverTarget::Default => self.failover.began_at,
+            // A test that names a key may be about the other shards, so any use of that one will do.
+            FailoverTarget::Key => Time::ZERO,
+            FailoverTarget::MatchingRequest => return false,
         };
-        let (invalid, own): (Vec<&ProgramRequest>, Vec<&ProgramRequest>) = later
-            .filter(|it| is_in_shard(it).unwrap_or(plan.cluster.is_none()))
-            .partition(|it| has_unrelated_error(it));
-        let down = failover.downtime.clone().unwrap_or_default();
-        // Until the downtime, a replica answers as it would without a failover.
-        let is_at_replica = |it: &ProgramRequest| {
-            it.node.is_some_and(|node| {
-                node != failover.primary && plan.shard_of(node) == plan.shard_of(failover.primary)
-            })
-        };
-        let uses_only_replicas =
-            end < down.start && !own.is_empty() && own.iter().copied().all(is_at_replica);
-        // The old primary has refused a request, or another node has served one. A replica serves
-        // reads and subscriptions without any failover.
-        let is_rerouted = own.iter().any(|it| {
-            let is_routine = matches!(it.risk, RequestRisk::Reads | RequestRisk::Subscribes)
-                && it.node.map(|node| plan.shard_of(node)) == Some(plan.shard_of(failover.primary))
-                && (down.is_empty() || it.sent_at < down.start);
-            (it.node == Some(failover.primary)) == it.is_refused && (it.is_refused || !is_routine)
-        });
-        // An error such as NOPERM starts an outage of its own.
-        let is_held_up = invalid.iter().all(|it| !it.is_refused)
-            && self
-                .outages_of(number, index)
-                .iter()
-                .any(|it| it.until_ns <= end.0 && (!it.ended || it.length_ns() > MOMENT.0));
-        let dials_in_vain = own.is_empty()
-            && self
-                .dials
-                .iter()
-                .any(|(at, node)| *node == failover.primary && *at <= end && down.contains(at));
-        // The repair begins once the test has ended and the servers have recovered.
-        let outlasts = !failover.is_open_at_teardown
-            && failover
-                .repaired_at
-                .is_some_and(|at| at.since(ended_at) < MOMENT);
-        let why = match &failover.recovery {
-            None => "The run ended before the servers had recovered.",
-            Some(Err(why)) => &format!("The failover did not complete: {why}."),
-            _ if !uses.is_empty() && !uses.contains(&true) => {
-                "The test used only other shards. Pass one of its keys to FAILOVER, with any prefix."
-            }
-            _ if own.is_empty() && !invalid.is_empty() => {
-                "Each request got an error that needs no failover, such as CROSSSLOT or NOAUTH. Check the command, and that new connections authenticate."
-            }
-            _ if uses_only_replicas => ENDED_EARLY,
-            _ if is_rerouted || failover.name == FailoverKind::LostReply.name() => return None,
-            _ if failover.name == FailoverKind::SlotMigration.name()
-                && !self.requests.is_empty() =>
-            {
-                "No request had to leave the slot's old owner. Use the slot while or after it moves."
-            }
-            _ if outlasts || is_held_up || dials_in_vain => return None,
-            _ => ENDED_EARLY,
-        };
-        Some(why.to_owned())
+
+        let uses: Vec<bool> = self
+            .requests_since(start)
+            .filter_map(|request| self.is_key_in_shard(request))
+            .collect();
+        !uses.is_empty() && !uses.contains(&true)
+    }
+
+    /// Returns whether a request went to a node that was a replica of the affected primary.
+    fn is_at_replica(&self, request: &ProgramRequest) -> bool {
+        let plan = &self.session.run.plan;
+        let primary = self.failover.primary;
+        let is_replica = |node| node != primary && plan.shard_of(node) == plan.shard_of(primary);
+        request.node.is_some_and(is_replica)
+    }
+
+    /// Returns whether the old primary has refused a request, or another node has served it.
+    fn is_rerouted(&self, request: &ProgramRequest) -> bool {
+        if request.node == Some(self.failover.primary) {
+            return request.is_refused;
+        }
+
+        // A replica serves reads and subscriptions without any failover.
+        let downtime = self.downtime();
+        let is_routine = matches!(request.risk, RequestRisk::Reads | RequestRisk::Subscribes)
+            && self.is_at_replica(request)
+            && (downtime.is_empty() || request.sent_at < downtime.start);
+        !request.is_refused && !is_routine
+    }
+
+    fn holds_up_body(&self, outage: &ExplainedOutage) -> bool {
+        let is_notable = !outage.ended || outage.length_ns() > MOMENT.0;
+        is_notable && outage.until_ns <= self.body_end().0
+    }
+
+    fn dials_during_downtime(&self) -> bool {
+        let downtime = self.downtime();
+        self.session.dials.iter().any(|(time, node)| {
+            *node == self.failover.primary && *time <= self.body_end() && downtime.contains(time)
+        })
+    }
+
+    /// The repair begins once the test has ended and the servers have recovered, so a repair that
+    /// did not wait shows that the test was the later one.
+    fn outlasts_recovery(&self) -> bool {
+        let ended_at = self.test.ended_at.unwrap_or(Time::NEVER);
+        let is_prompt = |repaired_at: Time| repaired_at.since(ended_at) < MOMENT;
+        !self.failover.is_open_at_teardown && self.failover.repaired_at.is_some_and(is_prompt)
     }
 }

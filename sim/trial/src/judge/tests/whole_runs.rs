@@ -1,16 +1,20 @@
-//! One row for each rule that decides a result.
+//! The results of constructed runs, which are measured and turned into facts as real ones are.
 
 use std::sync::Arc;
 
 use rebound_diagnosis::report::ExplainedOutage;
-use rebound_scenario::results::{BudgetExhaustion, Cause, Owner, StepOutcome, StepReport};
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{BudgetExhaustion, Cause, CheckId, Owner, StepOutcome, StepReport};
 use rebound_scenario::scenario::parse;
 use serde_json::{from_value, json};
 
-use super::*;
 use crate::catalogue::FailoverIntent;
-use crate::measure::Trial;
+use crate::judge::TrialResult::{self, Failed, Harm, Inconclusive, NotTested};
+use crate::judge::{TrialPolicy, judge};
+use crate::limits::HarmLimits;
+use crate::measure::{MeasuredTrial, Trial};
 use crate::observation::TrialRun;
+use crate::whole_run::ProgramHabits;
 use Owner::{Client, Scenario, Servers, Unknown};
 
 const SECOND: u64 = 1_000_000_000;
@@ -85,12 +89,16 @@ fn measure(edit: Edit) -> MeasuredTrial {
     measured.unwrap()
 }
 
-fn result(edit: Edit, criteria: TrialCriteria) -> TrialResult {
-    let remarks = measure(edit).judge(criteria);
-    remarks
-        .iter()
-        .map(|it| it.result)
-        .fold(TrialResult::Ok, Ord::max)
+fn result(edit: Edit, policy: TrialPolicy) -> TrialResult {
+    let facts = measure(edit).facts(ProgramHabits::default());
+    judge(&facts, &policy).result()
+}
+
+fn with_loss_limit(lost_writes: Option<u64>) -> TrialPolicy {
+    TrialPolicy::test(HarmLimits {
+        lost_writes,
+        ..HarmLimits::default()
+    })
 }
 
 #[test]
@@ -125,28 +133,24 @@ fn each_rule_gives_its_result() {
         ("a rejected step", |run, _| run.report.steps.push(StepReport::new(0, "".into(), StepOutcome::Rejected)), [NotTested; 2]),
         ("an exhausted budget", |run, _| run.report.stopped = Some(BudgetExhaustion::new(Time(1), Time(2), "", 1)), [NotTested; 2]),
     ];
-    let limited = TrialCriteria {
-        limits: HarmLimits {
-            outage: Some(Duration::secs(80)),
-            failed_calls: None,
-            lost_writes: Some(0),
-        },
-        tolerates_clients: true,
-        ..TrialCriteria::default()
-    };
+    let limited = TrialPolicy::drill(HarmLimits {
+        outage: Some(Duration::secs(80)),
+        failed_calls: None,
+        lost_writes: Some(0),
+    });
     for (name, edit, expected) in rows {
-        let found = [TrialCriteria::default(), limited].map(|it| result(*edit, it));
+        let found = [with_loss_limit(None), limited].map(|it| result(*edit, it));
         assert_eq!(&found, expected, "{name}");
     }
 }
 
 #[test]
 fn a_program_that_cannot_start_is_not_tested() {
-    let criteria = TrialCriteria {
+    let facts = measure(|run, _| _ = exit(run, 11)).facts(ProgramHabits {
         is_at_start: true,
-        ..TrialCriteria::default()
-    };
-    assert_eq!(result(|run, _| _ = exit(run, 11), criteria), NotTested);
+        ..ProgramHabits::default()
+    });
+    assert_eq!(judge(&facts, &with_loss_limit(None)).result(), NotTested);
 }
 
 #[test]
@@ -156,7 +160,7 @@ fn turning_off_another_check_does_not_excuse_unjudged_writes() {
         run.report.causes.insert(check, Default::default());
         run.report.checks_off.push(CheckId::StuckClient);
     };
-    assert_eq!(result(edit, TrialCriteria::default()), Inconclusive);
+    assert_eq!(result(edit, with_loss_limit(None)), Inconclusive);
 }
 
 #[test]
@@ -167,9 +171,7 @@ fn a_loss_in_the_prolonged_run_counts_against_a_limit_of_zero() {
             lose(run, Scenario);
         }
     };
-    let mut criteria = TrialCriteria::default();
-    criteria.limits.lost_writes = Some(0);
-    assert_eq!(result(edit, criteria), Failed);
+    assert_eq!(result(edit, with_loss_limit(Some(0))), Failed);
 }
 
 #[test]
@@ -181,9 +183,7 @@ fn a_loss_that_grows_with_the_fault_counts_against_any_limit() {
         }
     };
     for (limit, expected) in [(1, Failed), (2, Harm)] {
-        let mut criteria = TrialCriteria::default();
-        criteria.limits.lost_writes = Some(limit);
-        assert_eq!(result(edit, criteria), expected);
+        assert_eq!(result(edit, with_loss_limit(Some(limit))), expected);
     }
 }
 
@@ -191,7 +191,7 @@ fn a_loss_that_grows_with_the_fault_counts_against_any_limit() {
 fn only_a_program_that_the_fault_has_stopped_explains_a_miss() {
     let explains = |edit: Edit| {
         let measured = measure(edit);
-        measured.has_fault_stopped_program(&measured.judge(TrialCriteria::default()))
+        measured.has_fault_stopped_program(&measured.facts(ProgramHabits::default()))
     };
     assert!(explains(|run, _| _ = outage(exit(run, 11), 11, Scenario)));
     assert!(!explains(|run, _| _ = exit(run, 90)));

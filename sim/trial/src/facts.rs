@@ -1,0 +1,307 @@
+//! The facts that one failover showed, which are all that the judge reads.
+//!
+//! `whole_run` collects them from the runs of a trial, `on_request` from the period of one test, and
+//! `benchmark` from a run without a diagnosis. No fact depends on the command or on a user's limits.
+
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{CheckId, Finding, Owner, RunReport, StepOutcome};
+use rebound_scenario::scenario::Plan;
+
+use crate::figures::FailoverFigures;
+use crate::rhythm::RequestSilence;
+use crate::tally::{HarmTally, MeasuredOutage};
+
+/// The facts of one failover.
+#[derive(Clone, Debug, Default)]
+pub struct TrialFacts {
+    pub figures: FailoverFigures,
+    /// The failover's own run or period, and then any run with a longer fault.
+    pub runs: Vec<RunFacts>,
+    /// The findings of all runs, the most important first.
+    pub findings: Vec<FindingFact>,
+    pub checks_off: Vec<CheckId>,
+    /// The reason why the failover did not meet the clients.
+    pub miss: Option<TrialMiss>,
+    /// True if a replica should have been promoted.
+    pub moves_primary: bool,
+    pub servers: ServerOutcome,
+    pub program: ProgramOutcome,
+    /// True if the failover met a request that the program sends only while it starts.
+    pub is_at_start: bool,
+    /// The kinds of request that the program sends regularly, but neglected after the fault.
+    pub silences: Vec<(String, RequestSilence)>,
+    /// The signs that a client was unserved for longer than the figures show.
+    pub hidden_outages: Vec<HiddenOutage>,
+    /// The time that a client may take to follow the servers, unless `stuck-client` is off.
+    pub patience: Option<Duration>,
+}
+
+/// The facts that differ between the runs of a trial.
+#[derive(Clone, Debug, Default)]
+pub struct RunFacts {
+    pub outages: Vec<MeasuredOutage>,
+    pub lost_writes: Option<u64>,
+}
+
+/// The finding of a check, with its circumstances.
+#[derive(Clone, Debug)]
+pub struct FindingFact {
+    pub finding: Arc<Finding>,
+    /// The index of the run that has it.
+    pub run: usize,
+    /// The affected request of a program.
+    pub request: Option<String>,
+    /// Present if the finding is the failure of a program.
+    pub exit: Option<FailedExit>,
+    /// True for a script that recognized its repetition, but still wrote.
+    pub is_unjudged_repetition: bool,
+}
+
+/// The circumstances of a program's failure.
+#[derive(Clone, Debug)]
+pub struct FailedExit {
+    pub last_message: Option<String>,
+    pub excuse: Option<ExitExcuse>,
+}
+
+/// A circumstance in which even a correct program can fail.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ExitExcuse {
+    /// The servers lost its writes and then served it again, so its assertions may have noticed.
+    LostWrites,
+    /// It was starting, and a supervisor restarts a program that cannot start.
+    Starting,
+    /// The servers stayed down.
+    NoPrimary,
+}
+
+/// The state in which a failover left the servers.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub enum ServerOutcome {
+    /// Each shard has one primary, which is a new one if the failover should promote one.
+    #[default]
+    Recovered,
+    /// A replica should have been promoted, but none was.
+    NotPromoted,
+    NoPrimary,
+    TwoPrimaries,
+    /// The user's own timeline had no effect on them.
+    Undisturbed,
+}
+
+/// The way in which a program's work ended.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum ProgramOutcome {
+    /// It stayed for as long as it does without a fault. Modelled clients always do.
+    #[default]
+    Stayed,
+    /// A short job or a test suite met the fault, and succeeded before the fault ended.
+    PassedEarly,
+    /// A service gave up its last connection at this time, without an error.
+    Left(Time),
+    /// It failed at its work, and not in a check after it.
+    FailedAtWork,
+    /// A budget stopped the run.
+    Interrupted,
+    /// The test that asked for the failover ended, with its message if it failed.
+    TestEnded { failure: Option<String> },
+}
+
+/// A sign of an outage that no request shows in full.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum HiddenOutage {
+    /// The program last subscribed at a host that is down.
+    SubscribedAtDeadHost,
+    /// The program did nothing after the failover but dial the replaced primary.
+    DialsOldPrimary,
+    /// The outage ended only after the fault did, and no run had a longer fault.
+    OutlastedFault,
+}
+
+/// The reason why a failover did not test the clients.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TrialMiss {
+    /// The run exceeded the budget of this setting.
+    BudgetExhausted(String),
+    StepFailed {
+        action: Arc<str>,
+        reason: Option<String>,
+    },
+    /// The request at which the failover was placed did not occur.
+    RequestNotRepeated,
+    /// No request concerned the affected shard.
+    Untouched,
+    /// No command was served, even before the fault.
+    NeverServed,
+    RunEndedFirst,
+    ProgramEndedFirst,
+    FailedAtStart,
+    NoDisturbance,
+    /// The run ended while the servers were recovering from a requested failover.
+    StillRecovering,
+    /// A requested failover did not complete, for this reason.
+    Incomplete(String),
+    OtherShards,
+    /// Each request got an error that needs no failover.
+    UnrelatedErrors,
+    /// No request followed a migrating slot.
+    SlotNotFollowed,
+    TestEndedFirst,
+}
+
+impl From<HarmTally> for RunFacts {
+    fn from(tally: HarmTally) -> RunFacts {
+        RunFacts {
+            lost_writes: tally.figures().lost_writes,
+            outages: tally.outages,
+        }
+    }
+}
+
+impl TrialMiss {
+    /// Returns the reason why a run did not carry out all steps of its failover.
+    pub(crate) fn of_steps(report: &RunReport, plan: &Plan) -> Option<TrialMiss> {
+        if let Some(stop) = &report.stopped {
+            return Some(TrialMiss::BudgetExhausted(stop.setting.clone()));
+        }
+
+        let step = report.steps.iter().find(|step| step.failed())?;
+        let awaits_request = step.index == 0 && plan.request_triggers().next().is_some();
+        if awaits_request && step.outcome == StepOutcome::NeverTriggered {
+            return Some(TrialMiss::RequestNotRepeated);
+        }
+
+        Some(TrialMiss::StepFailed {
+            action: Arc::clone(&step.action),
+            reason: step.reason.clone(),
+        })
+    }
+}
+
+impl FindingFact {
+    /// Returns a finding of the first run, without circumstances.
+    pub(crate) fn new(finding: &Finding) -> FindingFact {
+        FindingFact {
+            finding: Arc::new(finding.clone()),
+            run: 0,
+            request: None,
+            exit: None,
+            is_unjudged_repetition: false,
+        }
+    }
+
+    fn is_clients(&self) -> bool {
+        self.finding.owner() == Owner::Client
+    }
+
+    pub(crate) fn is_stuck_client(&self) -> bool {
+        self.is_clients() && self.finding.check == CheckId::StuckClient
+    }
+}
+
+/// The conclusions that several rules share.
+impl TrialFacts {
+    /// Returns the outages of the failover's own run or period.
+    pub(crate) fn own_outages(&self) -> &[MeasuredOutage] {
+        self.runs.first().map_or(&[], |run| &run.outages)
+    }
+
+    pub(crate) fn may_hide(&self, outage: HiddenOutage) -> bool {
+        self.hidden_outages.contains(&outage)
+    }
+
+    /// Returns whether a client may not take this many nanoseconds to follow the servers.
+    pub(crate) fn is_too_slow(&self, nanos: u64) -> bool {
+        self.patience.is_some_and(|patience| nanos > patience.0)
+    }
+
+    fn has_slow_client(&self) -> bool {
+        let mut outages = self.runs.iter().flat_map(|run| &run.outages);
+        outages.any(|outage| self.is_too_slow(outage.client_ns))
+    }
+
+    /// Returns whether a client stayed unserved for too long while the servers could serve it.
+    pub(crate) fn has_stuck_client(&self) -> bool {
+        self.has_slow_client() || self.findings.iter().any(FindingFact::is_stuck_client)
+    }
+
+    /// Returns the excuse for a program's failure. A client with another fault has none, because it
+    /// may have caused the loss, or failed for that other reason.
+    pub(crate) fn excuse_for(&self, fact: &FindingFact) -> Option<ExitExcuse> {
+        let excuse = fact.exit.as_ref()?.excuse?;
+        let is_other_fault = |other: &FindingFact| other.is_clients() && other.exit.is_none();
+        let has_other_fault = self.has_slow_client() || self.findings.iter().any(is_other_fault);
+
+        (fact.is_clients() && !has_other_fault).then_some(excuse)
+    }
+
+    pub(crate) fn has_unexcused_exit(&self) -> bool {
+        let mut exits = self.findings.iter().filter(|fact| fact.exit.is_some());
+        exits.any(|exit| exit.is_clients() && self.excuse_for(exit).is_none())
+    }
+
+    pub(crate) fn has_failed_to_start(&self) -> bool {
+        let mut excuses = self
+            .findings
+            .iter()
+            .filter_map(|fact| self.excuse_for(fact));
+        excuses.any(|excuse| excuse == ExitExcuse::Starting)
+    }
+
+    /// Returns whether a client stayed stuck or died, by its own fault.
+    pub(crate) fn is_stuck_or_dead(&self) -> bool {
+        let is_unserved = !self.figures.recovered;
+        let has_exited = is_unserved || self.program == ProgramOutcome::FailedAtWork;
+
+        let is_stuck = is_unserved && self.has_stuck_client();
+        let is_dead = has_exited && self.has_unexcused_exit();
+        is_stuck || is_dead
+    }
+
+    /// Returns the time at which a service stopped, if no error or wait explains that.
+    pub(crate) fn stopped_silently_at(&self) -> Option<Time> {
+        let ProgramOutcome::Left(time) = self.program else {
+            return None;
+        };
+        (!self.is_stuck_or_dead()).then_some(time)
+    }
+
+    /// Returns the requests that a program neglected although it was served again.
+    pub(crate) fn neglected_work(&self) -> &[(String, RequestSilence)] {
+        if self.program == ProgramOutcome::Stayed && self.figures.recovered {
+            &self.silences
+        } else {
+            &[]
+        }
+    }
+
+    /// Returns whether the program was free to end before the recovery, as a test is.
+    pub(crate) fn may_end_early(&self) -> bool {
+        matches!(
+            self.program,
+            ProgramOutcome::PassedEarly | ProgramOutcome::TestEnded { .. }
+        )
+    }
+
+    /// Returns whether the fault struck the clients at their work.
+    pub(crate) fn has_met_fault(&self) -> bool {
+        self.miss.is_none() && !self.has_failed_to_start()
+    }
+
+    /// Returns whether the program succeeded without ever needing the new primary.
+    pub(crate) fn has_ended_before_failover(&self) -> bool {
+        let has_followed = self.servers != ServerOutcome::NotPromoted && self.figures.recovered;
+        self.program == ProgramOutcome::PassedEarly && self.moves_primary && !has_followed
+    }
+
+    /// Returns whether the clients went through the whole failover.
+    pub(crate) fn is_tested(&self) -> bool {
+        let has_failed_over = matches!(
+            self.servers,
+            ServerOutcome::Recovered | ServerOutcome::TwoPrimaries
+        );
+        self.has_met_fault() && has_failed_over && !self.has_ended_before_failover()
+    }
+}

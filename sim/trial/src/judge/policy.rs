@@ -1,0 +1,151 @@
+//! The severity of each reason, and the intended differences between the commands.
+
+use rebound_scenario::results::{CheckId, Owner};
+
+use super::TrialResult::{self, Failed, Harm, Inconclusive, NotTested};
+use super::{SessionProblem, TrialReason, TrialRemark};
+use crate::facts::FindingFact;
+use crate::limits::HarmLimits;
+
+/// The standard by which a command judges its trials.
+#[derive(Copy, Clone, Debug)]
+pub struct TrialPolicy {
+    pub limits: HarmLimits,
+    /// The result of a client's mistake.
+    pub client_fault: TrialResult,
+    /// The result of harm that may or may not be a client's mistake.
+    pub unknown_owner: TrialResult,
+    /// The result of a check that could not decide.
+    pub undecided_check: TrialResult,
+    /// The result of an outage or a loss that could not be measured.
+    pub unknown_figure: TrialResult,
+    /// The result of servers that did not fail over.
+    pub no_failover: TrialResult,
+}
+
+impl TrialPolicy {
+    /// `test` and `check` judge a program, so its mistakes fail it, and no doubt passes.
+    pub fn test(limits: HarmLimits) -> TrialPolicy {
+        TrialPolicy {
+            limits,
+            client_fault: Failed,
+            unknown_owner: Inconclusive,
+            undecided_check: Inconclusive,
+            unknown_figure: Inconclusive,
+            no_failover: NotTested,
+        }
+    }
+
+    /// The clients of `init` are only models, so a user who sets limits asks only about those.
+    pub fn drill(limits: HarmLimits) -> TrialPolicy {
+        if !limits.is_given() {
+            return TrialPolicy::test(limits);
+        }
+
+        TrialPolicy {
+            client_fault: Harm,
+            unknown_owner: Harm,
+            ..TrialPolicy::test(limits)
+        }
+    }
+
+    /// With `--on-request`, the program's own assertions decide whether its clients are correct.
+    pub fn on_request(limits: HarmLimits) -> TrialPolicy {
+        TrialPolicy {
+            client_fault: Harm,
+            unknown_owner: Harm,
+            undecided_check: Harm,
+            ..TrialPolicy::test(limits)
+        }
+    }
+
+    /// The benchmark compares servers, so whatever they do after the fault is a measurement.
+    pub fn benchmark() -> TrialPolicy {
+        TrialPolicy {
+            limits: HarmLimits::default(),
+            client_fault: Harm,
+            unknown_owner: Harm,
+            undecided_check: Harm,
+            unknown_figure: Harm,
+            no_failover: Harm,
+        }
+    }
+
+    /// Pairs a reason with its severity.
+    pub fn weigh(&self, reason: TrialReason) -> TrialRemark {
+        let result = self.severity(&reason);
+        TrialRemark { reason, result }
+    }
+
+    /// Returns the result of a trial that has no worse reason than this one.
+    pub fn severity(&self, reason: &TrialReason) -> TrialResult {
+        use TrialReason::*;
+
+        match reason {
+            Finding(fact) => self.severity_of_finding(fact),
+            SlowRecovery { .. } | ProgramStopped(_) => self.client_fault,
+            UnexplainedOutage => self.unknown_owner,
+
+            // A supervisor restarts a program that cannot start.
+            WorkStopped { is_at_start, .. } if *is_at_start => Harm,
+            WorkStopped { .. } => self.client_fault,
+
+            // A pause may be a back-off in which nobody waited, or an outage without requests.
+            WorkPaused { length, .. } if self.limits.is_too_long(*length) => Inconclusive,
+            WorkPaused { .. } => Harm,
+
+            Limit(limit) if limit.is_exceeded() => Failed,
+            Limit(_) => Inconclusive,
+            TestFailed(_) | NeverFired(_) => Failed,
+
+            Missed(_) => NotTested,
+            NotPromoted | NoPrimary => self.no_failover,
+            Unknown(_) => self.unknown_figure,
+            NotMeasured { .. } => Inconclusive,
+
+            // The user has accepted what those checks would find, which is not the same as "ok".
+            ChecksOff(_) => Harm,
+            ExcusedExit(..) | OutlastedFault | MeasuredHarm { .. } => Harm,
+
+            Session(problem) => severity_of_session(problem),
+        }
+    }
+
+    fn severity_of_finding(&self, fact: &FindingFact) -> TrialResult {
+        use CheckId::{
+            Linearizability, LostMessage, LostWrite, NotSimulated, ServerCrash, StaleRead,
+        };
+
+        match (fact.finding.owner(), fact.finding.check) {
+            // The clients met another failover than the one in the table.
+            (_, ServerCrash | NotSimulated) => Inconclusive,
+
+            (Owner::Client, _) => self.client_fault,
+            (Owner::Unknown, check) if check.is_inconclusive() => self.undecided_check,
+            (Owner::Unknown, _) => self.unknown_owner,
+            (Owner::Servers, _) => Harm,
+
+            // Wrong data are harm even if nobody could have avoided them.
+            (Owner::Scenario, LostWrite | LostMessage | StaleRead | Linearizability) => Harm,
+            (Owner::Scenario, _) if fact.is_unjudged_repetition => Harm,
+
+            // Errors and waits during the fault are its outage, which the figures measure.
+            (Owner::Scenario, _) => TrialResult::Ok,
+        }
+    }
+}
+
+fn severity_of_session(problem: &SessionProblem) -> TrialResult {
+    use SessionProblem::*;
+
+    match problem {
+        // The model rejects a command that it lacks, which fails a correct program too.
+        Failure { lacks_command, .. } if *lacks_command => Inconclusive,
+        Failure { .. } | StillRunning { .. } => Failed,
+        NotRepaired { .. } => Inconclusive,
+        NoFailover => NotTested,
+
+        // A test may be about DNS alone, and may have expected a refusal.
+        NoDataRequest | Refusal(_) => TrialResult::Ok,
+    }
+}

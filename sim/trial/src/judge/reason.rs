@@ -1,0 +1,206 @@
+//! The reasons why a trial is not "ok", and the names under which reports store them.
+
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::CheckId;
+use strum::VariantArray;
+
+use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
+use crate::figures::OutageLength;
+use crate::limits::{LimitKind, UnmetLimit};
+use crate::tally::MeasuredOutage;
+
+/// A reason why a trial is not "ok", with the facts that its explanation needs.
+#[derive(Clone, Debug)]
+pub enum TrialReason {
+    /// A check has a finding.
+    Finding(FindingFact),
+    /// The program failed, but so could a correct one.
+    ExcusedExit(FindingFact, ExitExcuse),
+    /// A client stayed unserved long after the servers had recovered.
+    SlowRecovery {
+        run: usize,
+        outage: MeasuredOutage,
+        /// The outage of the whole trial.
+        length: OutageLength,
+    },
+    /// A client would be slow if the unexplained part of its outage were its own.
+    UnexplainedOutage,
+    /// A service stopped at this time, without an error.
+    ProgramStopped(Time),
+    /// A regular request never resumed.
+    WorkStopped {
+        request: String,
+        at: Time,
+        is_at_start: bool,
+    },
+    /// A regular request resumed only after a long pause.
+    WorkPaused { request: String, length: Duration },
+    /// A limit was exceeded, or may have been.
+    Limit(UnmetLimit),
+    /// The test that asked for the failover failed, with this message.
+    TestFailed(String),
+    /// No request matched an armed failover. The text is the predicate of the program's error.
+    NeverFired(String),
+    /// The failover did not meet the clients.
+    Missed(TrialMiss),
+    /// No replica took over.
+    NotPromoted,
+    /// The servers stayed down.
+    NoPrimary,
+    /// The run does not show a figure.
+    Unknown(UnknownFigure),
+    /// The trial could not run, or not to its end.
+    NotMeasured { check: CheckId, why: String },
+    /// The scenario turns these checks off. There is at least one.
+    ChecksOff(Vec<CheckId>),
+    /// The outage ended only after the fault did, and no run had a longer fault.
+    OutlastedFault,
+    /// The figures show harm.
+    MeasuredHarm {
+        longest: Option<MeasuredOutage>,
+        /// True if a test ended during its outage.
+        is_cut_short: bool,
+    },
+    /// A run on request has a problem that belongs to none of its failovers.
+    Session(SessionProblem),
+}
+
+/// A figure that "ok" would make a claim about, and that the run does not show.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum UnknownFigure {
+    Outage,
+    /// The outage of a subscriber for which nothing was published.
+    SubscriberOutage,
+    /// The writes that will be lost when one of two primaries is demoted.
+    PendingLoss,
+    LostWrites,
+}
+
+/// A problem of a whole run in which the program asks for its failovers.
+#[derive(Clone, Debug)]
+pub enum SessionProblem {
+    /// The command failed, or a test without a failover did.
+    Failure {
+        test: Option<String>,
+        message: String,
+        /// True if the model rejected a command that real servers have.
+        lacks_command: bool,
+    },
+    /// The command reached the limit of virtual time.
+    StillRunning {
+        test: Option<String>,
+        limit: Time,
+    },
+    /// The deployment was not healthy again after a test.
+    NotRepaired {
+        test: String,
+        why: String,
+    },
+    NoFailover,
+    NoDataRequest,
+    /// A control command got this error.
+    Refusal(String),
+}
+
+/// The kind of a reason. Reports, regression files and `--accept` have its [name](Self::name).
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ReasonKind {
+    Check(CheckId),
+    StoppedEarly,
+    Paused,
+    Limit(LimitKind),
+    Missed,
+    NoFailover,
+    Outage,
+}
+
+impl ReasonKind {
+    pub fn all() -> impl Iterator<Item = ReasonKind> {
+        let checks = CheckId::VARIANTS.iter().copied().map(Self::Check);
+        let limits = LimitKind::VARIANTS.iter().copied().map(Self::Limit);
+
+        checks
+            .chain([Self::StoppedEarly, Self::Paused])
+            .chain(limits)
+            .chain([Self::Missed, Self::NoFailover, Self::Outage])
+    }
+
+    /// Returns the released name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Check(check) => check.name(),
+            Self::StoppedEarly => "stopped-early",
+            Self::Paused => "paused",
+            Self::Limit(limit) => limit.option(),
+            Self::Missed => "missed",
+            Self::NoFailover => "no-failover",
+            Self::Outage => "outage",
+        }
+    }
+
+    pub fn named(name: &str) -> Option<ReasonKind> {
+        Self::all().find(|kind| kind.name() == name)
+    }
+
+    /// Returns whether its name says more than "not tested" or "inconclusive" does.
+    pub(super) fn is_specific(self) -> bool {
+        let is_doubt = matches!(self, Self::Check(check) if check.is_inconclusive());
+        !is_doubt && self != Self::Missed
+    }
+}
+
+impl TrialReason {
+    pub fn kind(&self) -> ReasonKind {
+        use SessionProblem::{Failure, StillRunning};
+
+        match self {
+            Self::Finding(fact) | Self::ExcusedExit(fact, _) => {
+                ReasonKind::Check(fact.finding.check)
+            }
+            Self::SlowRecovery { .. } => ReasonKind::Check(CheckId::StuckClient),
+            Self::ProgramStopped(_) | Self::WorkStopped { .. } => ReasonKind::StoppedEarly,
+            Self::WorkPaused { .. } => ReasonKind::Paused,
+            Self::Limit(limit) => ReasonKind::Limit(limit.kind),
+            Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {
+                ReasonKind::Check(CheckId::ProgramFailed)
+            }
+            Self::Missed(_) | Self::NeverFired(_) => ReasonKind::Missed,
+            Self::NotPromoted | Self::NoPrimary => ReasonKind::NoFailover,
+            Self::UnexplainedOutage | Self::Unknown(_) | Self::Session(_) => {
+                ReasonKind::Check(CheckId::NotJudged)
+            }
+            Self::NotMeasured { check, .. } => ReasonKind::Check(*check),
+            Self::ChecksOff(checks) => ReasonKind::Check(checks[0]),
+            Self::OutlastedFault | Self::MeasuredHarm { .. } => ReasonKind::Outage,
+        }
+    }
+
+    /// Returns the finding behind it, if a check has given the reason.
+    pub fn fact(&self) -> Option<&FindingFact> {
+        let (Self::Finding(fact) | Self::ExcusedExit(fact, _)) = self else {
+            return None;
+        };
+        Some(fact)
+    }
+
+    /// Returns the name of its finding's cause, which is empty without a finding.
+    pub fn cause(&self) -> &str {
+        self.fact().map_or("", |fact| &fact.finding.cause)
+    }
+
+    /// Returns the affected request of a program.
+    pub fn request(&self) -> Option<&str> {
+        if let Self::WorkStopped { request, .. } | Self::WorkPaused { request, .. } = self {
+            return Some(request);
+        }
+        self.fact()?.request.as_deref()
+    }
+
+    /// Returns the index of the run that shows it.
+    pub fn run(&self) -> usize {
+        if let Self::SlowRecovery { run, .. } | Self::Limit(UnmetLimit { run, .. }) = self {
+            return *run;
+        }
+        self.fact().map_or(0, |fact| fact.run)
+    }
+}

@@ -1,0 +1,238 @@
+//! The rules, each of which turns facts into reasons.
+
+use rebound_scenario::results::{CheckId, Finding, Owner};
+
+use super::{TrialPolicy, TrialReason, TrialResult, UnknownFigure};
+use crate::facts::{HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts, TrialMiss};
+use crate::figures::OutageLength;
+use crate::rhythm::RequestSilence;
+
+type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
+
+/// The rules. Their order decides no result, but reports explain the first reason first.
+pub(super) const ALL: [TrialRule; 10] = [
+    slow_recovery,
+    findings,
+    stopped_work,
+    missed_fault,
+    limits,
+    missing_failover,
+    unknown_outage,
+    unknown_loss,
+    measured_harm,
+    failed_test,
+];
+
+/// A client must follow the servers soon after they have recovered.
+///
+/// The check `stuck-client` counts only from the end of the faults, so it misses a client that hangs
+/// while another node could serve it. A client that waits for the end of a prolonged fault is one.
+fn slow_recovery(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let mut reasons = Vec::new();
+
+    for (index, run) in facts.runs.iter().enumerate() {
+        // The check's own finding is the better reason, because it says what the client waited for.
+        let mut findings = facts.findings.iter();
+        if findings.any(|fact| fact.run == index && fact.is_stuck_client()) {
+            continue;
+        }
+
+        let slowest = run.outages.iter().max_by_key(|outage| outage.client_ns);
+        if let Some(outage) = slowest
+            && facts.is_too_slow(outage.client_ns)
+        {
+            reasons.push(TrialReason::SlowRecovery {
+                run: index,
+                outage: outage.clone(),
+                length: facts.figures.outage(),
+            });
+        }
+    }
+
+    reasons
+}
+
+/// Each finding of a check is a reason, whose severity follows from its owner.
+fn findings(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    facts
+        .findings
+        .iter()
+        .filter(|fact| !shows_only_short_run(&fact.finding, facts))
+        .map(|fact| match facts.excuse_for(fact) {
+            Some(excuse) => TrialReason::ExcusedExit(fact.clone(), excuse),
+            None => TrialReason::Finding(fact.clone()),
+        })
+        .collect()
+}
+
+/// Returns whether a finding says no more than that the clients missed a part of the failover.
+fn shows_only_short_run(finding: &Finding, facts: &TrialFacts) -> bool {
+    use CheckId::{BudgetExceeded, LostWrite, NotSimulated, StuckClient};
+
+    if finding.owner() != Owner::Unknown {
+        return false;
+    }
+
+    if facts.miss.is_some() {
+        // A miss explains neither a loss nor a gap in the model.
+        return !matches!(finding.check, LostWrite | NotSimulated);
+    }
+
+    facts.may_end_early() && matches!(finding.check, StuckClient | BudgetExceeded)
+}
+
+/// A program must go on with its work. One that stops has no failed request to show for it.
+fn stopped_work(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    if let Some(time) = facts.stopped_silently_at() {
+        return vec![TrialReason::ProgramStopped(time)];
+    }
+
+    facts
+        .neglected_work()
+        .iter()
+        .cloned()
+        .map(|(request, silence)| match silence {
+            RequestSilence::Stopped(at) => TrialReason::WorkStopped {
+                request,
+                at,
+                is_at_start: facts.is_at_start,
+            },
+            RequestSilence::Paused(length) => TrialReason::WorkPaused { request, length },
+        })
+        .collect()
+}
+
+/// A fault that did not strike the clients at their work proves nothing about them.
+fn missed_fault(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let mut reasons = Vec::new();
+
+    if facts.has_failed_to_start() {
+        reasons.push(TrialReason::Missed(TrialMiss::FailedAtStart));
+    }
+    if let Some(miss) = &facts.miss {
+        reasons.push(TrialReason::Missed(miss.clone()));
+    }
+
+    reasons
+}
+
+/// Each limit must be shown to hold, whoever caused the harm.
+fn limits(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
+    // A fault that missed the clients leaves every figure open, and another placement may not.
+    let must_be_known = facts.has_met_fault() || fails_for_good(facts, policy);
+
+    policy
+        .limits
+        .unmet_by(facts)
+        .into_iter()
+        .filter(|limit| must_be_known || limit.is_exceeded())
+        .map(TrialReason::Limit)
+        .collect()
+}
+
+/// Clients that never had to find a new primary have not shown that they can.
+fn missing_failover(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    if !facts.has_met_fault() {
+        return Vec::new();
+    }
+
+    if facts.has_ended_before_failover() {
+        return vec![TrialReason::Missed(TrialMiss::ProgramEndedFirst)];
+    }
+
+    match facts.servers {
+        ServerOutcome::NotPromoted => vec![TrialReason::NotPromoted],
+        ServerOutcome::NoPrimary => vec![TrialReason::NoPrimary],
+        ServerOutcome::Undisturbed => vec![TrialReason::Missed(TrialMiss::NoDisturbance)],
+        ServerOutcome::Recovered | ServerOutcome::TwoPrimaries => Vec::new(),
+    }
+}
+
+/// "ok" claims that the clients recovered promptly, so the run must show that.
+fn unknown_outage(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
+    let mut reasons = Vec::new();
+    if !needs_figures(facts, policy) {
+        return reasons;
+    }
+
+    if !facts.may_end_early() {
+        if matches!(facts.figures.outage(), OutageLength::AtLeastNs(_)) {
+            reasons.push(TrialReason::Unknown(UnknownFigure::Outage));
+        }
+        if facts.may_hide(HiddenOutage::SubscribedAtDeadHost) {
+            reasons.push(TrialReason::Unknown(UnknownFigure::SubscriberOutage));
+        }
+    }
+
+    let may_be_slow = facts.own_outages().iter().any(|outage| {
+        let at_most = outage.client_ns + outage.unexplained_ns;
+        !facts.is_too_slow(outage.client_ns) && facts.is_too_slow(at_most)
+    });
+    if may_be_slow {
+        reasons.push(TrialReason::UnexplainedOutage);
+    }
+
+    reasons
+}
+
+/// "ok" also claims that nothing was lost, so every check must have looked at the final data.
+fn unknown_loss(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
+    let mut reasons = Vec::new();
+    if !needs_figures(facts, policy) {
+        return reasons;
+    }
+
+    if facts.servers == ServerOutcome::TwoPrimaries {
+        reasons.push(TrialReason::Unknown(UnknownFigure::PendingLoss));
+    }
+    if facts.figures.lost_writes.is_none() && !facts.checks_off.contains(&CheckId::LostWrite) {
+        reasons.push(TrialReason::Unknown(UnknownFigure::LostWrites));
+    }
+    if !facts.checks_off.is_empty() {
+        reasons.push(TrialReason::ChecksOff(facts.checks_off.clone()));
+    }
+
+    reasons
+}
+
+/// The figures can show harm for which no check has a finding, such as a long outage.
+fn measured_harm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let mut reasons = Vec::new();
+
+    if facts.may_hide(HiddenOutage::OutlastedFault) {
+        reasons.push(TrialReason::OutlastedFault);
+    }
+
+    if facts.figures.shows_harm() {
+        let outages = facts.own_outages().iter();
+        reasons.push(TrialReason::MeasuredHarm {
+            longest: outages.max_by_key(|outage| outage.observed_ns).cloned(),
+            is_cut_short: facts.may_end_early() && !facts.figures.recovered,
+        });
+    }
+
+    reasons
+}
+
+/// A test's own assertion sees effects that the traffic does not show.
+fn failed_test(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    if let ProgramOutcome::TestEnded { failure } = &facts.program
+        && let Some(message) = failure
+    {
+        return vec![TrialReason::TestFailed(message.clone())];
+    }
+
+    Vec::new()
+}
+
+/// Returns whether a missing figure is a reason of its own. Only a miss, or a client that is down for
+/// good, explains one. No other failure may hide it, because the user can accept that failure.
+fn needs_figures(facts: &TrialFacts, policy: &TrialPolicy) -> bool {
+    facts.is_tested() && !fails_for_good(facts, policy)
+}
+
+/// Returns whether a client never came back by its own fault, and the policy fails it for that.
+fn fails_for_good(facts: &TrialFacts, policy: &TrialPolicy) -> bool {
+    let is_down = facts.is_stuck_or_dead() || facts.stopped_silently_at().is_some();
+    is_down && policy.client_fault == TrialResult::Failed
+}

@@ -1,0 +1,271 @@
+//! The sentences that explain each reason.
+
+use std::fmt;
+
+use itertools::Itertools;
+use rebound_diagnosis::words::short_span;
+use rebound_scenario::results::{Cause, CheckId, Owner};
+use rebound_scenario::scenario::truncate;
+
+use super::{SessionProblem, TrialReason, UnknownFigure};
+use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
+use crate::figures::OutageLength;
+use crate::limits::{LimitEvidence, LimitKind, UnmetLimit};
+use crate::prolong::PROLONGATION;
+use crate::tally::MeasuredOutage;
+
+const CHECK_QUORUM: &str = "Check the quorum, and that a replica may be promoted.";
+
+impl TrialReason {
+    /// Returns the explanation, in sentences.
+    pub fn why(&self) -> String {
+        match self {
+            Self::ExcusedExit(fact, ExitExcuse::LostWrites) => {
+                let failure = &fact.finding.why;
+                format!("The servers lost writes of the program first. {failure}")
+            }
+            Self::Finding(fact) | Self::ExcusedExit(fact, _) => fact.finding.why.clone(),
+            Self::SlowRecovery { outage, length, .. } => describe_slow_recovery(outage, *length),
+            Self::UnexplainedOutage => {
+                "A long part of the outage is unexplained, so the client may be at fault.".into()
+            }
+            Self::ProgramStopped(at) => format!(
+                "The program neither had a connection nor tried for one after {at}, and did not \
+                 fail then. Without a fault, it goes on working."
+            ),
+            Self::WorkStopped { .. } | Self::WorkPaused { .. } => format!(
+                "The program {}. Without the fault, it keeps sending that request.",
+                self.summary().unwrap_or_default()
+            ),
+            Self::Limit(limit) => describe_limit(limit),
+            Self::TestFailed(message) => format!("The test failed: {message}"),
+            Self::NeverFired(predicate) => format!("The failover {predicate}."),
+            Self::Missed(miss) => format!("The failover proved nothing, because {miss}."),
+            Self::NotPromoted => format!(
+                "No replica was promoted, so no client was tested through a failover. \
+                 {CHECK_QUORUM}"
+            ),
+            Self::NoPrimary => {
+                format!("The servers did not recover, so no client could. {CHECK_QUORUM}")
+            }
+            Self::Unknown(figure) => describe_unknown(*figure).into(),
+            Self::NotMeasured { why, .. } => why.clone(),
+            Self::ChecksOff(checks) => format!("The scenario turns off {}.", list(checks)),
+            Self::OutlastedFault => {
+                "The outage ended only after the fault did, and a real fault can last longer."
+                    .into()
+            }
+            Self::MeasuredHarm {
+                longest,
+                is_cut_short,
+            } => describe_outage(longest.as_ref(), *is_cut_short),
+            Self::Session(problem) => describe_session(problem),
+        }
+    }
+
+    /// Returns the harm in a few words, unless it is no harm or the figures state it.
+    pub fn summary(&self) -> Option<String> {
+        match self {
+            Self::Finding(fact) | Self::ExcusedExit(fact, _) => summarize_finding(fact),
+            Self::SlowRecovery { .. } => Some("client: stuck-client".into()),
+            Self::UnexplainedOutage => Some("the outage is unexplained".into()),
+            Self::WorkStopped { request, at, .. } => {
+                Some(format!("sends no {request} after {}", short_span(at.0)))
+            }
+            Self::WorkPaused { request, length } => {
+                Some(format!("sends no {request} for {}", short_span(length.0)))
+            }
+            Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),
+            Self::OutlastedFault => Some("recovers only after the fault".into()),
+            Self::ProgramStopped(_)
+            | Self::Limit(_)
+            | Self::TestFailed(_)
+            | Self::NeverFired(_)
+            | Self::Missed(_)
+            | Self::NotPromoted
+            | Self::NoPrimary
+            | Self::Unknown(_)
+            | Self::NotMeasured { .. }
+            | Self::MeasuredHarm { .. }
+            | Self::Session(_) => None,
+        }
+    }
+}
+
+fn list(checks: &[CheckId]) -> String {
+    checks.iter().map(|check| check.name()).join(", ")
+}
+
+fn summarize_finding(fact: &FindingFact) -> Option<String> {
+    if let Some(exit) = &fact.exit {
+        return Some(match &exit.last_message {
+            Some(message) => format!("the program fails: {}", truncate(message, 60)),
+            None => "the program fails".into(),
+        });
+    }
+    if fact.is_unjudged_repetition {
+        return Some("a repeated script's writes were not judged".into());
+    }
+    if fact.finding.cause == Cause::IdenticalRequests.name() {
+        return Some("may repeat a write".into());
+    }
+
+    match (fact.finding.owner(), fact.finding.check) {
+        (Owner::Scenario, CheckId::LostWrite | CheckId::LostMessage) => None,
+        (owner, check) => Some(format!("{}: {}", owner.name(), check.name())),
+    }
+}
+
+fn describe_slow_recovery(outage: &MeasuredOutage, length: OutageLength) -> String {
+    let lasted = if length.ends_with_fault() {
+        length.to_string()
+    } else {
+        format!("for {}", short_span(outage.observed_ns))
+    };
+
+    format!(
+        "{} was not served {lasted}, although the servers had recovered: a correct client would \
+         have been served for {} of that time.",
+        outage.client,
+        short_span(outage.client_ns)
+    )
+}
+
+fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> String {
+    let Some(outage) = outage else {
+        return "The figures show harm, although no client had an outage.".into();
+    };
+
+    let length = short_span(outage.observed_ns);
+    let mut text = format!("{} was not served for {length}.", outage.client);
+    if let Some((nanos, obstacle)) = &outage.main_obstacle {
+        text += &format!(" For {}, {obstacle}.", short_span(*nanos));
+    }
+    if is_cut_short {
+        text += " The test ended before a request like the failed one was served.";
+    }
+    text
+}
+
+fn describe_limit(unmet: &UnmetLimit) -> String {
+    use LimitEvidence::*;
+
+    let figure = match unmet.kind {
+        LimitKind::Outage => "outage",
+        LimitKind::FailedCalls => "number of failed calls",
+        LimitKind::LostWrites => "number of lost writes",
+    };
+
+    let fact = match unmet.evidence {
+        LongOutage(length) | OpenOutage(length) => format!("The {figure} lasts {length}"),
+        HighCount(count) => format!("The {figure} was {count}"),
+        HighCountInLongerRun { count, .. } => {
+            format!("A fault that lasted {PROLONGATION} longer raised the {figure} to {count}")
+        }
+        DialsOldPrimary => "The test dialled only the old primary".into(),
+        UnknownCount => format!("The {figure} was unknown"),
+        GrowingCount => "Calls can fail for as long as the fault lasts".into(),
+        ProbeLoss => "A probe lost writes, and busier clients (--clients) would too".into(),
+    };
+
+    if unmet.is_exceeded() {
+        format!("{fact}, and the limit is {}.", unmet.limit)
+    } else {
+        format!("{fact}, so the limit may be exceeded.")
+    }
+}
+
+fn describe_unknown(figure: UnknownFigure) -> &'static str {
+    match figure {
+        UnknownFigure::Outage => {
+            "No run shows how long the outage lasts. Keep the clients busy until the load ends, in \
+             a scenario of well under an hour."
+        }
+        UnknownFigure::SubscriberOutage => {
+            "The program last subscribed at a host that is down, and no missed message shows \
+             whether it still waits there. Publish in the test, and give the subscriber a health \
+             check."
+        }
+        UnknownFigure::PendingLoss => {
+            "Two primaries are left at the end, so acknowledged writes may still be lost. Raise \
+             phases.load_until, or demote one."
+        }
+        UnknownFigure::LostWrites => {
+            "Lost writes were not judged. `rebound run` on the scenario says why."
+        }
+    }
+}
+
+fn describe_session(problem: &SessionProblem) -> String {
+    match problem {
+        SessionProblem::Failure { test, message, .. } => match test {
+            Some(test) => format!("{test} failed: {message}"),
+            None => message.clone(),
+        },
+        SessionProblem::StillRunning { test, limit } => format!(
+            "{} was still running after {limit} of virtual time. Give its client a timeout, or \
+             split a long suite.",
+            test.as_deref().unwrap_or("The command")
+        ),
+        SessionProblem::NotRepaired { test, why } => format!("{test} ended, but {why}."),
+        SessionProblem::NoFailover => {
+            "The command started no failover. It must send FAILOVER to REBOUND_CONTROL.".into()
+        }
+        SessionProblem::NoDataRequest => {
+            "The command sent no data request, so the figures are those of the servers alone."
+                .into()
+        }
+        SessionProblem::Refusal(why) => format!("A request was refused: {why}."),
+    }
+}
+
+/// Formats it as a clause that follows "because", with the remedy.
+impl fmt::Display for TrialMiss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::BudgetExhausted(setting) => {
+                return write!(f, "the run stopped early: raise {setting}");
+            }
+            Self::StepFailed { action, reason } => {
+                write!(f, "the step \"{action}\" did not take effect")?;
+                if let Some(reason) = reason {
+                    write!(f, " ({reason})")?;
+                }
+                return Ok(());
+            }
+            Self::Incomplete(why) => return write!(f, "it did not complete: {why}"),
+            Self::RequestNotRepeated => {
+                "the request did not occur again: let the program repeat its work"
+            }
+            Self::Untouched => {
+                "no request met the failover: keep the program busy on that shard for \
+                 REBOUND_SECONDS"
+            }
+            Self::NeverServed => "no write succeeded, even before the fault",
+            Self::RunEndedFirst => {
+                "the run ended before the failover did: keep the program busy for REBOUND_SECONDS"
+            }
+            Self::ProgramEndedFirst => {
+                "the program ended before the failover did: keep it busy for REBOUND_SECONDS"
+            }
+            Self::FailedAtStart => "the program failed after a fault during its start",
+            Self::NoDisturbance => {
+                "the timeline disturbed nothing: add a fault, or select others with --failover"
+            }
+            Self::StillRecovering => "the run ended before the servers had recovered",
+            Self::OtherShards => {
+                "the test used only other shards: pass one of its keys to FAILOVER, with any prefix"
+            }
+            Self::UnrelatedErrors => {
+                "each request got an error that needs no failover, such as CROSSSLOT or NOAUTH: \
+                 check the command, and that new connections authenticate"
+            }
+            Self::SlotNotFollowed => {
+                "no request had to leave the slot's old owner: use the slot while or after it moves"
+            }
+            Self::TestEndedFirst => {
+                "the test ended before the failover affected it: send WAIT-RECOVERED first"
+            }
+        })
+    }
+}

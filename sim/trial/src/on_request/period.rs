@@ -1,0 +1,242 @@
+//! The part of a run that belongs to one requested failover, and its facts.
+
+use itertools::Itertools;
+use rebound_diagnosis::report::{ExplainedOutage, OutagePhaseCause};
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{Cause, CheckId, Finding};
+use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFailover};
+use rebound_server::valkey::NodeId;
+
+use super::{ControlledRun, session, shard_of};
+use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, TrialFacts};
+use crate::figures::OutageLength;
+use crate::measure::spans;
+use crate::tally::{HarmTally, MeasuredOutage, ObservedCount};
+
+/// One failover of one test.
+pub(super) struct FailoverPeriod<'a> {
+    pub session: &'a ControlledRun<'a>,
+    pub test: &'a ControlledTest,
+    pub failover: &'a RequestedFailover,
+    /// The index of the test in the run.
+    pub test_index: usize,
+    /// The index of the failover in its test.
+    pub index: usize,
+}
+
+impl FailoverPeriod<'_> {
+    /// `whole` has the counts of the whole run, which say whether a check could count at all.
+    pub(super) fn facts(&self, whole: &HarmTally) -> TrialFacts {
+        let run = self.session.run;
+        let outages = self.outages();
+        let findings = self.findings();
+        let tally = self.tally(whole, &outages, &findings);
+
+        let mut hidden_outages = Vec::new();
+        if outages.iter().any(|outage| self.outlasts_fault(outage)) {
+            hidden_outages.push(HiddenOutage::OutlastedFault);
+        }
+        if self.dials_only_old_primary() {
+            hidden_outages.push(HiddenOutage::DialsOldPrimary);
+        }
+
+        // The tally has counted them all, so the first of each kind is enough.
+        let mut examples: Vec<FindingFact> = Vec::new();
+        for finding in findings {
+            let mut known = examples.iter();
+            if !known.any(|example| is_same_kind(&example.finding, finding)) {
+                examples.push(run.fact_of(finding));
+            }
+        }
+
+        TrialFacts {
+            figures: tally.figures(),
+            runs: vec![tally.into()],
+            findings: examples,
+            checks_off: run.report.checks_off.clone(),
+            miss: self.miss(&outages),
+            moves_primary: self.failover.moves_primary,
+            program: ProgramOutcome::TestEnded {
+                failure: self.test.failure.clone(),
+            },
+            hidden_outages,
+            patience: run.patience(),
+            ..TrialFacts::default()
+        }
+    }
+
+    fn tally(
+        &self,
+        whole: &HarmTally,
+        outages: &[ExplainedOutage],
+        findings: &[&Finding],
+    ) -> HarmTally {
+        let session = self.session;
+
+        // Writes can still be lost until the old primary has rejoined.
+        let is_repaired = matches!(self.test.repair, Some(Ok(_)));
+        let is_loss_judged = whole.lost_writes.is_exact || session.requests.is_empty();
+        let losses = findings
+            .iter()
+            .filter(|finding| finding.check == CheckId::LostWrite);
+
+        let count = |cause: Cause| {
+            let all = findings.iter().filter_map(|finding| finding.data.as_ref());
+            all.filter(|data| data.cause == cause).count() as u64
+        };
+
+        // A call that fails in the instant of the fault is its first victim.
+        let failed_calls = session
+            .failed_calls
+            .iter()
+            .filter(|time| self.is_latest_at(**time + Duration(1)));
+
+        HarmTally {
+            began_at: self.failover.began_at,
+            is_complete: self.failover.recovery == Some(Ok(())),
+            outages: outages.iter().map(|outage| self.measure(outage)).collect(),
+            lost_writes: ObservedCount {
+                seen: losses.clone().count() as u64,
+                is_exact: is_repaired && is_loss_judged,
+            },
+            lost_by_probes: 0,
+            oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
+            lost_messages: self.share_of(&session.run.lost_messages()),
+            duplicates: ObservedCount::of_duplicates(&session.run.report, count),
+            failed_calls: whole.failed_calls.and(Some(failed_calls.count() as u64)),
+            bounces: self.share_of(&session.bounces),
+        }
+    }
+
+    /// Adds up the counts whose times belong to this failover.
+    fn share_of(&self, counts: &[(Time, u64)]) -> u64 {
+        let own = counts.iter().filter(|(time, _)| self.owns(*time));
+        own.map(|(_, count)| count).sum()
+    }
+
+    fn measure(&self, outage: &ExplainedOutage) -> MeasuredOutage {
+        let is_whole = outage.ended && !self.outlasts_fault(outage);
+        MeasuredOutage::new(outage, OutageLength::observed(outage.length_ns(), is_whole))
+    }
+
+    /// The command runs only once, so no longer fault can show the whole length of such an outage.
+    fn outlasts_fault(&self, outage: &ExplainedOutage) -> bool {
+        let ends = [self.failover.fault_ends_at, self.failover.repaired_at];
+        outage.ended && ends.into_iter().flatten().any(|end| spans(outage, end))
+    }
+
+    /// Returns the findings of this failover, the earliest first.
+    fn findings(&self) -> Vec<&Finding> {
+        self.session
+            .findings
+            .iter()
+            .filter(|finding| !session::concerns_whole_run(finding) && self.has_caused(finding))
+            .sorted_by_key(|finding| finding.at_ns)
+            .collect()
+    }
+
+    fn has_caused(&self, finding: &Finding) -> bool {
+        let time = Time(finding.at_ns);
+
+        // A lost write has the time of its acknowledgement, which can precede the fault.
+        if finding.check == CheckId::LostWrite {
+            let node = finding.data.as_ref().and_then(|data| data.node);
+            let is_own = self.is_in_test(time) && self.failover_of_loss(node, time) == self.index;
+            return is_own || self.is_inherited(time);
+        }
+
+        // A test may provoke errors of its own before it asks for the failover.
+        if finding.check == CheckId::ErrorSurfaced && time < self.failover.began_at {
+            return false;
+        }
+
+        self.owns(time)
+    }
+
+    /// Returns its outages. One that goes on into a later failover counts in full for both.
+    pub(super) fn outages(&self) -> Vec<ExplainedOutage> {
+        let run = self.session.run;
+        let shard = run.plan.node_name(shard_of(&run.plan, self.failover));
+
+        let is_own = |outage: &&ExplainedOutage| {
+            let since = Time(outage.since_ns);
+            let until = Time(outage.until_ns);
+
+            let ends_later_in_test = self.is_in_test(until) && self.failover.began_at < until;
+            let precedes_next = self.failover_at(since) <= self.index;
+            let is_in_unrepaired_shard =
+                outage.shard.as_deref() == Some(shard) && Some(since) < self.failover.repaired_at;
+
+            let overlaps = ends_later_in_test && (precedes_next || is_in_unrepaired_shard);
+            overlaps || self.is_latest_at(until)
+        };
+
+        let own = run.outages.iter().filter(is_own).cloned();
+        own.map(|outage| self.explain_downtime(outage)).collect()
+    }
+
+    /// The servers' downtime has no requests, which a diagnosis takes for a delay of the client.
+    fn explain_downtime(&self, mut outage: ExplainedOutage) -> ExplainedOutage {
+        let downtime = self.failover.downtime.as_ref();
+        if downtime.is_none_or(|period| period.end.0 != outage.until_ns) {
+            return outage;
+        }
+
+        for phase in &mut outage.phases {
+            if phase.cause == OutagePhaseCause::ClientDelay {
+                phase.cause = OutagePhaseCause::Unreachable;
+                phase.why = "a primary was up, but not every client could find or use it".into();
+            }
+        }
+        outage
+    }
+
+    /// Returns whether an event at `time` counts for this failover.
+    fn owns(&self, time: Time) -> bool {
+        let is_own = self.is_in_test(time) && self.failover_at(time) == self.index;
+        is_own || self.is_inherited(time)
+    }
+
+    pub(super) fn is_in_test(&self, time: Time) -> bool {
+        self.session.test_at(time) == self.test_index
+    }
+
+    /// A test without a failover can still suffer from the latest one, as on a kept connection.
+    fn is_inherited(&self, time: Time) -> bool {
+        let test = &self.session.log.tests[self.session.test_at(time)];
+        test.failovers.is_empty() && self.is_latest_at(time)
+    }
+
+    /// Returns whether this failover is the last one before `time`, which may be in a later test.
+    fn is_latest_at(&self, time: Time) -> bool {
+        let tests = self.session.log.tests[self.test_index..].iter();
+        let next = tests.flat_map(|test| &test.failovers).nth(self.index + 1);
+
+        self.failover.began_at < time && next.is_none_or(|next| time <= next.began_at)
+    }
+
+    /// Returns the index of the test's latest failover at `time`, or else of its first.
+    fn failover_at(&self, time: Time) -> usize {
+        let mut failovers = self.test.failovers.iter();
+        let latest = failovers.rposition(|failover| failover.began_at <= time);
+        latest.unwrap_or(0)
+    }
+
+    /// A write is lost by a failover of the node that acknowledged it: the one that was replacing
+    /// that node, or else the next.
+    fn failover_of_loss(&self, node: Option<NodeId>, acknowledged_at: Time) -> usize {
+        let is_cause = |failover: &RequestedFailover| {
+            let is_later = acknowledged_at <= failover.began_at;
+            let is_replacing = failover.moves_primary
+                && acknowledged_at <= failover.repaired_at.unwrap_or(Time::NEVER);
+            Some(failover.primary) == node && (is_later || is_replacing)
+        };
+
+        let cause = self.test.failovers.iter().position(is_cause);
+        cause.unwrap_or(self.failover_at(acknowledged_at))
+    }
+}
+
+fn is_same_kind(one: &Finding, other: &Finding) -> bool {
+    one.check == other.check && one.cause == other.cause && one.owner() == other.owner()
+}

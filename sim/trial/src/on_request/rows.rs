@@ -1,0 +1,187 @@
+//! The rows and remarks of a report on requested failovers.
+
+use itertools::Itertools;
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_engine::Time;
+use rebound_scenario::results::CheckId;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::ControlledRun;
+use super::period::FailoverPeriod;
+use crate::facts::TrialFacts;
+use crate::figures::FailoverFigures;
+use crate::judge::{SessionProblem, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
+
+/// A source of remedies for a remark, given the outages of its failover.
+type RemedySource<'a> = &'a dyn Fn(&TrialRemark, &[ExplainedOutage]) -> Vec<String>;
+
+/// A sentence about a failover or the whole run, with the result that it implies.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct RequestRemark {
+    pub result: TrialResult,
+    pub why: String,
+    /// Present if a test runner may already have reported the same problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subject: Option<RemarkSubject>,
+}
+
+/// The problem that a remark about the whole run states.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RemarkSubject {
+    FailedCommand,
+    FailedTest(String),
+    NoFailover,
+}
+
+impl RemarkSubject {
+    fn of(reason: &TrialReason) -> Option<RemarkSubject> {
+        if let TrialReason::Session(SessionProblem::Failure { test, .. }) = reason {
+            return Some(test.clone().map_or(Self::FailedCommand, Self::FailedTest));
+        }
+
+        let is_idle = matches!(reason, TrialReason::Session(SessionProblem::NoFailover));
+        is_idle.then_some(Self::NoFailover)
+    }
+}
+
+impl RequestRemark {
+    fn new(remark: &TrialRemark) -> RequestRemark {
+        let mut why = remark.reason.why();
+
+        // A finding gives only the number of its command, which a test's author cannot look up.
+        if let Some(fact) = remark.reason.fact()
+            && fact.finding.check == CheckId::LostWrite
+            && let Some(request) = &fact.request
+        {
+            let time = Time(fact.finding.at_ns);
+            why = format!("The first lost write was {request}, acknowledged at {time}. {why}");
+        }
+
+        RequestRemark {
+            result: remark.result,
+            why,
+            subject: RemarkSubject::of(&remark.reason),
+        }
+    }
+}
+
+/// The result of one requested failover.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct RequestResult {
+    /// The argument of `TEST`.
+    pub test: Option<String>,
+    pub failover: &'static str,
+    pub result: TrialResult,
+    /// Null if it never began.
+    pub figures: Option<FailoverFigures>,
+    /// The longest outage, with its diagnosis.
+    pub outage: Option<ExplainedOutage>,
+    pub remarks: Vec<RequestRemark>,
+    /// A phrase for each kind of harm.
+    pub harms: Vec<String>,
+    /// The checks and limits that decide a result that is worse than harm.
+    pub checks: Vec<String>,
+    /// The changes that follow from the diagnosis, as sentences.
+    pub remedies: Vec<String>,
+}
+
+impl ControlledRun<'_> {
+    /// Returns a row for each failover, in order.
+    pub fn results(&self, policy: &TrialPolicy, remedies: RemedySource<'_>) -> Vec<RequestResult> {
+        let whole = self.run.tally();
+        let mut rows = Vec::new();
+
+        for (test_index, test) in self.log.tests.iter().enumerate() {
+            for (index, failover) in test.failovers.iter().enumerate() {
+                let period = FailoverPeriod {
+                    session: self,
+                    test,
+                    failover,
+                    test_index,
+                    index,
+                };
+                rows.push(period.row(&period.facts(&whole), policy, remedies));
+            }
+
+            if let Some((failover, why)) = &test.unfired {
+                let remark = policy.weigh(TrialReason::NeverFired(why.clone()));
+                rows.push(RequestResult {
+                    test: test.name.clone(),
+                    failover,
+                    result: remark.result,
+                    figures: None,
+                    outage: None,
+                    remarks: vec![RequestRemark::new(&remark)],
+                    harms: Vec::new(),
+                    checks: Vec::new(),
+                    remedies: Vec::new(),
+                });
+            }
+        }
+
+        rows
+    }
+
+    /// Returns the remarks that concern no single failover.
+    pub fn remarks(&self, policy: &TrialPolicy) -> Vec<RequestRemark> {
+        self.session_reasons()
+            .into_iter()
+            .map(|reason| RequestRemark::new(&policy.weigh(reason)))
+            .collect()
+    }
+}
+
+impl FailoverPeriod<'_> {
+    fn row(
+        &self,
+        facts: &TrialFacts,
+        policy: &TrialPolicy,
+        remedies: RemedySource<'_>,
+    ) -> RequestResult {
+        let judgement = judge(facts, policy);
+        let outages = self.outages();
+
+        let mut remarks = vec![self.describe_fault(facts.figures)];
+        remarks.extend(judgement.explained().map(RequestRemark::new));
+
+        let remedies = judgement
+            .remarks
+            .iter()
+            .flat_map(|remark| remedies(remark, &outages))
+            .unique()
+            .collect();
+
+        RequestResult {
+            test: self.test.name.clone(),
+            failover: self.failover.name,
+            result: judgement.result(),
+            figures: Some(facts.figures),
+            outage: outages.into_iter().max_by_key(ExplainedOutage::length_ns),
+            remarks,
+            harms: judgement.harms(facts.figures),
+            checks: judgement.deciding_names().into_iter().map_into().collect(),
+            remedies,
+        }
+    }
+
+    /// Returns the first remark of a row, whose result says whether the figures show harm.
+    fn describe_fault(&self, figures: FailoverFigures) -> RequestRemark {
+        let failover = self.failover;
+        let node = self.session.run.plan.quoted_node(failover.primary);
+
+        RequestRemark {
+            result: if figures.shows_harm() {
+                TrialResult::Harm
+            } else {
+                TrialResult::Ok
+            },
+            why: format!(
+                "It began at {}, on {node}. {}",
+                failover.began_at, failover.description
+            ),
+            subject: None,
+        }
+    }
+}

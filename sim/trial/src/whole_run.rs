@@ -1,0 +1,318 @@
+//! The facts of a trial whose failover has a whole run to itself, as in `test` and `init`.
+
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_diagnosis::state::service::REACTION_TIME;
+use rebound_engine::{Duration, Time};
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome};
+use rebound_scenario::scenario::programs::requests::RequestRisk;
+
+use crate::facts::{
+    ExitExcuse, FailedExit, FindingFact, HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts,
+    TrialMiss,
+};
+use crate::figures::OutageLength;
+use crate::measure::MeasuredTrial;
+use crate::observation::{TrialRun, last_contact};
+use crate::rhythm::{RequestLog, RequestSilence};
+use crate::tally::{HarmTally, MeasuredOutage};
+
+/// The behaviour of a program without faults. The default suits modelled clients.
+#[derive(Copy, Clone, Debug, Default)]
+pub struct ProgramHabits {
+    /// True if it sends the request at which the failover is placed only while it starts.
+    pub is_at_start: bool,
+    /// A time until which it works, unless it is a short job or a test suite.
+    pub works_until: Option<Time>,
+    /// The time for which it ordinarily sends nothing.
+    pub think_time: Duration,
+}
+
+impl MeasuredTrial {
+    pub fn facts(&self, habits: ProgramHabits) -> TrialFacts {
+        let first = &self.runs[0];
+        let program = self.program_outcome(habits);
+
+        // A test suite that has met the fault and passed need not stay for the remaining steps.
+        let miss = if program == ProgramOutcome::PassedEarly {
+            None
+        } else {
+            first.miss()
+        };
+
+        let mut hidden_outages = Vec::new();
+        if first.is_subscribed_at_dead_host() {
+            hidden_outages.push(HiddenOutage::SubscribedAtDeadHost);
+        }
+
+        TrialFacts {
+            figures: self.figures,
+            runs: self.runs.iter().map(|run| run.tally().into()).collect(),
+            findings: self.findings(habits),
+            checks_off: first.report.checks_off.clone(),
+            miss,
+            moves_primary: self.intent.moves_primary,
+            servers: self.server_outcome(),
+            program,
+            is_at_start: habits.is_at_start,
+            silences: self.silences.clone(),
+            hidden_outages,
+            patience: first.patience().map(|time| time + habits.think_time),
+        }
+    }
+
+    /// Returns whether the failover was cut short only because the fault stopped the program. Any
+    /// other miss must outlive a failure, because the user can accept that failure.
+    pub fn has_fault_stopped_program(&self, facts: &TrialFacts) -> bool {
+        let first = &self.runs[0];
+        let mut steps = first.report.steps.iter();
+        if steps.any(|step| step.failed() && step.outcome == StepOutcome::Rejected) {
+            return false;
+        }
+
+        let mut silences = facts.neglected_work().iter();
+        let has_dropped_work = !facts.is_at_start
+            && silences.any(|(_, silence)| matches!(silence, RequestSilence::Stopped(_)));
+        if has_dropped_work || facts.stopped_silently_at().is_some() {
+            return true;
+        }
+
+        let has_felt_fault = self.figures.outage_ns > 0 || first.exits_during_outage();
+        has_felt_fault && (facts.has_stuck_client() || facts.has_unexcused_exit())
+    }
+
+    fn findings(&self, habits: ProgramHabits) -> Vec<FindingFact> {
+        let mut facts = Vec::new();
+        for (index, run) in self.runs.iter().enumerate() {
+            for finding in run.report.worst_first() {
+                let is_exit = finding.check == CheckId::ProgramFailed;
+                facts.push(FindingFact {
+                    run: index,
+                    exit: is_exit.then(|| run.failed_exit(habits)),
+                    ..run.fact_of(finding)
+                });
+            }
+        }
+
+        // A wait for the end of the fault explains the errors and losses that follow it.
+        if self.figures.outage().ends_with_fault() {
+            facts.sort_by_key(|fact| fact.finding.check != CheckId::StuckClient);
+        }
+        facts
+    }
+
+    fn server_outcome(&self) -> ServerOutcome {
+        let first = &self.runs[0];
+        let is_promoted = self.runs.iter().any(|run| run.promoted_at.is_some());
+
+        if self.intent.moves_primary && !is_promoted {
+            ServerOutcome::NotPromoted
+        } else if first.has_no_primary() {
+            ServerOutcome::NoPrimary
+        } else if self.intent.is_custom && first.is_undisturbed() {
+            ServerOutcome::Undisturbed
+        } else if first.ends_with_two_primaries() {
+            ServerOutcome::TwoPrimaries
+        } else {
+            ServerOutcome::Recovered
+        }
+    }
+
+    fn program_outcome(&self, habits: ProgramHabits) -> ProgramOutcome {
+        let run = &self.runs[0];
+        if run.fails_during_load() {
+            return ProgramOutcome::FailedAtWork;
+        }
+        if run.report.stopped.is_some() {
+            return ProgramOutcome::Interrupted;
+        }
+        if run.plan.visit.is_none() {
+            return ProgramOutcome::Stayed;
+        }
+
+        let left_at = last_contact(&run.plan);
+        let has_succeeded = run.finding(CheckId::ProgramFailed).is_none();
+        let has_left_in_fault = self.figures.outage_ns > 0 && left_at < run.plan.limits.heal_at;
+
+        match habits.works_until {
+            Some(until) if left_at < until && !habits.is_at_start => ProgramOutcome::Left(left_at),
+            None if has_succeeded && has_left_in_fault => ProgramOutcome::PassedEarly,
+            Some(_) | None => ProgramOutcome::Stayed,
+        }
+    }
+}
+
+impl TrialRun {
+    /// Counts the harm of the whole run.
+    pub(crate) fn tally(&self) -> HarmTally {
+        let outages = self
+            .outages
+            .iter()
+            .map(|outage| MeasuredOutage::new(outage, self.length_of(outage)));
+
+        HarmTally {
+            began_at: self.began_at(),
+            is_complete: self.is_complete() && !self.exits_during_outage(),
+            lost_by_probes: self.lost_by_probes,
+            lost_messages: self.lost_messages().iter().map(|(_, count)| count).sum(),
+            failed_calls: self.extensions.calls.as_ref().map(|calls| calls.failed),
+            ..HarmTally::of_report(&self.report, outages.collect())
+        }
+    }
+
+    // TEMPORARY
+    pub fn lost_messages(&self) -> Vec<(Time, u64)> {
+        self.finding(CheckId::LostMessage)
+            .map(|f| (Time(f.at_ns), 1))
+            .into_iter()
+            .collect()
+    }
+
+    fn length_of(&self, outage: &ExplainedOutage) -> OutageLength {
+        // If the run or the program ended earlier, the client did not yet have to have recovered.
+        let outlasts_load = self.report.stopped.is_none()
+            && Time(outage.until_ns) + REACTION_TIME >= self.plan.limits.load_until;
+
+        if !outage.ended && outlasts_load {
+            OutageLength::NeverEnds
+        } else {
+            OutageLength::observed(outage.length_ns(), outage.ended)
+        }
+    }
+
+    /// Returns the time that a client may take to follow the servers, if that is checked.
+    pub(crate) fn patience(&self) -> Option<Duration> {
+        let check = &self.plan.checks.stuck_client;
+        check.enabled.then_some(check.within)
+    }
+
+    /// Returns the earliest finding of a check.
+    pub fn finding(&self, check: CheckId) -> Option<&Finding> {
+        self.report
+            .findings
+            .iter()
+            .filter(|finding| finding.check == check)
+            .min_by_key(|finding| finding.at_ns)
+    }
+
+    pub(crate) fn fact_of(&self, finding: &Finding) -> FindingFact {
+        FindingFact {
+            request: self.request_of(finding),
+            is_unjudged_repetition: self.is_unjudged_repetition(finding),
+            ..FindingFact::new(finding)
+        }
+    }
+
+    /// Returns whether a finding is about a script that recognized its repetition, but still wrote.
+    fn is_unjudged_repetition(&self, finding: &Finding) -> bool {
+        let data = finding
+            .data
+            .as_ref()
+            .filter(|it| it.cause == Cause::NoEffect);
+        data.zip(self.plan.visit.as_ref())
+            .and_then(|(it, clients)| clients.command_request(it.client?, it.command?.0))
+            .is_some_and(|it| matches!(it.risk, RequestRisk::Accumulates | RequestRisk::Consumes))
+    }
+
+    fn miss(&self) -> Option<TrialMiss> {
+        if self.report.stopped.is_none() && self.count(Cause::Untouched) > 0 {
+            return Some(TrialMiss::Untouched);
+        }
+
+        if let Some(miss) = TrialMiss::of_steps(&self.report, &self.plan) {
+            return Some(miss);
+        }
+
+        let is_undecided = self.finding(CheckId::BudgetExceeded).is_some();
+        is_undecided.then_some(TrialMiss::RunEndedFirst)
+    }
+
+    fn is_subscribed_at_dead_host(&self) -> bool {
+        let node = RequestLog::of(&self.plan).subscribed_at();
+        node.is_some_and(|node| self.dead_hosts.contains(&node))
+    }
+
+    fn is_undisturbed(&self) -> bool {
+        !self.has_fault && self.promoted_at.is_none() && self.outages.is_empty()
+    }
+
+    pub(crate) fn has_open_outage(&self) -> bool {
+        self.outages.iter().any(|outage| !outage.ended)
+    }
+
+    pub(crate) fn has_no_primary(&self) -> bool {
+        let is_overdue = |finding: &Finding| {
+            finding.check == CheckId::NoPrimary && finding.owner() == Owner::Servers
+        };
+        self.has_open_outage() && self.report.findings.iter().any(is_overdue)
+    }
+
+    fn ends_with_two_primaries(&self) -> bool {
+        self.report
+            .findings
+            .iter()
+            .filter_map(|finding| finding.data.as_ref())
+            .filter(|data| matches!(data.cause, Cause::SeveralWritten | Cause::OneWritten))
+            .filter_map(|data| data.period)
+            .any(|(_, until)| until.0 >= self.report.virtual_ns)
+    }
+
+    fn failed_exit(&self, habits: ProgramHabits) -> FailedExit {
+        let excuse = if self.lost_writes_before_exit() {
+            Some(ExitExcuse::LostWrites)
+        } else if habits.is_at_start {
+            Some(ExitExcuse::Starting)
+        } else if self.has_no_primary() {
+            Some(ExitExcuse::NoPrimary)
+        } else {
+            None
+        };
+
+        let mut executions = self.executions().rev();
+        FailedExit {
+            last_message: executions.find_map(|execution| execution.last_message.clone()),
+            excuse,
+        }
+    }
+
+    /// Returns whether the program failed at its work, and not in a check after it.
+    fn fails_during_load(&self) -> bool {
+        let exit = self.finding(CheckId::ProgramFailed);
+        exit.is_some_and(|exit| Time(exit.at_ns) + REACTION_TIME < self.plan.limits.load_until)
+    }
+
+    /// Returns whether the program failed before it was served again.
+    pub fn exits_during_outage(&self) -> bool {
+        if !self.fails_during_load() {
+            return false;
+        }
+        if self.has_open_outage() {
+            return true;
+        }
+
+        // An outage that ended before the fault shows no recovery from it.
+        let began_at = self.began_at();
+        let mut outages = self.outages.iter();
+        if outages.any(|outage| outage.until_ns >= began_at.0) {
+            return false;
+        }
+
+        // A program that dies of its first error has no outage, but leaves before the recovery.
+        let replaced_at = self.promoted_at.or(self.restarted_at);
+        let recovered_at = replaced_at.unwrap_or(began_at + REACTION_TIME);
+        self.plan.visit.is_some() && last_contact(&self.plan) < recovered_at
+    }
+
+    /// A program can notice a loss only if it is served again, by a node that lacks the write.
+    fn lost_writes_before_exit(&self) -> bool {
+        if let Some(loss) = self.finding(CheckId::LostWrite)
+            && let Some(exit) = self.finding(CheckId::ProgramFailed)
+            && let Some(replaced_at) = self.promoted_at.into_iter().chain(self.restarted_at).min()
+        {
+            let is_blameless = matches!(loss.owner(), Owner::Scenario | Owner::Servers);
+            let is_earlier = loss.at_ns.max(replaced_at.0) < exit.at_ns;
+            return is_blameless && is_earlier && !self.has_open_outage();
+        }
+
+        false
+    }
+}

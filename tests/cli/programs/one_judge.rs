@@ -1,0 +1,168 @@
+//! `test` and `test --on-request` judge one client alike.
+
+use std::collections::BTreeSet;
+
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use serde_json::Value;
+
+use super::{assert_in_order, output, report};
+use crate::cases::one_in;
+use crate::program::Lab;
+
+const FOLLOWER: &str = "-- python3 -S follower.py";
+
+fn lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write("follower.py", include_str!("follower.py"));
+    lab
+}
+
+/// Returns the rows of `test` and of `--on-request`, whose failover meets the same request.
+fn rows(lab: &Lab, options: &str, failover: &str) -> (Value, Value) {
+    let stage = match failover {
+        "crash" => "AFTER",
+        "lost-reply" => "DURING",
+        _ => "BEFORE",
+    };
+
+    let placed = format!("test {options} --max-time 0 --failover {failover} {FOLLOWER}");
+    let requested = format!("test {options} --on-request {FOLLOWER} {failover} {stage} 1");
+    (
+        report(lab, &placed)["programs"][0]["failovers"][0].take(),
+        report(lab, &requested)["failovers"][0].take(),
+    )
+}
+
+/// Asserts that both commands report the same harm, and returns the row of `--on-request`.
+#[track_caller]
+fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
+    let (placed, requested) = rows(lab, options, failover);
+    let context = format!("{options} {failover}: {} and {requested}", placed["worst"]);
+
+    // The runs differ in their random delays, which can move a figure by one timeout or election.
+    for (figure, tolerance) in [
+        ("outage_ns", 1_200_000_000),
+        ("lost_writes", 2),
+        ("duplicates", 0),
+        ("bounces", 2),
+    ] {
+        let expected = placed["worst"][figure].as_u64();
+        let found = requested["figures"][figure].as_u64();
+        let difference = expected.unwrap_or(0).abs_diff(found.unwrap_or(0));
+        assert_eq!(expected.is_some(), found.is_some(), "{figure} of {context}");
+        assert!(difference <= tolerance, "{figure} of {context}");
+    }
+
+    // On request, a client's mistake is harm, because only the program's assertions fail it.
+    let result = placed["result"].as_str().unwrap().replace("failed", "harm");
+    assert_eq!(requested["result"], result, "{context}");
+
+    let list = |row: &Value, field: &str| row[field].as_array().cloned().unwrap_or_default();
+    let mut expected = BTreeSet::new();
+    for harm in list(&placed, "harms") {
+        expected.extend(harm["summary"].as_str().map(str::to_owned));
+    }
+    for failure in list(&placed, "failures") {
+        expected.insert(format!("client: {}", failure["check"].as_str().unwrap()));
+    }
+
+    let found: BTreeSet<String> = list(&requested, "harms")
+        .iter()
+        .map(|harm| harm.as_str().unwrap().to_owned())
+        .filter(|harm| harm.contains(": ") || harm.starts_with("not checked"))
+        .collect();
+    assert_eq!(found, expected, "{context}");
+
+    requested
+}
+
+/// Compares the commands in every `step`th failover. A scenario's own timeline cannot be requested.
+pub fn check_every_failover(servers: &str, step: usize) {
+    let lab = lab();
+    let all = FailoverKind::all_of(TrialCommand::Test).filter(|kind| *kind != FailoverKind::Drill);
+
+    for failover in one_in(step, all.map(FailoverKind::name)) {
+        let mode = match failover {
+            "slot-migration" | "retired-node" | "split-brain" => "cluster",
+            "silent-host-and-sentinel" => "sentinel",
+            _ => "dns",
+        };
+        same_harm(&lab, &format!("{servers} --mode {mode}"), failover);
+    }
+}
+
+#[test]
+fn every_failover_has_the_same_harm_on_request() {
+    check_every_failover("--behaviour 9.1", 1);
+}
+
+#[test]
+fn a_redirect_loop_is_harm_on_request() {
+    let row = same_harm(
+        &lab(),
+        "--mode standalone --behaviour 8.0.0-rc1",
+        "slow-hand-over",
+    );
+
+    assert_eq!(row["result"], "harm");
+    assert_in_order(&row["harms"].to_string(), &["servers: bounce"]);
+}
+
+#[test]
+fn a_check_that_is_off_is_not_ok_on_request() {
+    let lab = lab();
+    lab.write(
+        "s.yaml",
+        "name: s\nnodes: [{name: a}]\nchecks: {lost-write: {enabled: false}}\n",
+    );
+    let row = same_harm(&lab, "s.yaml --behaviour 9.1", "lost-reply");
+
+    assert_eq!(row["harms"][0], "not checked for lost-write");
+}
+
+#[test]
+fn a_loss_of_old_data_is_named_on_request() {
+    let lab = lab();
+    lab.write(
+        "s.yaml",
+        "name: s\nnodes: [{name: a}]\nconfig: {persistence: none}\n",
+    );
+
+    for (seconds, is_old) in [(1, false), (5, true)] {
+        let command =
+            format!("test s.yaml --behaviour 9.1 --on-request {FOLLOWER} crash AFTER {seconds}");
+        let row = report(&lab, &command)["failovers"][0].take();
+
+        assert_eq!(row["figures"]["lost_writes"], seconds * 10 + 1);
+        assert_eq!(row["figures"]["loses_old_data"] == true, is_old);
+        assert!(!row.to_string().contains("with WAIT"), "{row}");
+    }
+}
+
+#[test]
+fn a_relapse_in_the_longer_run_is_not_taken_for_the_first_outage() {
+    let command =
+        format!("test --behaviour 9.1 --max-time 0 --failover planned {FOLLOWER} relapses");
+    let row = report(&lab(), &command)["programs"][0]["failovers"][0].take();
+
+    assert_eq!(row["result"], "failed");
+    assert_eq!(row["worst"]["write_outage"], "never-ends");
+    assert_eq!(
+        row["failures"][0]["diagnosis"].get("followed_ns"),
+        Some(&Value::Null)
+    );
+}
+
+/// The model has no expiry, so this needs real servers.
+pub fn check_pause_for_a_lock(servers: &str) {
+    let command = format!("test {servers} --max-time 0 --failover crash");
+    let pause = ["sends no RPUSH reports for 30"];
+
+    assert_in_order(
+        &output(&lab(), &format!("{command} {FOLLOWER} locks"), 0),
+        &pause,
+    );
+
+    let limited = format!("{command} --max-outage 10s {FOLLOWER} locks");
+    assert_in_order(&output(&lab(), &limited, 3), &pause);
+}
