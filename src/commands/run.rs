@@ -28,8 +28,8 @@ use crate::render::text::format::{
     not_judged_row, row, run_title, unvalidated_row, verdict, wrapped_row,
 };
 use crate::render::text::summary::{
-    Abbreviations, OneScreenReport, SummaryOpening, findings, model_limits, outages, owners,
-    paragraph, traffic, warnings,
+    Abbreviations, OneScreenReport, SummaryOpening, bounces, findings, model_limits, outages,
+    owners, paragraph, traffic, warnings,
 };
 use crate::render::text::{audit, chart, executions, latency, programs, width};
 use rebound_batch::files;
@@ -297,6 +297,7 @@ fn add_body(
     if out.verbose() {
         add_outages(layout, out, context);
         layout.required(render_findings(out, report, context));
+        layout.required(bounces::table(out, report, &context.extensions));
     } else if context
         .fail_on
         .is_some_and(|owners| owners.contains(&Owner::Scenario))
@@ -376,7 +377,7 @@ fn add_table(
         };
         layout.optional(
             1,
-            wrapped_row("more", &format!("--verbose prints everything; {more}")),
+            wrapped_row("more", &format!("--verbose prints details; {more}")),
         );
     }
     let reproduced = if context.verified || report.verdict == Verdict::Flagged {
@@ -532,7 +533,7 @@ fn render_findings(out: &Output, report: &RunReport, context: &RunOutputExtras<'
     let mut text = String::new();
     for group in report.by_cause() {
         let printed = group.findings.len().min(PRINTED_PER_CAUSE);
-        for finding in &group.findings[..printed] {
+        for finding in &group.worst_first()[..printed] {
             text.push_str(&explain_in_run(out, finding, report, context));
             text.push_str(&chain(out, &finding.chain));
         }

@@ -126,7 +126,7 @@ impl Output {
         self.global.quiet
     }
 
-    /// Returns whether every finding and figure is wanted.
+    /// Returns whether all figures and every kind of finding are wanted.
     pub fn verbose(&self) -> bool {
         self.global.verbose
     }

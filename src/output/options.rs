@@ -15,7 +15,7 @@ pub struct GlobalOptions {
     /// Print only verdicts and problems; no progress
     #[arg(long, short, global = true)]
     pub quiet: bool,
-    /// Print every finding and figure
+    /// Print all figures, every kind of finding, and a run's bounced clients
     #[arg(long, short, global = true, conflicts_with = "quiet")]
     pub verbose: bool,
     /// Use the exit codes of `git bisect run`: 0 clean, 1 flagged, 125 otherwise

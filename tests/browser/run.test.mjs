@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { folder, holds, launch, make, open, openTimeline, picture, run } from "./fixture.mjs";
+import { cells, folder, holds, launch, make, open, openTimeline, picture, run } from "./fixture.mjs";
 
 const SLOW = "scenarios/handover-slow.json";
 let browser;
@@ -256,6 +256,20 @@ test("the pointer is told of the event and the gate that decided", async () => {
   assert.match(all, /receives -REDIRECT .*Decided at .* and redirects it/);
   assert.match(all, /failover-in-progress to new, 1\.\d+s to 3\.\d+s/);
   assert.match(all, /other clients, .* to .*: \d+ (request|redirect|BOUNCE)/);
+  assert.deepEqual(complaints, []);
+  await close();
+});
+
+test("every bounced client has a row that leads to its first redirect", async () => {
+  const { page, complaints, close } = await drawn();
+  const { bounced_clients: clients } = JSON.parse(run("run", SLOW, "--seed", "1", "--format", "json"));
+  const table = await cells(page, `${clients.length} bounced clients, the longest chain first`);
+  assert.deepEqual(table.map(([name]) => name).sort(), clients.map(({ client }) => client).sort());
+
+  const [name] = table.at(-1);
+  await page.getByRole("link", { name, exact: true }).click();
+  await page.locator("#event strong", { hasText: name }).waitFor();
+  assert.match((await rows(page)).join("\n"), /REDIRECT/);
   assert.deepEqual(complaints, []);
   await close();
 });

@@ -2,6 +2,7 @@
 
 mod action;
 mod benchmark;
+mod bounced_clients;
 #[path = "../cases/mod.rs"]
 mod cases;
 mod causes;
@@ -17,6 +18,7 @@ mod explanations;
 mod explorations;
 #[cfg(unix)]
 mod file_system;
+mod flagged_seeds;
 mod formats;
 mod histories;
 mod hostile;

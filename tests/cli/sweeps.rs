@@ -33,7 +33,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
         (&report["seeds"]["done"], &report["verdicts"]["flagged"]),
         (&12.into(), &12.into())
     );
-    let first: Vec<String> = (3..13).map(|seed| seed.to_string()).collect();
+    let first: Vec<String> = (3..15).map(|seed| seed.to_string()).collect();
     assert_eq!(report["flagged_seeds"]["first"], Value::from(first));
     let chain = |worst: &Value| worst["max_chain"].as_u64().expect("a number");
     let worst = report["worst_seeds"].as_array().expect("a list");
@@ -54,7 +54,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
         "60 of 60 bounced (100%)",
         "  writes       0 lost, 0 executed twice",
         "  bounce                  12    100%          60  3\n",
-        "seeds 3, 4, 5, 6, 7, 8, 9, 10, 11, 12 and 2 more",
+        "seeds 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14\n",
         "seed (longest chain)",
     ] {
         assert!(out.contains(part), "{part}: {out}");
@@ -369,10 +369,17 @@ fn text_and_page_name_the_worst_seeds() {
             assert!(line.contains(&format!(", in seed {seed}")), "{line}");
         }
     }
-    assert!(text.contains("\nTo see the events of seed "), "{text}");
+
+    let lost = |run: &Value| run["writes"]["lost"].as_u64();
+    let (worst, _) = runs.iter().max_by_key(|(_, run)| lost(run)).unwrap();
+    assert!(
+        text.contains(&format!("\nTo see the events of seed {worst}:")),
+        "{text}"
+    );
+    let explained = format!("Seed {worst} (owner: ");
     let parts = [
         "names no version",
-        "Seed 0 (owner: ",
+        &explained,
         "Longest outage per client",
         "<dt>digest",
     ];

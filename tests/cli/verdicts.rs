@@ -465,7 +465,7 @@ fn a_node_name_is_quoted_in_text_and_is_code_on_the_page() {
 fn the_answer_comes_first_and_fits_a_screen() {
     let lab = Lab::with_originals();
     let text = lab.run(&["run", SLOW]).stdout;
-    let answer = "13 of 35 clients were bounced between `old` and `new` for 2s (up to 6,921 redirects \
+    let answer = "13 of 35 clients were bounced between `old` and `new` within 2s (up to 6,921 redirects \
                   for one command).";
     assert_says(&text, 5, &["seed 1: flagged", answer, "No writes lost."]);
     assert!(text.lines().count() <= 40, "{text}");

@@ -136,7 +136,8 @@ impl RunSpec {
                 Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
                 None => runner.run(self.seed, sink),
             };
-            (report, runner.extensions())
+            let extensions = runner.extensions(&report);
+            (report, extensions)
         })?;
         match &self.schedule {
             Some(schedule) if schedule.all_unused(&report) => Err(Error::Input(format!(
@@ -178,7 +179,8 @@ impl RunSpec {
             Some(given) => (self.run_extended(sink)?, given.clone()),
             None => self.with_runner(|runner| {
                 let (report, decided) = runner.record(self.seed, sink);
-                ((report, runner.extensions()), decided.into_iter().collect())
+                let extensions = runner.extensions(&report);
+                ((report, extensions), decided.into_iter().collect())
             })?,
         };
         let choices = RecordedRandomChoices::of(&report, choices);

@@ -33,7 +33,7 @@ use crate::render::{html, text};
 pub struct Arguments {
     #[command(flatten)]
     run: SeededRunArguments,
-    /// Follow this client, such as app/3; can be repeated [default: the first flagged client]
+    /// Follow this client, such as app/3; can be repeated [default: the one that `run` explains]
     #[arg(long, value_name = "CLIENT")]
     client: Vec<String>,
     /// Print only events of this node; can be repeated
@@ -138,7 +138,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         return Ok(Exit::of_run(&report));
     }
     if !is_chosen {
-        let mut chosen = rebound_view::first_flagged(case.names(), &report);
+        let mut chosen = diagram::explained_client(&case, &report);
         if drawn {
             chosen = chosen.or_else(|| troubled.client(&case));
         }

@@ -82,6 +82,11 @@ pub fn redraw(
                         .filter(|_| (old.check, old.at_ns) == (new.check, new.at_ns));
                 }
                 stored.explanation = again.explanation;
+                if stored.extensions.bounced_clients.is_none()
+                    && stored.report.clients == again.report.clients
+                {
+                    stored.extensions.bounced_clients = again.extensions.bounced_clients;
+                }
                 again.details
             } else if !is_original {
                 if let Some(path) = named {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_sim::results::CheckId;
 
 use super::finished::FinishedSweep;
-use super::text::{current_plan, featured_seed, seed_to_inspect, seeds_done, verdicts, worst};
+use super::text::{current_plan, seed_to_inspect, seeds_done, verdicts, worst};
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::baseline;
@@ -14,8 +14,8 @@ use crate::render::text::format::judged_checks;
 use crate::render::text::format::model_notice;
 use crate::render::text::format::{RunOrSweepMetrics, count, grouped, share};
 use crate::render::text::summary::model_limits;
-use crate::render::text::summary::step_count;
 use crate::render::text::summary::warnings::default_version;
+use crate::render::text::summary::{step_count, worst_seed};
 
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report.heading = format!(
@@ -96,8 +96,7 @@ impl FinishedSweep<'_> {
             .map(|found| &found.first_seed)
             .or(self.report.finding_first.get(check.name()));
         let first = first.and_then(|seed| seed.parse().ok());
-        // For bounces, the seed with the longest chain is a better example than the first seed.
-        let longest = featured_seed(self).filter(|_| check == CheckId::Bounce);
+        let worst_seed = worst_seed::of_check(check, self.extensions, self.fail_on);
         let (flagged, runs) = (of(&self.report.finding_seeds), self.report.seeds.done);
         let found = (findings > 0).then(|| {
             format!(
@@ -114,7 +113,7 @@ impl FinishedSweep<'_> {
                 case.details
                     .extend(worst(self.report).map(|it| ("worst", it)));
             }
-            case.reproducer = longest
+            case.reproducer = worst_seed
                 .or(first)
                 .and_then(|seed| self.reproducer(seed, vec![check]));
         }

@@ -8,8 +8,7 @@ use rebound_batch::explain::{ExplainedOutage, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{
-    ChainLengthBucket, MODEL, Owner, RunReport, SweepExtensions, SweepReport, TruncatedSeedList,
-    Verdict,
+    ChainLengthBucket, MODEL, RunReport, SweepExtensions, SweepReport, TruncatedSeedList, Verdict,
 };
 use rebound_sim::scenario::Plan;
 
@@ -25,7 +24,7 @@ use crate::render::text::programs;
 use crate::render::text::summary::Abbreviations;
 use crate::render::text::summary::owners::{excuse, folded_text, is_folded, owner_names};
 use crate::render::text::summary::warnings;
-use crate::render::text::summary::{SummaryOpening, findings, outages, paragraph};
+use crate::render::text::summary::{SummaryOpening, findings, outages, paragraph, worst_seed};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::{baseline, latency, width};
@@ -309,8 +308,11 @@ fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensi
         );
     }
     text += &folded_text(folded.iter().map(|(check, _)| check));
-    let mut lists = seed_row("flagged", &report.flagged_seeds);
-    lists.push_str(&seed_row("inconclusive", &report.inconclusive_seeds));
+    let mut lists = seed_row(out, "flagged", &report.flagged_seeds);
+    if let Some(note) = findings::unlisted_seeds_note(&report.flagged_seeds) {
+        lists += &wrapped_row("", &note);
+    }
+    lists.push_str(&seed_row(out, "inconclusive", &report.inconclusive_seeds));
     for (label, seed, harm) in findings::worst_runs(&extensions.notable) {
         lists += &wrapped_row(label, &format!("{harm}, in seed {seed}"));
     }
@@ -361,34 +363,25 @@ fn longest_chains(report: &SweepReport) -> String {
     text
 }
 
-fn seed_row(label: &str, seeds: &TruncatedSeedList) -> String {
+/// The most seeds that a row names without `--verbose`.
+const BRIEF_SEEDS: usize = 10;
+
+fn seed_row(out: &Output, label: &str, seeds: &TruncatedSeedList) -> String {
     if seeds.count == 0 {
         return String::new();
     }
-    let listed = abridged(&seeds.first, seeds.count);
+
+    let listed = if out.verbose() || seeds.first.len() <= BRIEF_SEEDS {
+        abridged(&seeds.first, seeds.count)
+    } else {
+        abridged(&seeds.first[..BRIEF_SEEDS], seeds.count) + " (--verbose)"
+    };
     wrapped_row(label, &format!("seeds {listed}"))
 }
 
-/// Returns the seed to show as an example: the one with the longest chain if it is known to be
-/// flagged, or else the lowest flagged seed. A finding that someone can fix takes precedence.
-pub fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
-    let report = finished.report;
-    let first = report.flagged_seeds.first.first()?;
-    let wanted = finished.fail_on.unwrap_or(&[Owner::Servers, Owner::Client]);
-    let fixable = finished
-        .extensions
-        .owners
-        .iter()
-        .find(|found| found.owner.may_be_among(wanted));
-    if let Some(found) = fixable.filter(|found| found.runs < report.flagged_seeds.count) {
-        return found.first_seed.parse().ok();
-    }
-    let worst = report.worst_seeds.first();
-    let worst = worst.filter(|worst| {
-        report.flagged_seeds.count == report.seeds.done
-            || report.flagged_seeds.first.contains(&worst.seed)
-    });
-    worst.map_or(first, |worst| &worst.seed).parse().ok()
+/// Returns the seed to explain and recommend, which is the worst flagged one.
+fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
+    worst_seed::of_sweep(finished.report, finished.extensions, finished.fail_on)
 }
 
 /// Returns the featured seed or, if no run is flagged, the first inconclusive one.

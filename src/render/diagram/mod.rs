@@ -1,5 +1,6 @@
 //! Sequence diagram renderers: terminal text, Mermaid and SVG.
 
+mod excerpt;
 mod layout;
 mod mermaid;
 mod svg;
@@ -7,7 +8,7 @@ mod text;
 
 use rebound_net::HostId;
 use rebound_sim::client::{ClientEvent, ClientId};
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{CheckId, Finding, RunReport};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{GateVerdict, ServerEvent};
 use rebound_view::diagram::{DiagramBuilder, SequenceDiagram};
@@ -73,8 +74,17 @@ pub fn print(
     out.text(&text)
 }
 
-/// Renders the story of `client` as an SVG diagram of at most `rows` rows. Returns the SVG and its
-/// number of columns.
+/// The SVG diagrams of one client's story.
+pub struct StoryImages {
+    /// The part that a page shows first.
+    pub main: String,
+    /// The start of the run, if `main` opens later.
+    pub earlier: Option<String>,
+    /// The number of lifelines.
+    pub columns: usize,
+}
+
+/// Renders the story of `client` as SVG diagrams of at most `rows` rows each.
 ///
 /// # Errors
 /// Fails if the model panics.
@@ -83,12 +93,19 @@ pub fn story_svg(
     (client, focus): (Option<ClientId>, Option<&ClusterFocus>),
     report: &RunReport,
     rows: usize,
-) -> Result<(String, usize), Failure> {
+) -> Result<StoryImages, Failure> {
     let filter = StoryFilter::story(client.into_iter().collect());
     let mut builder = DiagramBuilder::with_focus(&case.plan, case.behaviour, filter, focus);
     case.run(&mut builder)?;
-    let diagram = builder.finish(report, Some(rows));
-    Ok((svg::render(&diagram), diagram.columns.len()))
+    let diagram = builder.finish(report, None);
+
+    let start = excerpt::opening_row(&diagram, client, report);
+    let render = |range| svg::render(&excerpt::of(&diagram, range, rows));
+    Ok(StoryImages {
+        main: render(start..diagram.rows.len()),
+        earlier: (start > 0).then(|| render(0..start)),
+        columns: diagram.columns.len(),
+    })
 }
 
 /// Returns the summary line below a text diagram.
@@ -114,8 +131,22 @@ fn omitted_rows_note(diagram: &SequenceDiagram) -> Option<String> {
     })
 }
 
+/// Returns the client that a run's report explains: a program that failed, or else the client of the
+/// most important finding that has one.
+pub fn explained_client(case: &RunSpec, report: &RunReport) -> Option<ClientId> {
+    if report.causes.contains_key(CheckId::ProgramFailed.name())
+        && let Some(program) = first_real_client(case)
+    {
+        return Some(program);
+    }
+    report
+        .worst_first()
+        .into_iter()
+        .find_map(Finding::client_id)
+}
+
 /// Returns the first client that stands for a program, or for a client of `rebound serve`.
-pub fn first_real_client(case: &RunSpec) -> Option<ClientId> {
+fn first_real_client(case: &RunSpec) -> Option<ClientId> {
     (0..case.plan.clients())
         .map(ClientId)
         .find(|client| case.plan.is_external(*client))

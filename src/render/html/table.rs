@@ -118,6 +118,11 @@ impl Table {
         self.rows.push(TableRow { cells, note });
     }
 
+    /// Renders a table that may have thousands of rows, in a region of limited height.
+    pub fn render_long(&self) -> Markup {
+        markup!("<div class=\"long\">\n{}</div>\n", self.render())
+    }
+
     /// Renders the table inside a scrollable region.
     pub fn render(&self) -> Markup {
         let own = self.class.map(class_attribute);

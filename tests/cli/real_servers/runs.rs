@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::json;
 
 use super::{Workspace, findings, server};
+use crate::bounced_clients::{EVERY_REDIRECT, assert_agrees_with_events};
 
 /// Writes `s.json`: a primary, a replica and two clients, with `fields` in place of the defaults.
 fn pair(workspace: &Workspace, fields: serde_json::Value) {
@@ -357,6 +358,27 @@ fn builds_can_be_mixed_and_compared() {
     );
     let other = workspace.run("run s.json --build 00000000", &new);
     assert!(String::from_utf8_lossy(&other.stderr).contains("recorded with build 00000000"));
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_bounced_clients_agree_with_the_events() {
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
+    let fields = json!({
+        "network": {"latency": "2ms", "loss": "2%"},
+        "clients": [{"name": "app", "count": 16, "policy": "warm"}],
+        "timeline": [
+            command("100ms", "old", "REPLICAOF new 6379"),
+            command("400ms", "new", "REPLICAOF NO ONE"),
+        ],
+        "phases": {"load_until": "600ms"},
+    });
+    pair(&workspace, fields);
+
+    let run = workspace.json("run s.json", &server);
+    let events = workspace.text(&format!("replay s.json {EVERY_REDIRECT}"), &server);
+    assert!(assert_agrees_with_events(&run, &events) > 10);
 }
 
 #[test]

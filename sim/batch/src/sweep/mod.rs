@@ -94,7 +94,7 @@ pub struct SweepResult {
     pub saved: Result<(), Error>,
 }
 
-/// Runs the unfinished seeds, then verifies the seeds that the report names.
+/// Runs the unfinished seeds, then verifies the first flagged ones and the longest chains.
 ///
 /// # Errors
 /// If the checkpoint cannot be resumed, a seed is not deterministic, or the model panics. Seeds
@@ -194,8 +194,8 @@ impl<O: ProgressListener<SweepProgress>> JobResultCollector<SeedChunkResult>
     }
 }
 
-/// Repeats the seeds that the report names, each in a fresh world, so that the report never names a
-/// seed that does not reproduce.
+/// Repeats the ten lowest flagged seeds and those with the longest chains, each in a fresh world.
+/// Repeating every flagged seed could double the time of a sweep.
 fn reproduce(work: &SweepJobs<'_>, tally: &SweepTally, threads: usize) -> Result<(), Error> {
     let worst = tally.worst().iter().map(|ranked| &ranked.mark);
     let mut marks: Vec<_> = tally.flagged().iter().chain(worst).collect();

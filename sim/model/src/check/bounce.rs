@@ -11,12 +11,32 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId};
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
-use rebound_scenario::results::{RedirectChainHop, RedirectEndpoints};
+use rebound_scenario::results::{BouncedClient, RedirectChainHop, RedirectEndpoints};
 use rebound_scenario::scenario::Plan;
 
 pub(super) struct BounceCheck {
     plan: Arc<Plan>,
     max_hops: u32,
+    /// Indexed by client. It ends at the last bounced one, so a clean run allocates nothing.
+    clients: Vec<ClientBounceTally>,
+}
+
+/// The totals of one client's bounced commands.
+#[derive(Copy, Clone)]
+struct ClientBounceTally {
+    commands: u64,
+    max_chain: usize,
+    since: Time,
+    until: Time,
+}
+
+impl ClientBounceTally {
+    const EMPTY: ClientBounceTally = ClientBounceTally {
+        commands: 0,
+        max_chain: 0,
+        since: Time::NEVER,
+        until: Time::ZERO,
+    };
 }
 
 impl Check for BounceCheck {
@@ -26,6 +46,7 @@ impl Check for BounceCheck {
         BounceCheck {
             plan: plan.clone(),
             max_hops: plan.checks.bounce.max_hops,
+            clients: Vec::new(),
         }
     }
 
@@ -48,9 +69,39 @@ impl Check for BounceCheck {
 }
 
 impl BounceCheck {
+    /// Returns every client that has a finding, in the scenario's order.
+    pub(super) fn bounced_clients(&self) -> Vec<BouncedClient> {
+        (0..)
+            .zip(&self.clients)
+            .filter(|(_, tally)| tally.commands > 0)
+            .map(|(client, tally)| BouncedClient {
+                client: self.plan.client_name(ClientId(client)),
+                commands: tally.commands,
+                max_chain: tally.max_chain as u64,
+                since_ns: tally.since.nanos(),
+                until_ns: tally.until.nanos(),
+            })
+            .collect()
+    }
+
+    /// Counts a bounced command, in a time that does not depend on the number of its `hops`.
+    fn count(&mut self, client: ClientId, hops: &[TrackedRedirect]) {
+        let index = client.0 as usize;
+        if self.clients.len() <= index {
+            self.clients.resize(index + 1, ClientBounceTally::EMPTY);
+        }
+
+        // A client's concurrent commands can end in any order.
+        let tally = &mut self.clients[index];
+        tally.commands += 1;
+        tally.max_chain = tally.max_chain.max(hops.len());
+        tally.since = tally.since.min(hops[0].at);
+        tally.until = tally.until.max(hops[hops.len() - 1].at);
+    }
+
     /// Reports `chain` if it is too long. `issued` is `None` if the command is unfinished.
     fn judge(
-        &self,
+        &mut self,
         at: Time,
         (client, chain): (ClientId, &RedirectChain),
         issued: Option<Time>,
@@ -60,6 +111,8 @@ impl BounceCheck {
         if !chain.is_longer_than(self.max_hops) {
             return;
         }
+        self.count(client, &chain.hops);
+
         let redirects = RedirectChainAnalysis {
             plan: &self.plan,
             state,

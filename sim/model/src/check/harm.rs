@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Harm};
+use rebound_scenario::results::{CheckId, Harm};
 
 use super::RawFinding;
 
@@ -11,12 +11,10 @@ use super::RawFinding;
 pub(crate) fn finding_sort_key(found: &RawFinding, end: Time) -> (Harm, Reverse<Duration>) {
     let (since, until) = found.period;
     let check = found.cause.check();
-    let harm = match (check, found.cause) {
-        (CheckId::DuplicateWrite, Cause::NoEffect) => Harm::Unnoticed,
-        (CheckId::TwoPrimaries, Cause::SeveralWritten) => Harm::WrongData,
-        (CheckId::NoPrimary, _) if until >= end => Harm::NoRecovery,
-        (CheckId::StuckClient, Cause::EndedLate) => Harm::Outage,
-        (_, _) => check.description().harm,
+    let harm = if check == CheckId::NoPrimary && until >= end {
+        Harm::NoRecovery
+    } else {
+        found.cause.harm()
     };
     // The periods of other findings do not measure their harm, so those keep their order.
     let is_timed = harm == Harm::Outage

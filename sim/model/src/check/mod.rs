@@ -95,7 +95,8 @@ use rebound_diagnosis::state::service::ServiceHistory;
 use rebound_engine::Time;
 
 use rebound_scenario::results::{
-    Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, Owner, RedirectChainHop,
+    BouncedClient, Cause, CauseCount, Causes, CheckId, FailoverEvent, Finding, Owner,
+    RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -752,5 +753,10 @@ impl Checks {
     /// Returns the number of clients with a command that was redirected more often than allowed.
     pub(crate) fn flagged_clients(&self) -> u64 {
         self.state.chains.flagged()
+    }
+
+    /// Returns the clients that the `bounce` check has flagged, or `None` if it is off.
+    pub(crate) fn bounced_clients(&self) -> Option<Vec<BouncedClient>> {
+        self.bounce.as_ref().map(BounceCheck::bounced_clients)
     }
 }

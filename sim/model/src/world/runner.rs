@@ -15,7 +15,8 @@ use rebound_engine::{
     LegacyScheduleStream, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
 };
 use rebound_scenario::results::{
-    CallCounts, ClientGroupTally, ReadOrWrite, RunExtensions, RunReport,
+    BouncedClient, CallCounts, CheckId, ClientGroupTally, JudgedExtent, ReadOrWrite, RunExtensions,
+    RunReport,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::ExternalClients;
@@ -367,14 +368,27 @@ impl ScenarioRunner {
         (self.sched, self.state) = (fresh.sched, fresh.state);
     }
 
-    /// Returns the results of the last run that its [`RunReport`] has no field for.
+    /// Returns the results of the last run that its `report` has no field for.
     #[doc(hidden)]
-    pub fn extensions(&self) -> RunExtensions {
+    pub fn extensions(&self, report: &RunReport) -> RunExtensions {
         let traffic = ObservedRun::of(&self.plan).map_or(&[][..], |observed| &observed.traffic);
         RunExtensions {
             calls: CallCounts::total(traffic),
             traffic: traffic.to_vec(),
             programs: self.plan.program_reports(),
+            bounced_clients: self.bounced_clients(report),
         }
+    }
+
+    /// Returns the bounced clients of the last run, if they are known. An empty list claims that no
+    /// client bounced, which only a run that was judged in full can show.
+    fn bounced_clients(&self, report: &RunReport) -> Option<Vec<BouncedClient>> {
+        let clients = self.state.recorder.checks.bounced_clients()?;
+        let is_known = match JudgedExtent::of_run(CheckId::Bounce, report) {
+            JudgedExtent::Nothing => false,
+            JudgedExtent::Part => !clients.is_empty(),
+            JudgedExtent::Whole => true,
+        };
+        is_known.then_some(clients)
     }
 }

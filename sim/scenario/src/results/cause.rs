@@ -367,7 +367,8 @@ impl Cause {
     pub const FAILED_CALL: &str = "CALL";
 
     /// Returns the cause of `check` with this name.
-    pub(super) fn named(check: CheckId, name: &str) -> Option<Cause> {
+    #[doc(hidden)]
+    pub fn named(check: CheckId, name: &str) -> Option<Cause> {
         use CommandOutcome::{Disconnected, Redirect, TimedOut, Unreachable};
         let replies = ErrorKind::ALL.iter().copied().map(CommandOutcome::Error);
         let outcomes = replies.chain([Redirect, TimedOut, Disconnected, Unreachable]);

@@ -21,4 +21,25 @@ pub struct RunExtensions {
     /// The calls that programs reported in `REBOUND_CALLS`. If it is missing, the counts are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls: Option<CallCounts>,
+    /// Every client that the `bounce` check flagged, in the scenario's order. If it is missing, they
+    /// are unknown: the check was off or could not judge the run, or an earlier release wrote this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bounced_clients: Option<Vec<BouncedClient>>,
+}
+
+/// A client with commands that were redirected more often than the `bounce` check allows.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BouncedClient {
+    /// The client, as `group/number`.
+    pub client: String,
+    /// The number of its bounced commands, including failed and unfinished ones.
+    pub commands: u64,
+    /// The highest number of redirects of one command.
+    pub max_chain: u64,
+    /// The virtual time of the first redirect of those commands, in nanoseconds.
+    pub since_ns: u64,
+    /// The virtual time of their last redirect, in nanoseconds.
+    pub until_ns: u64,
 }

@@ -2,7 +2,7 @@
 
 use super::{Cause, Causes, CheckId, RealServersReport, RunReport, SweepReport};
 
-/// The part of a run or a sweep in which a check would have found a wrong write.
+/// The part of a run or a sweep in which a check would have found a violation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum JudgedExtent {
     /// The check was off, or could not work.

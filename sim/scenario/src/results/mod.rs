@@ -16,6 +16,7 @@ mod real_servers;
 mod resyncs;
 mod run;
 mod service;
+mod severity;
 mod signature;
 mod steps;
 mod sweep;
@@ -43,6 +44,8 @@ pub use detail::{
     MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,
     SweepDetailTally, TimeBins,
 };
+#[doc(hidden)]
+pub use extensions::BouncedClient;
 pub use extensions::RunExtensions;
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 #[doc(hidden)]
@@ -65,6 +68,8 @@ pub use run::{
 pub use service::{
     ClientGroupReport, ClientGroupTally, LatencyAndOutageReport, LatencyAndOutageTally, ReadOrWrite,
 };
+#[doc(hidden)]
+pub use severity::{RunSeverity, SeedSeverity};
 pub use signature::FindingSignature;
 pub use steps::{
     BudgetExhaustion, IneffectiveStepExample, StepOutcome, StepReport, StepSweepSummary,

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::severity::{RunSeverity, longest_outage_ns};
 use super::{CheckId, Owner, OwnerTally, RunReport};
 
 /// The results of a sweep for which the released `SweepReport` has no field.
@@ -25,7 +26,7 @@ pub struct NotableRuns {
     pub outage: Option<SeedMaximum>,
     /// The most lost writes in one run.
     pub loss: Option<SeedMaximum>,
-    /// The most important finding, by its owner and then by its harm.
+    /// The most important finding, by its owner and then by its harm, in the worst run that has it.
     pub finding: Option<SeedFinding>,
 }
 
@@ -51,6 +52,9 @@ pub struct SeedFinding {
     pub owner: Owner,
     /// The explanation.
     pub why: String,
+    /// The harm in its run. Missing if an earlier release ran the seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<RunSeverity>,
 }
 
 impl NotableRuns {
@@ -65,19 +69,18 @@ impl NotableRuns {
                 value,
             })
         };
-        let services = run.groups.iter().flat_map(|it| [it.reads, it.writes]);
-        let outage = services.map(|it| it.longest_outage_ns).max();
         let mut findings = run.worst_first().into_iter();
         let finding = findings.find(|it| !it.check.is_inconclusive());
         self.merge(NotableRuns {
             runs: 1,
-            outage: outage.and_then(maximum),
+            outage: maximum(longest_outage_ns(run)),
             loss: maximum(run.writes.lost),
             finding: finding.map(|it| SeedFinding {
                 seed: seed.to_string(),
                 check: it.check,
                 owner: it.owner(),
                 why: it.why.clone(),
+                severity: Some(RunSeverity::of(it.check, run)),
             }),
         });
     }
@@ -93,7 +96,16 @@ impl NotableRuns {
             *ours = both.min_by_key(|it| (Reverse(it.value), number(&it.seed)));
         }
         let both = self.finding.take().into_iter().chain(other.finding);
-        self.finding =
-            both.min_by_key(|it| (it.owner, it.check.description().harm, number(&it.seed)));
+        self.finding = both.min_by_key(|finding| {
+            let harm = finding.check.description().harm;
+            let severity = finding.severity.unwrap_or_default().sort_key(finding.check);
+            (
+                finding.owner,
+                harm,
+                finding.check,
+                severity,
+                number(&finding.seed),
+            )
+        });
     }
 }

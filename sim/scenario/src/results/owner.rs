@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-use super::{CheckId, Finding, RunReport, StepReport, Verdict};
+use super::{CheckId, Finding, RunReport, RunSeverity, SeedSeverity, StepReport, Verdict};
 
 /// The party that is responsible for a finding, or for a part of an outage.
 #[doc(hidden)]
@@ -107,6 +107,9 @@ pub struct OwnedCause {
     pub runs: u64,
     /// The lowest seed of those runs, as a decimal string.
     pub first_seed: String,
+    /// The worst of those runs. Missing if an earlier release ran some of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worst: Option<SeedSeverity>,
 }
 
 /// The owners of the findings that have flagged runs. The scenario's own findings come last.
@@ -151,6 +154,10 @@ impl OwnerTally {
                 cause: cause.clone(),
                 runs: 1,
                 first_seed: seed.to_string(),
+                worst: Some(SeedSeverity {
+                    seed: seed.to_string(),
+                    severity: RunSeverity::of(check, run),
+                }),
             });
         }
     }
@@ -175,6 +182,11 @@ impl OwnerTally {
                 if more.first_seed.parse::<u64>().ok() < known.first_seed.parse().ok() {
                     known.first_seed = more.first_seed;
                 }
+
+                let both = known.worst.take().zip(more.worst);
+                known.worst = both.map(|(ours, theirs)| {
+                    std::cmp::min_by_key(ours, theirs, |run| run.sort_key(more.check))
+                });
             }
         }
     }

@@ -56,9 +56,10 @@ pub struct SweepReport {
     /// The checks that are on by default and that the scenario turns off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks_off: Vec<CheckId>,
-    /// Seeds whose run was flagged.
+    /// Seeds whose run was flagged: all of them, up to the lowest 10,000. A checkpoint of a release
+    /// that kept only ten contributes those ten.
     pub flagged_seeds: TruncatedSeedList,
-    /// Seeds whose run was inconclusive.
+    /// Seeds whose run was inconclusive: the lowest ten.
     pub inconclusive_seeds: TruncatedSeedList,
     /// The seeds with the longest chains of redirects, longest first, then lowest seed; at most
     /// ten, none without a redirect.
@@ -109,6 +110,10 @@ pub struct SweepReport {
 impl SweepReport {
     /// The value of [`SweepReport::schema`].
     pub const SCHEMA: &str = "rebound.sweep/1";
+
+    /// The most seeds that [`SweepReport::flagged_seeds`] lists.
+    #[doc(hidden)]
+    pub const MAX_FLAGGED_SEEDS: usize = 10_000;
 }
 
 /// The seeds of a sweep.
@@ -164,7 +169,8 @@ impl VerdictCounts {
 pub struct TruncatedSeedList {
     /// The number of seeds.
     pub count: u64,
-    /// The lowest of them, at most ten, as decimal strings.
+    /// The lowest of them in ascending order, as decimal strings: at most 10,000 of a sweep's
+    /// flagged seeds, and otherwise at most ten. The list is complete if its length is `count`.
     pub first: Vec<String>,
 }
 

@@ -1,9 +1,9 @@
 //! The running totals of a sweep: sums, extremes and the worst seeds.
 //!
-//! A tally takes the same memory for a thousand runs as for a billion. Merging is commutative and
+//! A tally's memory is bounded, however many runs it has seen. Merging is commutative and
 //! associative, so threads may share the work in any way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
@@ -23,7 +23,7 @@ use super::sweep::{
 };
 use super::{CheckId, NotableRuns, OwnerTally, RealServersReport, SweepExtensions};
 
-/// The maximum length of each list of seeds.
+/// The maximum length of each list of seeds with trace hashes.
 const MAX_LISTED: usize = 10;
 
 /// The sum of some runs of one scenario under one behaviour.
@@ -32,6 +32,9 @@ const MAX_LISTED: usize = 10;
 pub struct SweepTally {
     verdicts: VerdictCounts,
     flagged: Vec<SeedTraceHash>,
+    /// The flagged seeds above those of `flagged`. They are not repeated, so they need no hash.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    further_flagged: BTreeSet<u64>,
     inconclusive: Vec<SeedTraceHash>,
     worst: Vec<SeedByChainLength>,
     findings: BTreeMap<String, u64>,
@@ -105,7 +108,7 @@ impl SweepTally {
             Verdict::Clean => self.verdicts.clean += 1,
             Verdict::Flagged => {
                 self.verdicts.flagged += 1;
-                keep_lowest(&mut self.flagged, [mark()]);
+                self.add_flagged([mark()]);
             }
             Verdict::Inconclusive => {
                 self.verdicts.inconclusive += 1;
@@ -158,7 +161,8 @@ impl SweepTally {
         for (site, crashes) in other.crashes {
             self.add_crashes(site, crashes);
         }
-        keep_lowest(&mut self.flagged, other.flagged);
+        self.further_flagged.extend(other.further_flagged);
+        self.add_flagged(other.flagged);
         keep_lowest(&mut self.inconclusive, other.inconclusive);
         keep_worst(&mut self.worst, other.worst);
         add_counts(&mut self.findings, &other.findings);
@@ -203,6 +207,20 @@ impl SweepTally {
             }
             all
         })
+    }
+
+    /// Adds flagged seeds, and drops the highest ones beyond the report's limit.
+    fn add_flagged(&mut self, marks: impl IntoIterator<Item = SeedTraceHash>) {
+        self.flagged.extend(marks);
+        self.flagged.sort_unstable();
+        if self.flagged.len() > MAX_LISTED {
+            let displaced = self.flagged.drain(MAX_LISTED..);
+            self.further_flagged.extend(displaced.map(|mark| mark.seed));
+        }
+
+        while self.further_flagged.len() > SweepReport::MAX_FLAGGED_SEEDS - MAX_LISTED {
+            self.further_flagged.pop_last();
+        }
     }
 
     /// Records what the runs did not cover.
@@ -294,7 +312,7 @@ impl SweepTally {
         self.events
     }
 
-    /// Returns the lowest flagged seeds.
+    /// Returns the ten lowest flagged seeds.
     pub fn flagged(&self) -> &[SeedTraceHash] {
         &self.flagged
     }
@@ -310,6 +328,10 @@ impl SweepTally {
             count,
             first: marks.iter().map(|mark| mark.seed.to_string()).collect(),
         };
+        let mut flagged_seeds = list(self.verdicts.flagged, &self.flagged);
+        let further = self.further_flagged.iter().map(u64::to_string);
+        flagged_seeds.first.extend(further);
+
         let done = self.verdicts.total();
         SweepReport {
             schema: SweepReport::SCHEMA.to_owned(),
@@ -330,7 +352,7 @@ impl SweepTally {
             steps: self.steps.clone(),
             stopped: self.stopped.clone(),
             checks_off: self.checks_off.clone(),
-            flagged_seeds: list(self.verdicts.flagged, &self.flagged),
+            flagged_seeds,
             inconclusive_seeds: list(self.verdicts.inconclusive, &self.inconclusive),
             worst_seeds: self
                 .worst
@@ -641,10 +663,10 @@ mod tests {
 
     #[test]
     fn memory_stays_bounded() {
-        let runs: Vec<_> = (0..5_000)
+        let runs: Vec<_> = (0..15_000)
             .map(|seed| (seed, run(Verdict::Flagged, seed, seed, &[("bounce", 1)])))
             .collect();
-        let few = serde_json::to_string(&tally(&runs[..1_000])).expect("serializable");
+        let few = serde_json::to_string(&tally(&runs[..11_000])).expect("serializable");
         let many = serde_json::to_string(&tally(&runs)).expect("serializable");
         assert!(many.len() < few.len() + 100, "{} {}", few.len(), many.len());
     }

@@ -6,7 +6,7 @@ use rebound_batch::explain::RunExplanation;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
-use rebound_sim::results::{CheckId, RunExtensions, RunReport, Verdict};
+use rebound_sim::results::{RunExtensions, RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{
     ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
@@ -17,7 +17,7 @@ use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 use super::logs::RunLogs;
 use crate::exit::Failure;
 use crate::render::chart::ChartCollector;
-use crate::render::diagram::{self, DiagramClientPicker};
+use crate::render::diagram::{self, DiagramClientPicker, StoryImages};
 use crate::render::focus;
 use crate::render::report::command_line;
 use crate::render::text::summary::{Abbreviations, warnings};
@@ -78,9 +78,7 @@ pub struct StoryDiagram {
     /// The client's name, or `None` if no client was affected.
     pub client: Option<String>,
     /// The diagram, as `rebound replay --format svg` renders it.
-    pub svg: String,
-    /// `true` if it has too many columns to fit beside text.
-    pub wide: bool,
+    pub images: StoryImages,
 }
 
 /// Executes `case` and captures the data of its page.
@@ -109,11 +107,7 @@ pub fn capture_with_focus(
     };
     let (report, extensions) = case.run_extended(&mut sink)?;
     let (explanation, chart) = sink.chart.finish(case, &report)?;
-    let worst = report.worst_first();
-    let worst = worst.iter().find_map(|finding| finding.client_id());
-    let has_failed = report.causes.contains_key(CheckId::ProgramFailed.name());
-    let program = diagram::first_real_client(case).filter(|_| has_failed);
-    let client = program.or(worst).or_else(|| sink.affected.client(case));
+    let client = diagram::explained_client(case, &report).or_else(|| sink.affected.client(case));
     let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
     let details = RunPageDetails {
         description: written("description"),
@@ -198,11 +192,10 @@ pub fn story(
     (client, focus): (Option<ClientId>, Option<&ClusterFocus>),
     report: &RunReport,
 ) -> Result<StoryDiagram, Failure> {
-    let (svg, columns) = diagram::story_svg(case, (client, focus), report, STORY_ROWS)?;
+    let images = diagram::story_svg(case, (client, focus), report, STORY_ROWS)?;
     Ok(StoryDiagram {
         client: client.map(|client| case.names().client(client)),
-        svg,
-        wide: columns > 3,
+        images,
     })
 }
 

@@ -1,5 +1,6 @@
 //! The HTML page of a run: an overview, a summary, the timeline, the findings and the metrics.
 
+mod bounced_clients;
 mod capture;
 mod cause;
 mod logs;
@@ -50,6 +51,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         summary::outages(run),
         baseline::section(since),
         summary::section(run),
+        bounced_clients::section(run),
         run.cause
             .as_ref()
             .map_or_else(Markup::default, cause::section),

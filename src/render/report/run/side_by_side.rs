@@ -6,7 +6,10 @@ use rebound_batch::verify::RunSpec;
 use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
 use super::capture::{RunPageData, capture_with_focus, story, verify_reproduces};
-use super::{labelled_metrics, overview, scenario_section, summary, timeline, timeline_fragment};
+use super::{
+    bounced_clients, labelled_metrics, overview, scenario_section, summary, timeline,
+    timeline_fragment,
+};
 use crate::exit::Failure;
 use crate::render::focus;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
@@ -88,12 +91,13 @@ fn behaviour_section(run: &RunPageData) -> Markup {
         .as_ref()
         .map(|details| summary::story(&details.story));
     markup!(
-        "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}</section>\n",
+        "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}{5}</section>\n",
         report.behaviour,
         report.verdict.name(),
         overview::render(run),
         summary::causes(run),
-        story.unwrap_or_default()
+        story.unwrap_or_default(),
+        bounced_clients::table(run)
     )
 }
 

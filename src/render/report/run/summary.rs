@@ -169,13 +169,29 @@ pub fn story(story: &StoryDiagram) -> Markup {
         Some(client) => format!("What happened to {client}"),
         None => "What happened to the servers".to_owned(),
     };
+    let earlier = story.images.earlier.as_ref().map(|svg| {
+        markup!(
+            "<details>\n<summary>Earlier events</summary>\n{}</details>\n",
+            scrolling_image(&format!("{of} earlier"), svg)
+        )
+    });
+    let fits_beside_text = story.images.columns <= 3;
+
     markup!(
-        "<figure class=\"story{2}\">\n<figcaption>{0}</figcaption>\n\
-         <div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\
-         <img alt=\"{0}, as a sequence diagram. The event list below has it as text.\" \
-         src=\"data:image/svg+xml;base64,{1}\"></div>\n</figure>\n",
+        "<figure class=\"story{}\">\n<figcaption>{}</figcaption>\n{}{}</figure>\n",
+        if fits_beside_text { "" } else { " wide" },
         of,
-        STANDARD.encode(&story.svg),
-        if story.wide { " wide" } else { "" }
+        scrolling_image(&of, &story.images.main),
+        earlier
+    )
+}
+
+fn scrolling_image(label: &str, svg: &str) -> Markup {
+    markup!(
+        "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\
+         <img alt=\"{0}, as a sequence diagram. The event list below has it as text.\" \
+         src=\"data:image/svg+xml;base64,{1}\"></div>\n",
+        label,
+        STANDARD.encode(svg)
     )
 }

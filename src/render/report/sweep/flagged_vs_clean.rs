@@ -18,7 +18,7 @@ const MIN_EFFECT_SIZE: f64 = 0.75;
 
 /// Renders the section. It is empty unless the report has the data, which needs both flagged and
 /// clean runs.
-pub fn section(report: &SweepReport) -> Markup {
+pub fn section(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
     let detail = report.detail.as_ref();
     let figures = detail.map_or(&[][..], |detail| &detail.apart[..]);
     if figures.is_empty() {
@@ -61,18 +61,18 @@ pub fn section(report: &SweepReport) -> Markup {
         }
         html.push(table.render());
     }
-    html.push(render_note(report));
+    html.push(render_note(report, worst_seed));
     html.push(markup!("</section>\n"));
     html
 }
 
 /// Renders the list of compared metrics and the `rebound cause` command.
-fn render_note(report: &SweepReport) -> Markup {
+fn render_note(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
     let compared = Metric::ALL
         .into_iter()
         .filter(|metric| !is_checked(*metric));
     let compared: Vec<&str> = compared.map(Metric::words).collect();
-    let cause = report.flagged_seeds.first.first().map(|seed| {
+    let cause = worst_seed.map(|seed| {
         let scenario = command_line::scenario_of(report);
         let line = command_line::for_seed("cause", &scenario, seed, &report.behaviour);
         markup!(

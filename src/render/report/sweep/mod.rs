@@ -10,6 +10,7 @@ use rebound_sim::results::{SweepExtensions, SweepReport};
 
 use super::{assets, baseline};
 use crate::render::html;
+use crate::render::text::summary::worst_seed;
 pub use json::PrintedSweepReport;
 pub use summary::verdict;
 
@@ -29,15 +30,17 @@ pub fn page(
         .collect(),
         None => charts::without_detail(report),
     };
+    let worst_seed = worst_seed::of_sweep(report, extensions, None).map(|seed| seed.to_string());
     let body = [
         summary::heading(report),
         html::caveats(warnings),
-        summary::notable(report, &extensions.notable),
+        summary::notable(report, &extensions.notable, worst_seed.as_deref()),
         baseline::section(since),
         charts::verdicts(report),
         summary::findings(report, &extensions.owners),
         summary::worst(report),
-        flagged_vs_clean::section(report),
+        summary::flagged_seeds(report),
+        flagged_vs_clean::section(report, worst_seed.as_deref()),
         charts::chains(report),
         spread,
         html::section("Totals", &summary::facts(report)),

@@ -7,10 +7,10 @@ use rebound_sim::results::{NotableRuns, OwnerTally, SweepReport, TruncatedSeedLi
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
 use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, grouped, has_unjudged_parts, not_judged, share, unvalidated,
+    RunOrSweepMetrics, abridged, count, grouped, has_unjudged_parts, not_judged, share, unvalidated,
 };
 use crate::render::text::programs;
-use crate::render::text::summary::findings::worst_runs;
+use crate::render::text::summary::findings::{unlisted_seeds_note, worst_runs};
 use crate::render::text::summary::owners::owner_names;
 use crate::render::text::summary::{SummaryOpening, step_count};
 
@@ -42,9 +42,13 @@ pub fn heading(report: &SweepReport) -> Markup {
 }
 
 /// Explains the most important finding, and names the seeds that did the most harm.
-pub fn notable(report: &SweepReport, runs: &NotableRuns) -> Markup {
+pub fn notable(report: &SweepReport, runs: &NotableRuns, worst_seed: Option<&str>) -> Markup {
     let replay = |seed: &str| command(&replay_line(report, seed));
     let mut facts = Vec::new();
+    if let Some(seed) = worst_seed {
+        let run = command(&run_line(report, seed));
+        facts.push(("worst seed", markup!("Start with seed {}: {}", seed, run)));
+    }
     if let Some(found) = &runs.finding {
         let (seed, owner) = (&found.seed, found.owner.name());
         let text = format!("Seed {seed} (owner: {owner}): {}", found.why);
@@ -164,7 +168,7 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
     html::section(TITLE, &table.render())
 }
 
-/// Renders the seeds with the longest chains, and the lowest flagged and inconclusive seeds.
+/// Renders the seeds with the longest chains, and the lowest inconclusive seeds.
 pub fn worst(report: &SweepReport) -> Markup {
     let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
     // One redirect is how a failover should look.
@@ -188,10 +192,35 @@ pub fn worst(report: &SweepReport) -> Markup {
         }
         section.push(table.render());
     }
-    section.push(seed_list("flagged", &report.flagged_seeds));
-    section.push(seed_list("inconclusive", &report.inconclusive_seeds));
+    if report.flagged_seeds.count == 0 {
+        section.push(markup!("<p>No run was flagged.</p>\n"));
+    }
+    section.push(inconclusive_seeds(&report.inconclusive_seeds));
     section.push(markup!("</section>\n"));
     section
+}
+
+/// Renders each flagged seed with the command that explains it.
+pub fn flagged_seeds(report: &SweepReport) -> Markup {
+    let seeds = &report.flagged_seeds;
+    if seeds.count == 0 {
+        return Markup::default();
+    }
+
+    let caption = format!(
+        "{}, the lowest first",
+        count(seeds.first.len() as u64, "flagged seed")
+    );
+    let mut table = Table::new(&caption).number("Seed").text("Command");
+    for seed in &seeds.first {
+        table.row(vec![
+            seed_cell(seed),
+            Cell::html(command(&run_line(report, seed))),
+        ]);
+    }
+
+    let note = unlisted_seeds_note(seeds).map(|note| markup!("<p class=\"note\">{}</p>\n", note));
+    html::section("Flagged seeds", &markup!("{}{}", note, table.render_long()))
 }
 
 /// Describes the redirects of a sweep in which no command was seen to get two.
@@ -213,14 +242,13 @@ fn describe_short_chains(report: &SweepReport) -> String {
     }
 }
 
-fn seed_list(what: &str, seeds: &TruncatedSeedList) -> Markup {
+fn inconclusive_seeds(seeds: &TruncatedSeedList) -> Markup {
     if seeds.count == 0 {
-        return markup!("<p>No run was {}.</p>\n", what);
+        return markup!("<p>No run was inconclusive.</p>\n");
     }
     let listed = abridged(&seeds.first, seeds.count);
     markup!(
-        "<p>Seeds of {} runs, the lowest first: {}.</p>\n",
-        what,
+        "<p>Seeds of inconclusive runs, the lowest first: {}.</p>\n",
         listed
     )
 }
@@ -229,6 +257,12 @@ fn seed_list(what: &str, seeds: &TruncatedSeedList) -> Markup {
 pub fn replay_line(report: &SweepReport, seed: &str) -> String {
     let scenario = command_line::scenario_of(report);
     command_line::for_seed("replay", &scenario, seed, &report.behaviour)
+}
+
+/// Returns the `rebound run` command for a seed.
+fn run_line(report: &SweepReport, seed: &str) -> String {
+    let scenario = command_line::scenario_of(report);
+    command_line::for_seed("run", &scenario, seed, &report.behaviour)
 }
 
 /// The `f64` sort key loses precision for large seeds, which is harmless for sorting.

@@ -1,8 +1,10 @@
 //! The heading of a finding, which the terminal and the pages share.
 
-use rebound_sim::results::{CheckId, Finding, FindingSignature, NotableRuns};
+use rebound_sim::results::{
+    CheckId, Finding, FindingSignature, NotableRuns, SweepReport, TruncatedSeedList,
+};
 
-use crate::render::text::format::{affected, count, short_span};
+use crate::render::text::format::{affected, count, grouped, short_span};
 use crate::render::text::summary::short_time;
 
 /// Returns the start and the end of the state that a finding reports, in nanoseconds. Its own time
@@ -46,6 +48,25 @@ pub fn worst_runs(runs: &NotableRuns) -> Vec<(&'static str, &str, String)> {
     let outage = outage.map(|it| ("worst outage", &*it.seed, short_span(it.value)));
     let loss = loss.map(|it| ("worst loss", &*it.seed, count(it.value, "write")));
     outage.chain(loss).collect()
+}
+
+/// Says why a sweep does not list all of its `flagged` seeds, if some are missing.
+pub fn unlisted_seeds_note(flagged: &TruncatedSeedList) -> Option<String> {
+    let listed = flagged.first.len();
+    if listed as u64 >= flagged.count {
+        return None;
+    }
+
+    let reason = if listed < SweepReport::MAX_FLAGGED_SEEDS {
+        "An earlier release kept only ten of those that it ran: sweep again to list the rest."
+    } else {
+        "That is the limit: sweep the higher seeds to list the rest."
+    };
+    Some(format!(
+        "The result names {} of {}. {reason}",
+        grouped(listed as u64),
+        count(flagged.count, "flagged seed")
+    ))
 }
 
 /// Names a kind of finding for a reader. Stored files use the signature's own text.

@@ -1,6 +1,7 @@
 //! The opening of every report: the impact on the application, with caveats and warnings.
 
 mod abbreviations;
+pub mod bounces;
 pub mod findings;
 mod layout;
 pub mod model_limits;
@@ -9,6 +10,7 @@ pub mod outages;
 pub mod owners;
 pub mod traffic;
 pub mod warnings;
+pub mod worst_seed;
 
 pub use abbreviations::{Abbreviations, short_time};
 pub use layout::{OneScreenReport, paragraph};

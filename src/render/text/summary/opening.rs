@@ -7,8 +7,9 @@ use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::CompactSort;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic,
-    Finding, RunExtensions, RunReport, StepOutcome, StepReport, StepSweepSummary, SweepReport,
+    BouncedClient, BudgetExhaustion, Cause, Causes, CheckId, ClientCounts, ClientGroupReport,
+    ClientTraffic, Finding, RunExtensions, RunReport, StepOutcome, StepReport, StepSweepSummary,
+    SweepReport,
 };
 use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
@@ -17,7 +18,7 @@ use crate::render::text::format::{
     RunOrSweepMetrics, count, count_of_cause, counts, grouped, is_inconclusive, share, short_span,
 };
 use crate::render::text::programs;
-use crate::render::text::summary::{Abbreviations, outages, traffic};
+use crate::render::text::summary::{Abbreviations, bounces, outages, traffic};
 
 /// The most steps that an opening explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
@@ -79,6 +80,7 @@ impl SummaryOpening {
             findings: &report.findings_total,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
             examples: &report.findings,
+            bounced_clients: extensions.bounced_clients.as_deref(),
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
             has_real_clients: !extensions.traffic.is_empty() || !extensions.programs.is_empty(),
@@ -158,6 +160,7 @@ impl SummaryOpening {
             findings: &report.findings,
             lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
             examples: &[],
+            bounced_clients: None,
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
             has_real_clients: programs::options(&report.overrides).is_some(),
@@ -299,6 +302,7 @@ struct ClientImpactMetrics<'a> {
     lost_after_wait: [u64; 2],
     /// The findings that a run's report has kept.
     examples: &'a [Finding],
+    bounced_clients: Option<&'a [BouncedClient]>,
     lost_pops: u64,
     has_real_clients: bool,
     has_unknowns: bool,
@@ -403,35 +407,35 @@ impl ClientImpactMetrics<'_> {
         if flagged == 0 {
             return None;
         }
-        let chains = || self.examples.iter().map(|finding| &finding.chain[..]);
-        let chain = chains().max_by_key(|chain| chain.len()).unwrap_or_default();
-        let nodes = chain.iter().map(|hop| &*hop.what.node).unique();
-        let nodes = nodes.map(QuotedName).collect_vec();
-        let place = match (nodes.split_last(), chain) {
-            (Some((last, others @ [_, ..])), [first, .., latest]) => {
-                // One command's chain does not measure a loop that catches one command after another.
-                let is_whole_loop = chains().all(|other| {
-                    other.first().zip(other.last()).is_none_or(|(start, end)| {
-                        start.at_ns <= latest.at_ns && first.at_ns <= end.at_ns
-                    })
-                });
-                let length = short_span(latest.at_ns.saturating_sub(first.at_ns));
-                let length = is_whole_loop.then(|| format!(" for {length}"));
-                format!(
-                    " between {} and {last}{}",
-                    others.iter().join(", "),
-                    length.unwrap_or_default()
-                )
-            }
-            (_, _) => String::new(),
+
+        let place = self.describe_bouncing_nodes().unwrap_or_default();
+        // The findings are only a sample, so only the whole list gives a period that covers all.
+        let period = match self.bounced_clients.and_then(bounces::period_ns) {
+            None | Some(0) => String::new(),
+            Some(nanos) => format!(" within {}", short_span(nanos)),
         };
         Some(format!(
-            "{} of {} {} bounced{place} (up to {} for one command).",
+            "{} of {} {} bounced{place}{period} (up to {} for one command).",
             grouped(flagged),
             count(total, "client"),
             was_or_were(flagged),
             count(self.figures.hops.max_chain, "redirect")
         ))
+    }
+
+    /// Names the nodes of the longest chain, unless another command was bounced elsewhere.
+    fn describe_bouncing_nodes(&self) -> Option<String> {
+        let chains = self.examples.iter().map(|finding| &finding.chain);
+        let longest = chains.clone().max_by_key(|chain| chain.len())?;
+        let nodes: Vec<&str> = longest.iter().map(|hop| &*hop.what.node).unique().collect();
+        let covers_all = chains.flatten().all(|hop| nodes.contains(&&*hop.what.node));
+
+        let (last, others) = nodes.split_last()?;
+        if others.is_empty() || !covers_all {
+            return None;
+        }
+        let others = others.iter().copied().map(QuotedName).join(", ");
+        Some(format!(" between {others} and {}", QuotedName(last)))
     }
 
     fn describe_outage(&self) -> Option<String> {
