@@ -209,6 +209,7 @@ def subscribe(client: Client) -> None:
             while (remaining := LOAD_ENDS - time.monotonic()) > 0:
                 connection.socket.settimeout(min(remaining, 3 * TIMEOUT))
                 log.append(("received", connection.read()[2]))
+                log.append(("arrival", round(time.monotonic(), 6)))
         except OSError:
             client.disconnect(0)
             time.sleep(3 * RETRY_PAUSE)

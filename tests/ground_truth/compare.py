@@ -69,13 +69,7 @@ def compare_redirects(result: Comparison, report: dict, log: ClientLog) -> None:
 
 
 def compare_data(result: Comparison, case: Case, report: dict, log: ClientLog) -> None:
-    # A finding stands for a subscription, and only its text has the number of messages.
-    missed = sum(
-        int(count)
-        for finding in report["findings"]
-        if finding["check"] == "lost-message" and finding["cause"] != "lost-pop"
-        for count in re.findall(r"missed (\d+)", finding["why"])
-    )
+    missed = sum(program["lost_messages"] for program in report["traffic"])
     result.compare("lost messages", missed, log.count_lost_messages())
     if not log.has_final_data:
         return
@@ -156,6 +150,10 @@ def run_case(case: Case, rebound: str, arguments: list[str]) -> Comparison:
     compare_redirects(result, report, log)
     compare_data(result, case, report, log)
     compare_outages(result, case, report, log)
+    if case.style == "publisher":
+        receiver = next(group for group in report["groups"] if group["group"] == "receiver")
+        silence = receiver["reads"]["longest_outage_ns"] / 1e9
+        result.compare("subscriber's silence", silence, log.measure_silence(), OUTAGE_TOLERANCE)
     if case.fault == "none":
         complaint = f"the run is {report['verdict']}: {report['findings_total']}"
         result.require("clean without faults", report["verdict"] == "clean", complaint)

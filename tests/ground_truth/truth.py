@@ -61,6 +61,7 @@ class ClientLog:
             Counter(entry[1] for entry in entries if entry[0] == name)
             for name in ("journal", "jobs", "received")
         )
+        self.arrivals = [entry[1] for entry in entries if entry[0] == "arrival"]
         read_backs = [read for read in self.select("read") if read.value]
         self.has_final_data = all(read.served for read in read_backs)
         self.final_primaries = {read.attempts[-1][0] for read in read_backs if read.served}
@@ -93,8 +94,23 @@ class ClientLog:
         certain = possible = 0
         for publish in self.select("publish"):
             certain += publish.served and not self.received[publish.value]
-            possible += len(publish.possible_executions) - self.received[publish.value]
+            possible += bool(publish.possible_executions) and not self.received[publish.value]
         return Bounds(certain, possible)
+
+    def measure_silence(self) -> Bounds:
+        """Returns the subscriber's longest silence in seconds.
+
+        It covers the messages that were acknowledged between two deliveries, and at most that gap.
+        """
+        acknowledged = [publish.end for publish in self.select("publish") if publish.served]
+        longest = exactly(0)
+        for since, until in pairwise([*self.arrivals, math.inf]):
+            times = [at for at in acknowledged if since + 0.01 < at < until]
+            waited = max(times) - min(times) if times else 0
+            has_heard_last = until == math.inf and self.select("publish")[-1].end < since + 0.01
+            gap = 0 if has_heard_last else until - since
+            longest = Bounds(max(longest.low, waited), max(longest.high, gap))
+        return longest
 
     def measure_outages(self) -> dict[int, Bounds]:
         """Returns each shard's longest outage in seconds, with no upper bound if it never ended.

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, ReadOrWrite, RunReport};
 use rebound_scenario::scenario::Plan;
@@ -65,6 +66,11 @@ pub struct ExplainedOutage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_retried: bool,
+    /// The requests that never got a reply, although the client was served again on another
+    /// connection. Missing if there were none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unanswered_requests: Option<NonZeroU64>,
     /// Consecutive phases that cover the whole outage.
     pub phases: Vec<OutagePhase>,
 }
@@ -179,8 +185,25 @@ impl DiagnosedOutage {
             until_ns: self.outage.until.nanos(),
             ended: self.outage.has_ended,
             not_retried: self.not_retried,
+            unanswered_requests: NonZeroU64::new(self.count_unanswered(plan)),
             phases: phases.collect(),
         }
+    }
+
+    fn count_unanswered(&self, plan: &Plan) -> u64 {
+        let outage = &self.outage;
+        let overtaken = plan
+            .visit
+            .iter()
+            .flat_map(|clients| clients.overtaken_commands());
+        let unanswered = overtaken.filter(|command| {
+            !command.is_answered
+                && command.client == outage.client
+                && command.shard == outage.shard
+                && ReadOrWrite::of(command.kind) == outage.kind
+                && (outage.since..=outage.until).contains(&command.overtaken_at)
+        });
+        unanswered.count() as u64
     }
 }
 
@@ -211,10 +234,11 @@ impl ClientRemedy {
             .period
             .map_or((at, at), |(since, until)| (since.0, until.0));
         let has_stopped = data.cause == Cause::NeverResumed;
+        let of_consumer = has_stopped || finding.check == CheckId::LostMessage;
         let outage = (outages.iter())
             .filter(|it| finding.client.as_ref() == Some(&it.client))
             .filter(|it| it.since_ns <= until && since <= it.until_ns)
-            .max_by_key(|it| (it.of_consumer == has_stopped, it.owned_ns(Owner::Client)));
+            .max_by_key(|it| (it.of_consumer == of_consumer, it.owned_ns(Owner::Client)));
         match (proven, outage.map(ExplainedOutage::remedies)) {
             (Some(remedy), _) => vec![remedy],
             (None, Some(remedies)) if !remedies.is_empty() => remedies,

@@ -65,6 +65,24 @@ impl TrialRun {
             .flat_map(|it| &it.executions)
     }
 
+    /// Returns the number of messages that subscribers missed, in order of their publication time.
+    /// A message counts once for each subscriber. Popped elements are not included.
+    pub fn lost_messages(&self) -> Vec<(Time, u64)> {
+        self.extensions.lost_messages.clone()
+    }
+
+    /// Returns, for each request of a program that never got a reply, the time at which its client
+    /// was served again on another connection.
+    pub fn unanswered_requests(&self) -> Vec<Time> {
+        self.plan
+            .visit
+            .iter()
+            .flat_map(|clients| clients.overtaken_commands())
+            .filter(|command| !command.is_answered)
+            .map(|command| command.overtaken_at)
+            .collect()
+    }
+
     /// Returns the start of the failover. A drill first stops the Sentinels that are already down.
     pub(crate) fn began_at(&self) -> Time {
         let due = self

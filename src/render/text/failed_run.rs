@@ -168,7 +168,17 @@ fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<(&'static str, 
         .iter()
         .filter(|it| outages::is_notable(it));
     let mut facts = Vec::new();
-    for outage in notable.take(if verbose { usize::MAX } else { 1 }) {
+    let mut causes = Vec::new();
+    for outage in notable {
+        // Another part of the program may be stuck for a reason of its own.
+        let longest = outage.phases.iter().max_by_key(|phase| phase.length_ns);
+        let cause = longest.map(|phase| &phase.why);
+        let is_news = causes.is_empty() || (!outage.ended && !causes.contains(&cause));
+        if !verbose && !is_news {
+            continue;
+        }
+        causes.push(cause);
+
         facts.push(("outage", outages::headline(outage)));
         let phases = outages::rows(outage, (!verbose).then_some(BRIEF_PHASES));
         facts.extend(

@@ -3,6 +3,7 @@
 pub mod actors;
 mod bounced_clients;
 mod check;
+mod effects;
 mod explanations;
 mod failures;
 mod files;

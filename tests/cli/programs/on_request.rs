@@ -255,7 +255,7 @@ fn a_client_that_stays_with_the_dead_primary_meets_no_limit() {
     assert_prints(
         "--max-outage 5s",
         "deaf_subscriber",
-        3,
+        1,
         &["missed 2 of 2 messages"],
     );
 }

@@ -35,6 +35,8 @@ pub struct WorstOutages<'a> {
     worst: BTreeMap<(usize, Option<usize>), ClientOutage>,
     /// Each client's longest outage of any kind, by group. One that hangs in a read sends no write.
     longest_ns: BTreeMap<usize, BTreeMap<u32, u64>>,
+    /// The outages from which real clients never recovered.
+    endless: Vec<ClientOutage>,
 }
 
 impl<'a> WorstOutages<'a> {
@@ -44,6 +46,7 @@ impl<'a> WorstOutages<'a> {
             plan: Arc::clone(plan),
             inner,
             worst: BTreeMap::new(),
+            endless: Vec::new(),
             longest_ns: BTreeMap::new(),
         }
     }
@@ -60,7 +63,8 @@ impl<'a> WorstOutages<'a> {
     }
 
     /// Repeats the run that this sink has observed, and splits its outages into phases. Returns one
-    /// outage for each group that had any, and one for its stalled consumers, the worst first.
+    /// outage for each group that had any, one for its consumers, and one for each further reason why
+    /// a real client never recovered. The worst is first.
     ///
     /// # Errors
     /// If the repeated run differs from `report`.
@@ -83,7 +87,8 @@ impl<'a> WorstOutages<'a> {
         case: &'c RunSpec,
         report: &RunReport,
     ) -> Result<OutageRecorder<'c>, Error> {
-        let mut recorder = OutageRecorder::new(&case.plan, self.worst.values());
+        let mut recorder =
+            OutageRecorder::new(&case.plan, self.worst.values().chain(&self.endless));
         case.compare(report, &case.run(&mut recorder)?)?;
         Ok(recorder)
     }
@@ -107,6 +112,14 @@ impl<'a> WorstOutages<'a> {
                 (Some(reads), Some(writes)) if !covers(&writes, &reads) => Some(reads),
                 (reads, writes) => writes.or(reads),
             });
+        }
+
+        // The processes of one program can be stuck for different reasons.
+        for outage in &self.endless {
+            let diagnosed = DiagnosedOutage::new(recorder, outage);
+            if all.iter().all(|known| diagnosed.is_independent_of(known)) {
+                all.push(diagnosed);
+            }
         }
         all.compact_sort_by_key(|outage| std::cmp::Reverse(outage.length_ns()));
         all
@@ -135,11 +148,21 @@ impl Sink for WorstOutages<'_> {
     }
 
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        /// Explaining an outage takes a pass over its client's traffic.
+        const MAX_ENDLESS: usize = 16;
+
         let length = |it: &ClientOutage| it.until.since(it.since);
         self.worst.clear();
+        self.endless.clear();
         self.longest_ns.clear();
         for outage in outages {
             let (group, _) = self.plan.group_of(outage.client.0);
+            if self.plan.is_external(outage.client)
+                && !outage.has_ended
+                && self.endless.len() < MAX_ENDLESS
+            {
+                self.endless.push(outage);
+            }
             let role = (!outage.of_consumer).then_some(outage.kind as usize);
             let members = self.longest_ns.entry(group).or_default();
             let longest = members.entry(outage.client.0).or_default();

@@ -56,6 +56,7 @@ pub(crate) struct FailureCount {
 /// A wait for the reply to a command, longer than a healthy system needs.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct ReplyWait {
+    command: u32,
     pub(super) since: Time,
     pub(super) until: Time,
     pub(super) peer: HostId,
@@ -73,6 +74,8 @@ pub(super) struct Attempts {
     pub(super) waits: Vec<ReplyWait>,
     /// The periods between a failed dial of a Sentinel and the next, in which it contacted no other.
     pub(super) sentinel_redials: Vec<(HostId, Range<Time>)>,
+    /// By Sentinel: the times of the dials and requests to it.
+    pub(super) sentinel_contacts: BTreeMap<HostId, Vec<Time>>,
     /// The time at which the client learned of the last failure.
     pub(super) last_failure_at: Time,
 }
@@ -161,6 +164,13 @@ impl Attempts {
             scan.settle(outage.until, conn);
         }
         scan.found.failed.compact_sort_by_key(|attempt| attempt.at);
+        // A request that was left behind in an earlier outage does not explain this one.
+        if let Some(clients) = &plan.visit {
+            scan.found.waits.retain(|wait| {
+                let overtaken_at = clients.overtaken_at(outage.client, wait.command);
+                overtaken_at.is_none_or(|at| at > outage.since)
+            });
+        }
         scan.found.waits.compact_sort_by_key(|wait| wait.since);
         scan.found
     }
@@ -255,6 +265,16 @@ impl<'a> AttemptScan<'a> {
         {
             self.found.sentinel_redials.push((peer, since..at));
         }
+        if let TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, _) = event
+            && is_sentinel(over.peer)
+        {
+            self.found
+                .sentinel_contacts
+                .entry(over.peer)
+                .or_default()
+                .push(at);
+        }
+
         match event {
             TrafficEvent::Dialled(over) => {
                 self.expect_answer(at, over, AttemptFailure::NotAccepted(over.peer))
@@ -342,6 +362,7 @@ impl<'a> AttemptScan<'a> {
         if until > since + self.latency {
             let is_blocking = progress.command.is_blocking;
             self.found.waits.push(ReplyWait {
+                command: progress.command.number,
                 since,
                 until,
                 peer: over.peer,

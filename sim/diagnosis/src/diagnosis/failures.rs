@@ -194,6 +194,36 @@ impl<'a> ClientView<'a> {
         Some(Stale(Staleness::UnavailableReplica(id, obstacle)))
     }
 
+    /// Explains a consumer that does not wait again, although nothing fails at the nodes.
+    pub(super) fn stopped_consumer_obstacle(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> Obstacle {
+        let plan = &state.plan;
+        let recent_contacts = |id| {
+            let times = self.attempts.sentinel_contacts.get(&plan.sentinel_host(id));
+            times.map_or(0, |times| {
+                times.len() - times.partition_point(|at| *at < available.since)
+            })
+        };
+
+        // One failed dial is how a client learns that a Sentinel is down.
+        let dead = plan
+            .sentinels()
+            .find(|id| !state.sentinels[usize::from(id.0)].is_running && recent_contacts(*id) > 1);
+        let Some(sentinel) = dead else {
+            return Delay(ClientActivity::ConsumerStopped);
+        };
+        let tries_others = plan
+            .sentinels()
+            .any(|id| id != sentinel && recent_contacts(id) > 0);
+        Delay(ClientActivity::DiallingDeadSentinel {
+            sentinel,
+            tries_others,
+        })
+    }
+
     /// Explains the time after a failure whose cause is gone.
     pub(super) fn pause_obstacle(&self) -> Option<Obstacle> {
         let last = self.failures_around(self.now)[0]?.failure.clone();

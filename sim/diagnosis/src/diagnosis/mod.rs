@@ -22,6 +22,7 @@ pub(crate) mod redirects;
 pub(crate) mod remedy;
 pub(crate) mod sentinel;
 pub(crate) mod servers;
+mod subscribers;
 mod view;
 
 pub use obstacle::OutagePhaseCause;

@@ -51,6 +51,8 @@ pub(crate) enum Obstacle {
     Stale(Staleness),
     Unreachable(PathProblem),
     Delay(ClientActivity),
+    /// The client was subscribed at this node, and got no messages.
+    Undelivered(NodeId, DeliveryProblem),
     /// The client waited for this node, and the run does not show why. The list has the latest
     /// change of role in the shard, if there was one.
     Unknown(NodeId, Vec<RoleLogEntry>),
@@ -81,7 +83,8 @@ impl Obstacle {
                 ))
                 .all
             }
-            Servers(_) | Lookup(..) | Stale(_) | Unreachable(_) | Delay(_) | Unknown(..) => {}
+            Servers(_) | Lookup(..) | Stale(_) | Unreachable(_) | Delay(_) | Undelivered(..)
+            | Unknown(..) => {}
         }
     }
 
@@ -89,15 +92,33 @@ impl Obstacle {
         match self {
             Obstacle::Servers(ServerObstacle::Unavailable(_, NodeCondition::CutOff, _))
             | Obstacle::Lookup(_, LookupProblem::Unanswered | LookupProblem::Slow)
+            | Obstacle::Undelivered(
+                _,
+                DeliveryProblem::DisruptedConnection | DeliveryProblem::NotForwarded(_),
+            )
             | Obstacle::Unreachable(_) => OutagePhaseCause::Unreachable,
             Obstacle::Servers(_) | Obstacle::Rejected(..) => OutagePhaseCause::NoPrimary,
             Obstacle::Loop(..) => OutagePhaseCause::RedirectLoop,
-            Obstacle::Lookup(..) | Obstacle::Stale(_) => OutagePhaseCause::StaleClient,
+            Obstacle::Lookup(..) | Obstacle::Stale(_) | Obstacle::Undelivered(..) => {
+                OutagePhaseCause::StaleClient
+            }
             Obstacle::Delay(ClientActivity::ThinkTime(_)) => OutagePhaseCause::Idle,
             Obstacle::Delay(_) => OutagePhaseCause::ClientDelay,
             Obstacle::Unknown(..) => OutagePhaseCause::Unexplained,
         }
     }
+}
+
+/// The reason why a subscriber gets no messages from its node.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum DeliveryProblem {
+    Unresponsive,
+    /// Another node is the primary.
+    NotPrimary,
+    /// The node is reachable again, but the connection has been through a fault.
+    DisruptedConnection,
+    /// The subscription is in order. The field is the node that accepted the messages, if another did.
+    NotForwarded(Option<NodeId>),
 }
 
 /// The fault in the last lookup of a name.
@@ -121,6 +142,11 @@ pub(crate) enum ClientActivity {
     ThinkTime(ReadOrWrite),
     /// Nothing fails any more, and its consumer never waits again.
     ConsumerStopped,
+    /// Like `ConsumerStopped`, while the client keeps dialling a Sentinel that is down.
+    DiallingDeadSentinel {
+        sentinel: SentinelId,
+        tries_others: bool,
+    },
     ConnectingOrSending,
     Connecting(NodeId),
     Sending(NodeId),

@@ -14,7 +14,7 @@ use rebound_server::sentinel::InstanceId;
 use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
 use super::findings::RedirectLoopDiagnosis;
-use super::obstacle::{ClientActivity, Obstacle, PathProblem};
+use super::obstacle::{ClientActivity, DeliveryProblem, Obstacle, PathProblem};
 use super::redirects::LegReason;
 use super::servers::ServerObstacle;
 pub use crate::events::FailureKind;
@@ -445,6 +445,7 @@ impl ServiceHistory {
             // The traffic shows an obstacle that any client would have met.
             Obstacle::Servers(_)
             | Obstacle::Lookup(..)
+            | Obstacle::Undelivered(_, DeliveryProblem::NotForwarded(_))
             | Obstacle::Unreachable(
                 PathProblem::Slow(_) | PathProblem::LossyDial(_) | PathProblem::LossyReply(_),
             ) => Owner::Scenario,
@@ -465,6 +466,7 @@ impl ServiceHistory {
             Obstacle::Loop(..)
             | Obstacle::Stale(_)
             | Obstacle::Unreachable(_)
+            | Obstacle::Undelivered(..)
             | Obstacle::Delay(_) => Owner::Client,
         }
     }

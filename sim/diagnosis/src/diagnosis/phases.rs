@@ -11,8 +11,9 @@ use rebound_server::valkey::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::attempts::{AttemptFailure, Attempts, ReplyWait};
+use super::attempts::{AttemptFailure, Attempts, FailureCount, ReplyWait};
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
+use super::subscribers::silence_of;
 use super::view::{AvailableServers, ClientView};
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
 use crate::state::traffic::TrafficEvent;
@@ -51,9 +52,15 @@ fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Optio
     Some(commands.find(|it| it.kind == outage.kind)?.shard)
 }
 
-/// Returns the shard of the node at which an unsharded subscriber lost its connection.
+/// Returns the shard of the node at which an unsharded subscriber lost its connection or its
+/// messages.
 fn subscribed_shard(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> Option<NodeId> {
     let (plan, changes) = (recorder.plan, &recorder.clients[&outage.client].changes);
+    if let Some(silence) = silence_of(plan, outage) {
+        let (_, node) = silence.subscriptions.first()?;
+        return Some(plan.root_of(*node));
+    }
+
     let mut at_start = changes.iter().filter(|(at, _)| *at == outage.since);
     let node = at_start.find_map(|(_, change)| match change {
         ClientChange::Traffic(TrafficEvent::Closed(over)) => plan.node_at(over.peer),
@@ -111,6 +118,19 @@ impl DiagnosedOutage {
         self.outage.until.0.saturating_sub(self.since.0)
     }
 
+    /// Returns whether two outages differ in their clients and in their longest phases' obstacles.
+    pub fn is_independent_of(&self, other: &DiagnosedOutage) -> bool {
+        self.outage.client != other.outage.client && self.main_obstacle() != other.main_obstacle()
+    }
+
+    fn main_obstacle(&self) -> Option<Obstacle> {
+        let phases = self.phases.iter();
+        let (_, obstacle, _) = phases.max_by_key(|(period, ..)| period.end.since(period.start))?;
+        let mut obstacle = obstacle.clone();
+        obstacle.set_count(|_| FailureCount::default());
+        Some(obstacle)
+    }
+
     /// Splits `outage`, which `recorder` must have watched.
     pub fn new(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> DiagnosedOutage {
         let changes = &recorder.clients[&outage.client].changes;
@@ -155,7 +175,10 @@ impl DiagnosedOutage {
             && able_since < outage.until
             && !has_retried(changes, outage, shard, able_since);
         DiagnosedOutage {
-            outage: *outage,
+            outage: ClientOutage {
+                of_consumer: outage.of_consumer || silence_of(recorder.plan, outage).is_some(),
+                ..*outage
+            },
             shard,
             since: segments.first().map_or(outage.since, |first| first.since),
             not_retried,
@@ -207,6 +230,7 @@ fn assign_owners(
     let route = outage
         .shard
         .map(Route::Shard)
+        .or(silence_of(recorder.plan, outage).map(|_| Route::AnyNode))
         .or(last_route.filter(|route| *route == Route::AnyNode));
     let demand = Demand {
         client: outage.client,
@@ -274,6 +298,10 @@ fn obstacle_segments(
     let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
     times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
+    let silence = silence_of(plan, outage);
+    for (period, _) in silence.iter().flat_map(|silence| &silence.subscriptions) {
+        times.extend([period.start, period.end]);
+    }
     times.retain(|at| (first..outage.until).contains(at));
     times.sort_unstable();
     times.dedup();
@@ -325,6 +353,10 @@ fn obstacle_segments(
                 }
             }
         };
+        let primary = servers.as_ref().ok().map(|nodes| nodes[0]);
+        let obstacle = silence
+            .and_then(|silence| client.delivery_obstacle(state, silence, primary))
+            .or(obstacle);
         let is_new = |last: &Segment| last.obstacle != obstacle || last.is_served != is_served;
         if now == outage.since || segments.last().is_none_or(is_new) {
             segments.push(Segment {
@@ -389,7 +421,7 @@ fn external_obstacle(
     let mut current = begun.filter(|wait| now < wait.until);
     current
         .find_map(|wait| client.reply_obstacle(state, available, wait))
-        .or(has_stopped.then_some(Obstacle::Delay(ClientActivity::ConsumerStopped)))
+        .or_else(|| has_stopped.then(|| client.stopped_consumer_obstacle(state, available)))
         .or_else(|| {
             Some(client.failure_obstacle(
                 state,

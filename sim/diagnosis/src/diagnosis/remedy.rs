@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::attempts::AttemptFailure;
 use super::knowledge::KnowledgeSource;
-use super::obstacle::{ClientActivity, Obstacle, PathProblem, Staleness, StayReason};
+use super::obstacle::{
+    ClientActivity, DeliveryProblem, Obstacle, PathProblem, Staleness, StayReason,
+};
 use super::redirects::LegReason;
 use crate::events::ClientOutage;
 
@@ -45,6 +47,12 @@ pub enum ClientRemedy {
     ReloadScripts,
     /// It opened too many connections.
     ReuseConnections,
+    /// Its subscriber waited on a connection that had gone silent.
+    PingSubscription,
+    /// Its subscriber stayed at a node that did not get the primary's messages.
+    SubscribeAtPrimary,
+    /// It asked only a Sentinel that was down.
+    TryOtherSentinels,
 }
 
 use ClientRemedy::*;
@@ -67,8 +75,21 @@ impl Obstacle {
             Loop(_, legs) => (legs.iter())
                 .any(|leg| leg.reason == LegReason::WithoutAsking)
                 .then_some(FollowRedirects),
-            Delay(ConsumerStopped) if outage.has_ended => Some(RetrySooner),
-            Delay(ConsumerStopped) => Some(RestartConsumer),
+            Undelivered(_, problem) => match problem {
+                DeliveryProblem::Unresponsive | DeliveryProblem::DisruptedConnection => {
+                    Some(PingSubscription)
+                }
+                DeliveryProblem::NotPrimary => Some(SubscribeAtPrimary),
+                DeliveryProblem::NotForwarded(_) => None,
+            },
+            Delay(DiallingDeadSentinel {
+                tries_others: false,
+                ..
+            }) => Some(TryOtherSentinels),
+            Delay(ConsumerStopped | DiallingDeadSentinel { .. }) if outage.has_ended => {
+                Some(RetrySooner)
+            }
+            Delay(ConsumerStopped | DiallingDeadSentinel { .. }) => Some(RestartConsumer),
             Delay(IdleAfter(_) | FailingUnsent(_)) if !outage.has_ended => Some(Reconnect),
             Delay(IdleAfter(_) | SentinelBackoff | RetryBackoff | DialBackoff(_)) => {
                 Some(RetrySooner)

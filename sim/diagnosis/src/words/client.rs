@@ -4,7 +4,7 @@ use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::QuotedName;
-use rebound_server::valkey::Addr;
+use rebound_server::valkey::{Addr, NodeId};
 
 use super::phrases::{count, short_span, times};
 use super::{PhaseClause, Wording, clause, only_if};
@@ -12,8 +12,8 @@ use crate::diagnosis::attempts::{AttemptFailure, FailureCount};
 use crate::diagnosis::failures::error_code;
 use crate::diagnosis::knowledge::{KnowledgeSource, StaleKnowledge};
 use crate::diagnosis::obstacle::{
-    ClientActivity, HoldReason, LookupProblem, Obstacle, PathProblem, StaleTarget, Staleness,
-    StayReason, WrongAdvice,
+    ClientActivity, DeliveryProblem, HoldReason, LookupProblem, Obstacle, PathProblem, StaleTarget,
+    Staleness, StayReason, WrongAdvice,
 };
 use crate::diagnosis::redirects::{DiagnosedLeg, LegReason};
 use crate::state::ReplicaOfSender;
@@ -41,12 +41,35 @@ impl Wording<'_> {
             Obstacle::Stale(staleness) => self.staleness(name, staleness),
             Obstacle::Unreachable(problem) => self.path_problem(name, problem),
             Obstacle::Delay(activity) => self.activity(name, activity),
+            Obstacle::Undelivered(id, problem) => self.delivery_problem(name, *id, *problem),
             Obstacle::Unknown(id, nearby) => {
                 let nearby = self
                     .role_changes(nearby)
                     .map(|text| format!(", after {text}"));
                 let (node, nearby) = (self.node(*id), nearby.unwrap_or_default());
                 clause!("{name} waited for {node}, for an unknown reason{nearby}")
+            }
+        }
+    }
+
+    fn delivery_problem(self, name: &str, id: NodeId, problem: DeliveryProblem) -> PhaseClause {
+        let node = self.node(id);
+        match problem {
+            DeliveryProblem::Unresponsive => {
+                clause!("{name} stayed subscribed at the unresponsive {node}")
+            }
+            DeliveryProblem::NotPrimary => {
+                clause!("{name} stayed subscribed at {node}, although another node was the primary")
+            }
+            DeliveryProblem::DisruptedConnection => {
+                clause!("{name} waited for messages on its old connection to {node}")
+            }
+            DeliveryProblem::NotForwarded(Some(publisher)) => clause!(
+                "{name} was subscribed at {node}, and messages were published at {}",
+                self.node(publisher)
+            ),
+            DeliveryProblem::NotForwarded(None) => {
+                clause!("{name} waited for a message from {node}")
             }
         }
     }
@@ -96,6 +119,10 @@ impl Wording<'_> {
                 ReadOrWrite::Write => clause!("{name} had nothing to write there"),
             },
             ConsumerStopped => clause!("the consumer of {name} did not pop or subscribe again"),
+            DiallingDeadSentinel { sentinel, .. } => clause!(
+                "{name} kept dialling {}, which was down, and did not pop or subscribe again",
+                self.sentinel(sentinel)
+            ),
             ConnectingOrSending => clause!("{name} was connecting or sending"),
             Connecting(id) => clause!("{name} was connecting to {}", self.node(id)),
             Sending(id) => clause!("a command of {name} was on its way to {}", self.node(id)),

@@ -20,6 +20,9 @@ impl fmt::Display for ClientRemedy {
             FollowRedirects => "Follow each redirect to its target, with ASKING after an ASK.",
             RetrySooner => "Shorten the longest delay between retries.",
             ReloadScripts => "Load the script again after a NOSCRIPT error, or send it with EVAL.",
+            PingSubscription => "Give the subscriber a health check: send PING on its connection every second, and reconnect and subscribe again if no reply comes.",
+            SubscribeAtPrimary => "Subscribe again at the new primary after a failover.",
+            TryOtherSentinels => "Ask the next Sentinel when one does not answer.",
             ReuseConnections => "Reuse connections, and back off between connection attempts.",
         })
     }

@@ -67,7 +67,7 @@ impl Wording<'_> {
         };
         let stage = match stage {
             FailoverStage::NotNeeded => {
-                return clause!("{condition}, which no other node replaced");
+                return clause!("{condition}, which another node had not yet replaced");
             }
             FailoverStage::Manual => clause!("no replica had been promoted"),
             FailoverStage::LoadingCountsAsAlive => {

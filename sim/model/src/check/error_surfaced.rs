@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
-use crate::check::observed::{ObservedRun, SurfacedError};
+use crate::check::observed::{ObservedRun, SurfacedError, waited_until};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_diagnosis::diagnosis::owners::FailureKind;
@@ -145,9 +145,15 @@ impl ErrorSurfacedCheck {
             return;
         }
         findings.mark_affected(Cause::Error(code), error.command.0);
+
+        let mut wait = request.clone();
+        // A reported call shows for how long its caller has really waited.
+        if error.message.is_none() {
+            wait.period.end = waited_until(&self.plan, error.command.0, error.command.1, at);
+        }
         let owner = state
             .service
-            .owner_of_error(request, self.noticed.entry(request.demand).or_default());
+            .owner_of_error(&wait, self.noticed.entry(request.demand).or_default());
         let wire_code = (self.plan.visit.as_ref())
             .filter(|_| error.outcome == Some(CommandOutcome::Error(ErrorKind::Other)))
             .and_then(|it| {

@@ -138,7 +138,12 @@ impl Check for LostMessageCheck {
             let owed = published.partition_point(|message| message.at <= subscriber.since) as u32
                 ..published.partition_point(|message| message.at + self.within <= until) as u32;
             let all = owed.len();
-            if let Some((first, missed)) = subscriber.missed_messages(owed.clone()) {
+            let missed = subscriber.missed_messages(owed.clone());
+            for index in &missed {
+                findings.count_lost_message(published[*index as usize].at);
+            }
+
+            if let Some(&first) = missed.first() {
                 let resumed = subscriber
                     .received_messages
                     .iter()
@@ -165,7 +170,7 @@ impl Check for LostMessageCheck {
                     node: server.and_then(|address| self.plan.addresses.node(address)),
                 };
                 findings.add_owned(cause, state.service.owner_of_missed_messages(&gap), || {
-                    let why = self.describe(subscriber, (missed, all), first);
+                    let why = self.describe(subscriber, (missed.len(), all), first);
                     RawFinding::of_command(cause, first.at, command, why)
                 });
             }
@@ -249,14 +254,12 @@ impl TrackedSubscription {
         self.servers.iter().rfind(|(since, _)| *since < at)
     }
 
-    /// Returns the first index in `owed` that was not received, and how many were not.
-    fn missed_messages(&mut self, mut owed: Range<u32>) -> Option<(u32, usize)> {
+    /// Returns the indices in `owed` that were not received.
+    fn missed_messages(&mut self, owed: Range<u32>) -> Vec<u32> {
         self.received_messages.retain(|index| owed.contains(index));
         self.received_messages.sort_unstable();
-        self.received_messages.dedup();
-        let missed = owed.len() - self.received_messages.len();
-        let first = owed.find(|index| self.received_messages.binary_search(index).is_err())?;
-        Some((first, missed))
+        owed.filter(|index| self.received_messages.binary_search(index).is_err())
+            .collect()
     }
 }
 
@@ -302,6 +305,10 @@ mod tests {
 
     /// Returns the findings of a ten-second run.
     fn found(records: &[(Time, Event)]) -> Vec<RawFinding> {
+        checked(records).take_findings()
+    }
+
+    fn checked(records: &[(Time, Event)]) -> Checks {
         let text = r#"{"name": "test", "nodes": [{"name": "old"}], "clients": [{"name": "app", "workload": {"mix": {"subscribe": 1}}}]}"#;
         let plan = rebound_scenario::scenario::parse(text, "test.json").expect("right");
         let mut checks = Checks::new(&Arc::new(plan), |check| check == CheckId::LostMessage);
@@ -314,7 +321,7 @@ mod tests {
             nodes: Vec::new(),
             unfinished: Vec::new(),
         });
-        checks.take_findings()
+        checks
     }
 
     #[test]
@@ -349,6 +356,7 @@ mod tests {
         let found = found(&all);
         assert_eq!(found[0].at, at(4));
         assert!(found[0].why.contains("1 of 3"), "{}", found[0].why);
+        assert_eq!(checked(&all).findings.lost_messages, [(at(4), 1)].into());
     }
 
     #[test]

@@ -193,6 +193,8 @@ pub(crate) struct Findings {
     /// The times of all `lost-write` findings.
     pub(crate) lost_writes: LostWritesByTime,
     pub(crate) lost_writes_by_group: BTreeMap<usize, u64>,
+    /// The number of messages that subscribers missed, by the time of their publication.
+    pub(crate) lost_messages: BTreeMap<Time, u64>,
     /// The causes that only some runs can show, and that this run was judged for.
     pub(crate) judged_causes: Vec<Cause>,
 }
@@ -206,6 +208,7 @@ impl Default for Findings {
             disabled: Vec::new(),
             lost_writes: LostWritesByTime::default(),
             lost_writes_by_group: BTreeMap::new(),
+            lost_messages: BTreeMap::new(),
             judged_causes: Vec::new(),
         }
     }
@@ -240,6 +243,13 @@ impl Findings {
 
     fn is_disabled(&self, cause: Cause) -> bool {
         self.disabled.contains(&cause.check())
+    }
+
+    /// Counts a message that one subscriber missed. A finding stands for a whole subscription.
+    fn count_lost_message(&mut self, published_at: Time) {
+        if !self.disabled.contains(&CheckId::LostMessage) {
+            *self.lost_messages.entry(published_at).or_default() += 1;
+        }
     }
 
     /// Counts a finding whose cause decides its owner.

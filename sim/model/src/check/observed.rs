@@ -135,9 +135,20 @@ pub struct ObservedRun {
     pub outages: Vec<ClientOutage>,
     /// The findings that depend on the contents of requests, which the trace lacks.
     pub findings: Vec<(RawFinding, Attribution)>,
+    /// The publication time of each message that a subscriber missed.
+    pub lost_messages: Vec<Time>,
     /// In the order of their ends.
     pub failed_calls: Vec<SurfacedError>,
     pub traffic: Vec<ClientTraffic>,
+}
+
+/// Returns the time until which a command that was open until `end` kept its client waiting. A
+/// library may leave a request on a dead connection, and go on working on another.
+pub(crate) fn waited_until(plan: &Plan, client: ClientId, number: u32, end: Time) -> Time {
+    plan.visit
+        .as_ref()
+        .and_then(|clients| clients.overtaken_at(client, number))
+        .map_or(end, |overtaken_at| overtaken_at.min(end))
 }
 
 impl ObservedRun {

@@ -135,10 +135,14 @@ impl CheckState {
 
     /// Adds the findings that the observer of real clients has made.
     pub(super) fn add_observed_findings(&self, findings: &mut Findings) {
-        for (found, attribution) in ObservedRun::of(&self.plan)
-            .iter()
-            .flat_map(|run| &run.findings)
-        {
+        let Some(run) = ObservedRun::of(&self.plan) else {
+            return;
+        };
+        for published_at in &run.lost_messages {
+            findings.count_lost_message(*published_at);
+        }
+
+        for (found, attribution) in &run.findings {
             if let Some((client, ..)) = found.command {
                 findings.mark_affected(found.cause, client);
             }

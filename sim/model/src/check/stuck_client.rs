@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd, UnfinishedCommand};
-use crate::check::observed::ObservedRun;
+use crate::check::observed::{ObservedRun, waited_until};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, WaitReason};
 use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
@@ -33,12 +33,13 @@ impl StuckClientCheck {
         findings: &mut Findings,
     ) {
         let issued_at = Time(now.0 - took.0);
-        let waited = now.since(issued_at.max(self.healed_at));
+        let until = waited_until(&self.plan, command.0, command.1, now);
+        let waited = until.since(issued_at.max(self.healed_at));
         if waited > self.within {
             findings.mark_affected(Cause::EndedLate, command.0);
             let wait = UnservedRequest {
                 demand: state.demand_of(command, Some(key)),
-                period: issued_at..now,
+                period: issued_at..until,
                 kind: FailureKind::Unanswered,
                 node: None,
             };
@@ -54,9 +55,14 @@ impl StuckClientCheck {
                     } else {
                         String::new()
                     };
-                    let why = format!("The command took {took}{late}; {} is allowed.", self.within);
+                    let wait = if until < now {
+                        format!("kept its client waiting for {}", until.since(issued_at))
+                    } else {
+                        format!("took {took}")
+                    };
+                    let why = format!("The command {wait}{late}; {} is allowed.", self.within);
                     RawFinding::of_command(Cause::EndedLate, now, command, why)
-                        .during(issued_at, now)
+                        .during(issued_at, until)
                 },
             );
         }

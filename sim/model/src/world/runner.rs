@@ -372,7 +372,12 @@ impl ScenarioRunner {
     #[doc(hidden)]
     pub fn extensions(&self, report: &RunReport) -> RunExtensions {
         let traffic = ObservedRun::of(&self.plan).map_or(&[][..], |observed| &observed.traffic);
+        let lost_messages = &self.state.recorder.checks.findings.lost_messages;
         RunExtensions {
+            lost_messages: lost_messages
+                .iter()
+                .map(|(at, count)| (*at, *count))
+                .collect(),
             calls: CallCounts::total(traffic),
             traffic: traffic.to_vec(),
             programs: self.plan.program_reports(),

@@ -14,7 +14,7 @@ use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
 use super::recorder::TraceRecorder;
-use crate::check::observed::{ObservedRun, RunConclusion};
+use crate::check::observed::{ObservedRun, RunConclusion, waited_until};
 use crate::check::{DetailedFinding, NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
 use crate::real::RealServersReport;
 
@@ -96,9 +96,9 @@ impl TraceRecorder {
             let metrics = &mut self.metrics;
             let mut oldest = None;
             for pending in &left.unfinished {
+                let until = waited_until(plan, id, pending.command, left.at);
                 if let Some(since) = metrics.settle_external_command(id, left.at, pending)
-                    && left.at.since(since.max(plan.limits.heal_at))
-                        > plan.checks.stuck_client.within
+                    && until.since(since.max(plan.limits.heal_at)) > plan.checks.stuck_client.within
                 {
                     oldest.get_or_insert(pending);
                 }

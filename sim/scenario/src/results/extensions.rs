@@ -1,5 +1,6 @@
 //! The part of a run's results that can gain fields.
 
+use rebound_engine::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,9 @@ pub struct RunExtensions {
     /// The calls that programs reported in `REBOUND_CALLS`. If it is missing, the counts are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls: Option<CallCounts>,
+    /// The number of messages that subscribers missed, by the time of their publication.
+    #[serde(skip)]
+    pub lost_messages: Vec<(Time, u64)>,
     /// Every client that the `bounce` check flagged, in the scenario's order. If it is missing, they
     /// are unknown: the check was off or could not judge the run, or an earlier release wrote this.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -25,6 +25,10 @@ pub struct ClientTraffic {
     pub uncertain_resends: u64,
     /// Commands whose reply the client turned off or never read. They count as unacknowledged.
     pub unread_replies: u64,
+    /// Commands that never got a reply, although their client was served again on another connection.
+    pub unanswered_requests: u64,
+    /// Messages that its subscribers missed. A message counts once for each subscriber.
+    pub lost_messages: u64,
     /// Interrupted subscriptions that are not judged, because scripts or servers publish to them.
     pub unjudged_subscriptions: u64,
     /// The calls that the program reported in `REBOUND_CALLS`. Missing if it reported none.

@@ -13,7 +13,9 @@ use super::intervention::Intervention;
 use super::programs::requests::{ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
 use super::programs::{ProgramEvent, ProgramInput};
-use super::wire_evidence::{ClientStall, CommandCatalog, PossibleWrite};
+use super::wire_evidence::{
+    ClientStall, CommandCatalog, OvertakenCommand, PossibleWrite, SubscriberSilence,
+};
 use crate::scenario::{ClientGroup, HostSelector, Plan, TimelineAction};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Workload};
 use rebound_engine::{Duration, Time};
@@ -265,6 +267,30 @@ pub trait RecordedClients: Debug + Send + Sync {
 
     /// Returns the outages in which clients had no open command.
     fn stalls(&self) -> &[ClientStall] {
+        &[]
+    }
+
+    /// Returns the commands that outlasted their outages, sorted by client and number.
+    #[doc(hidden)]
+    fn overtaken_commands(&self) -> &[OvertakenCommand] {
+        &[]
+    }
+
+    /// Returns the time at which a client was served again while this command was still waiting.
+    #[doc(hidden)]
+    fn overtaken_at(&self, client: ClientId, number: u32) -> Option<Time> {
+        let commands = self.overtaken_commands();
+        let index = commands
+            .binary_search_by_key(&(client, number), |command| {
+                (command.client, command.number)
+            })
+            .ok()?;
+        Some(commands[index].overtaken_at)
+    }
+
+    /// Returns the outages that only undelivered messages show.
+    #[doc(hidden)]
+    fn subscriber_silences(&self) -> &[SubscriberSilence] {
         &[]
     }
 

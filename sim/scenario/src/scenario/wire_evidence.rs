@@ -1,8 +1,10 @@
 //! Facts about the commands of external clients that their traffic shows and the trace does not.
 
+use std::ops::Range;
+
 use rebound_client::ClientId;
 use rebound_engine::Time;
-use rebound_server::valkey::{CommandKind, HashSlot};
+use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
 use crate::scenario::Plan;
 
@@ -156,4 +158,35 @@ impl ClientStall {
         let until = self.until.min(plan.limits.load_until);
         !self.has_ended || until.since(self.since.max(healed)) > plan.checks.stuck_client.within
     }
+}
+
+/// A command that was still waiting when its client was served again in the same role and shard.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug)]
+pub struct OvertakenCommand {
+    pub client: ClientId,
+    /// Its number within the client.
+    pub number: u32,
+    pub kind: CommandKind,
+    /// The first owner of its slot, or `None` if any node can serve it.
+    pub shard: Option<NodeId>,
+    /// The time at which the client was served again, which ended its outage.
+    pub overtaken_at: Time,
+    /// True if a reply arrived after that.
+    pub is_answered: bool,
+}
+
+/// An outage in which messages were published, and a subscriber did not get them.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct SubscriberSilence {
+    pub client: ClientId,
+    /// The first owner of the channel's slot, or `None` if any node can serve it.
+    pub shard: Option<NodeId>,
+    pub period: Range<Time>,
+    pub has_ended: bool,
+    /// The nodes at which the client was subscribed meanwhile, in order of time.
+    pub subscriptions: Vec<(Range<Time>, NodeId)>,
+    /// The node that accepted the last of those messages.
+    pub publishing_node: Option<NodeId>,
 }

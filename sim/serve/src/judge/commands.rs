@@ -52,6 +52,8 @@ pub(crate) struct ClientCommands {
     pub chains: BTreeMap<AttemptId, [u32; 2]>,
     /// The last attempts of the commands that did not follow a redirect properly.
     mishandled: BTreeSet<AttemptId>,
+    /// The time at which each [overtaken](super::overtaken) attempt stopped holding up its client.
+    pub(super) overtaken: BTreeMap<AttemptId, Time>,
     /// The attempts whose callers never learned of a success.
     pub(super) unacknowledged: BTreeSet<AttemptId>,
     /// The programs that are judged by the calls that they report.
@@ -84,6 +86,7 @@ impl ClientCommands {
             end_order: Vec::new(),
             chains: BTreeMap::new(),
             mishandled: BTreeSet::new(),
+            overtaken: BTreeMap::new(),
             unacknowledged: BTreeSet::new(),
             programs_with_calls: BTreeSet::new(),
             inner_records: Vec::new(),

@@ -8,18 +8,21 @@ use rebound_sim::check::RawFinding;
 use rebound_sim::results::{Cause, ClientTraffic};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{ALL_CLIENTS, NO_SCENARIO, OPERATOR};
+use rebound_sim::scenario::wire_evidence::OvertakenCommand;
 use rebound_sim::trace::ClientOutage;
 
 use super::commands::ClientCommands;
+use super::messages::MissedMessages;
 use crate::config::SessionConfig;
 use crate::observer::AttemptOutcome;
 use crate::step::ServeEndReason;
 
-/// Returns the counts of each program. `unjudged` has a connection for each unjudged subscription.
+/// Returns the counts of each program.
 pub(super) fn count_traffic(
     plan: &Plan,
     all: &ClientCommands,
-    unjudged: &[u32],
+    missed: &MissedMessages,
+    overtaken: &[OvertakenCommand],
 ) -> Vec<ClientTraffic> {
     let facts = &all.facts;
     let named = |program| ClientTraffic {
@@ -68,7 +71,13 @@ pub(super) fn count_traffic(
             .disturbed_at
             .and_then(|since| caller.most_repeated_message(since));
     }
-    for connection in unjudged {
+    for command in overtaken.iter().filter(|command| !command.is_answered) {
+        traffic[all.program_of(command.client).unwrap_or(0)].unanswered_requests += 1;
+    }
+    for loss in &missed.losses {
+        traffic[program_of(loss.connection)].lost_messages += 1;
+    }
+    for connection in &missed.unjudged {
         traffic[program_of(*connection)].unjudged_subscriptions += 1;
     }
     traffic

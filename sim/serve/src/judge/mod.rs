@@ -7,8 +7,10 @@
 //! | `senders`, `clients` | The connections that belong to one client |
 //! | `resends`, `commands` | The attempts that belong to one command, and its hops |
 //! | `rhythm` | The pace at which a client works when nothing fails |
+//! | `overtaken` | The requests that a client has left behind on another connection |
 //! | `outages`, `consumers` | The periods without service |
-//! | `duplicates`, `messages` | Repeated writes, lost pops and lost messages |
+//! | `duplicates` | Repeated writes and lost pops |
+//! | `messages` | The lost messages and the silences of subscribers |
 //! | `calls` | Errors, outages and acknowledgements as a program's callers saw them |
 //! | `service` | The outages from the wire and from the calls, joined |
 //! | `history` | The operations for `stale-read` and `linearizability` |
@@ -24,6 +26,7 @@ mod duplicates;
 mod history;
 mod messages;
 mod outages;
+mod overtaken;
 mod recording;
 mod resends;
 mod rhythm;

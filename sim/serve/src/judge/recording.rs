@@ -10,7 +10,7 @@ use rebound_sim::observed::{Attribution, ObservedRun, UnjudgedRun};
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
 use rebound_sim::scenario::programs::requests::ProgramRequest;
-use rebound_sim::scenario::wire_evidence::ClientStall;
+use rebound_sim::scenario::wire_evidence::{ClientStall, OvertakenCommand, SubscriberSilence};
 use rebound_sim::trace::ClientOutage;
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, NodeId, WriteId};
 
@@ -19,7 +19,7 @@ use super::duplicates::SurvivingWrites;
 use super::history::SessionOperationHistory;
 use super::service::{ServiceFindings, refusals};
 use super::unanswered::REPLY_TIME;
-use super::{coverage, messages, untouched};
+use super::{coverage, messages, overtaken, untouched};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
 use crate::observer::{AttemptId, RequestAttempt, TrafficObserver};
@@ -37,6 +37,8 @@ pub(crate) struct JudgedRecording {
     pub commands: Arc<ClientCommands>,
     observed: ObservedRun,
     stalls: Vec<ClientStall>,
+    overtaken: Vec<OvertakenCommand>,
+    silences: Vec<SubscriberSilence>,
     refusals: Vec<(NodeId, Time)>,
     /// See [`confirmations`].
     confirmations: BTreeMap<(u32, AttemptId), bool>,
@@ -72,7 +74,13 @@ impl JudgedRecording {
         run: UnjudgedRun,
     ) -> JudgedRecording {
         let (plan, mut all) = (&*config.plan, ClientCommands::of(config, facts));
+        all.overtaken = overtaken::find(plan, &all);
+        let overtaken = overtaken::commands(plan, &all);
         let mut service = ServiceFindings::of(plan, &all);
+        let missed = messages::find_missed(plan, &all, &service.stalls);
+        service.add_subscribers(&all, &missed);
+        let traffic = coverage::count_traffic(plan, &all, &missed, &overtaken);
+
         all.unacknowledged = service.unacknowledged;
         all.programs_with_calls = service.programs_with_calls;
         // A history renumbers keys and writes, which would collide with those of modelled clients.
@@ -99,9 +107,7 @@ impl JudgedRecording {
         );
         let surviving_originals = writes.surviving_originals();
         all.add_records(repetitions);
-        let missed = messages::find_missed(plan, &all);
         findings.extend(missed.findings);
-        service.outages.extend(missed.outages);
         let commands = Arc::new(all);
         JudgedRecording {
             config: config.clone(),
@@ -109,6 +115,8 @@ impl JudgedRecording {
             program_digest: None,
             cut_short,
             stalls: service.stalls,
+            overtaken,
+            silences: missed.silences,
             refusals: refusals(plan, &commands),
             confirmations: confirmations(&commands.facts),
             surviving_originals,
@@ -124,9 +132,9 @@ impl JudgedRecording {
                 commands: commands.clone(),
                 outages: service.outages,
                 failed_calls: service.failed_calls,
-
+                lost_messages: missed.losses.iter().map(|loss| loss.published_at).collect(),
                 findings,
-                traffic: coverage::count_traffic(plan, &commands, &missed.unjudged),
+                traffic,
             },
             commands,
         }
@@ -251,6 +259,14 @@ impl RecordedClients for JudgedRecording {
 
     fn stalls(&self) -> &[ClientStall] {
         &self.stalls
+    }
+
+    fn overtaken_commands(&self) -> &[OvertakenCommand] {
+        &self.overtaken
+    }
+
+    fn subscriber_silences(&self) -> &[SubscriberSilence] {
+        &self.silences
     }
 
     fn unmodelled_commands(&self) -> Option<&str> {

@@ -13,6 +13,7 @@ use rebound_sim::valkey::NodeId;
 
 use super::calls::CallJudge;
 use super::commands::ClientCommands;
+use super::messages::MissedMessages;
 use super::{consumers, outages};
 use crate::observer::{AttemptId, AttemptOutcome};
 
@@ -75,6 +76,44 @@ impl ServiceFindings {
         found.outages.extend(wire_outages);
         found.stalls.extend(wire_stalls);
         found
+    }
+
+    /// Adds the outages of subscribers.
+    pub(super) fn add_subscribers(&mut self, all: &ClientCommands, missed: &MissedMessages) {
+        self.outages.extend(&missed.interruptions);
+
+        let readers: BTreeSet<_> = all
+            .facts
+            .attempts
+            .iter()
+            .filter(|attempt| {
+                ReadOrWrite::of(attempt.kind) == ReadOrWrite::Read && !attempt.is_wait()
+            })
+            .map(|attempt| all.client_id(all.owner_of(attempt)))
+            .collect();
+        for silence in &missed.silences {
+            // `SUBSCRIBE` counts as a read, so its failures would report the same outage again.
+            if !readers.contains(&silence.client) {
+                self.outages.retain(|outage| {
+                    let is_own =
+                        outage.client == silence.client && outage.kind == ReadOrWrite::Read;
+                    let is_within =
+                        silence.period.start <= outage.since && outage.until <= silence.period.end;
+                    outage.of_consumer || !(is_own && is_within)
+                });
+            }
+
+            let period = [silence.period.start, silence.period.end];
+            let mut outage = ClientOutage::new(
+                silence.client,
+                ReadOrWrite::Read,
+                silence.shard,
+                period,
+                silence.has_ended,
+            );
+            outage.of_consumer = true;
+            self.outages.push(outage);
+        }
     }
 }
 

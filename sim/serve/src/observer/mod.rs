@@ -16,7 +16,7 @@ mod texts;
 pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};
 pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
 pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
-pub(crate) use pubsub::{ObservedPublish, ObservedSubscription, SubscriptionKind};
+pub(crate) use pubsub::{ObservedSubscription, SubscriptionKind};
 pub(crate) use replies::is_usage_error;
 pub(crate) use requests::SentRequest;
 pub(crate) use servers::ServerHistory;

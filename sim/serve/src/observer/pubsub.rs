@@ -115,6 +115,13 @@ impl PubSubFacts {
             subscriber
                 .wanted
                 .retain(|target, _| target.0 != kind || !is_named(&target.1));
+            // The client wants no more messages, even if a dead node never confirms that.
+            for (target, index) in &subscriber.active {
+                if !subscriber.wanted.contains_key(target) {
+                    let subscription = &mut self.subscriptions[*index];
+                    subscription.until = subscription.until.min(now);
+                }
+            }
         } else if request.kind == CommandKind::Reset {
             self.on_close(request.connection, now, false);
         }
@@ -139,7 +146,7 @@ impl PubSubFacts {
                 // A node ends the subscriptions of a slot that it loses.
                 subscription.is_lost =
                     subscriber.wanted.get(&target) == Some(&subscription.attempt);
-                subscription.until = now;
+                subscription.until = subscription.until.min(now);
             }
         } else if let Some(target) = target_of("subscribe")
             && let Some(&attempt) = subscriber.wanted.get(&target)
@@ -166,7 +173,7 @@ impl PubSubFacts {
             let subscription = &mut self.subscriptions[index];
             subscription.is_dropped = subscriber.wanted.contains_key(&target);
             subscription.is_lost = is_lost && subscription.is_dropped;
-            subscription.until = now;
+            subscription.until = subscription.until.min(now);
         }
     }
 }

@@ -203,6 +203,36 @@ fn a_subscriber_that_comes_back_has_missed_a_message() {
 }
 
 #[test]
+fn a_delayed_message_is_an_outage_but_no_loss() {
+    let clog = json!({"from": "new", "to": "old", "direction": "backward", "lasts": "3s"});
+    let mut script = Script::of(json!({"timeline": [{"at": "1s", "do": {"clog": clog}}]}));
+    script.open(1, "CLIENT SETNAME ear\nSUBSCRIBE news");
+    let publisher = script.open(0, "PUBLISH news prompt");
+    script.at(2_000).say(publisher, "PUBLISH news late");
+
+    let (run, _) = script.at(9_000).judge();
+    assert_eq!(run.findings, []);
+    assert_eq!(
+        (run.groups[0].reads.longest_outage_ns + 50_000_000) / 100_000_000,
+        20
+    );
+}
+
+#[test]
+fn the_pause_of_a_publisher_does_not_lengthen_a_silence() {
+    let timeline = [operator("1s", "old", "CLIENT KILL TYPE pubsub")];
+    let mut script = Script::of(json!({"timeline": timeline}));
+    let listening = "CLIENT SETNAME ear\nSUBSCRIBE news";
+    script.open(0, listening);
+    let publisher = script.at(1_100).open(0, "PUBLISH news missed");
+    script.at(1_550).open(0, listening);
+    script.at(8_000).say(publisher, "PUBLISH news heard");
+
+    let (run, _) = script.judge();
+    assert_eq!(run.groups[0].reads.longest_outage_ns / 100_000_000, 5);
+}
+
+#[test]
 fn a_command_that_never_ends_is_stuck() {
     for (until, cause) in [(9_000, "never-recovered"), (20_000, "no-reply")] {
         let timeline = [operator("1s", "old", "CLIENT PAUSE 60000 WRITE")];

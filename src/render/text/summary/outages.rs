@@ -170,6 +170,12 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
             short_span(outage.idle_ns())
         );
     }
+    if let Some(requests) = outage.unanswered_requests {
+        text += &format!(
+            " {} on an old connection never got a reply.",
+            count(requests.get(), "request")
+        );
+    }
     if let Some(spread) = outage.spread {
         let clients = count(spread.clients as u64, "client");
         let median = match spread.median_ns {

@@ -17,6 +17,8 @@ pub(super) fn describe(traffic: &ClientTraffic) -> impl Iterator<Item = String> 
         ),
         (traffic.lost_connections, "lost connection"),
         (traffic.resent_requests, "resent request"),
+        (traffic.unanswered_requests, "unanswered request"),
+        (traffic.lost_messages, "lost message"),
     ];
     let occurred = failures.into_iter().filter(|(number, _)| *number > 0);
     let failures = occurred

@@ -1,8 +1,8 @@
 //! Finds the outages of real clients, for each shard and for reads and writes apart.
 //!
 //! An outage begins with a *setback*: a lookup, a dial, a handshake or a command that failed or was
-//! slow. It ends when the shard serves that kind of command again. This module collects the
-//! setbacks and the served commands, and `periods` joins them into outages.
+//! slow. It ends when the shard serves that kind of command again, on any connection. This module
+//! collects the setbacks and the served commands, and `periods` joins them into outages.
 
 mod periods;
 
@@ -90,7 +90,7 @@ struct ClientDialHistory {
 }
 
 /// Returns the time at which an attempt was served. A pop is served once a node blocks it.
-fn served_at(attempt: &RequestAttempt) -> Option<Time> {
+pub(super) fn served_at(attempt: &RequestAttempt) -> Option<Time> {
     if was_blocked(attempt) {
         Some(attempt.executed)
     } else {
@@ -182,7 +182,9 @@ fn collect_commands(
         let [first, last] = [command.first, command.last].map(|id| facts.attempt(id));
         let scope = (all.owner_of(attempt), shard_of(plan, last));
         let own = by_shard.entry(scope).or_default();
+        let overtaken_at = all.overtaken.get(&id).copied().unwrap_or(Time::NEVER);
         let mut add_setback = |since, until| {
+            let until = overtaken_at.min(until);
             let (kind, connection) = (SetbackKind::Command(id), Some(attempt.connection));
             own.setbacks[ReadOrWrite::of(attempt.kind) as usize].push(Setback {
                 kind,
