@@ -77,6 +77,7 @@ class ClientLog:
                 certain += 1
             elif sum(node not in self.final_primaries for node in write.possible_executions) > 1:
                 possible += 1
+        certain += sum(self.received[publish.value] > 1 for publish in self.select("publish"))
         return Bounds(certain, certain if keeps_all_data else certain + possible)
 
     def count_lost_writes(self) -> int:

@@ -218,6 +218,7 @@ impl ClientRemedy {
             .and_then(|clients| clients.command_error(data.client?, data.command?.0));
         let proven = match (finding.check, data.cause) {
             (_, Cause::EffectAgain) => Some(MakeIdempotent),
+            (_, Cause::MisleadingReply) => Some(RepeatFirstReply),
             (_, Cause::LostPop) => Some(ReliableQueue),
             (_, Cause::ByClient) => Some(ReuseConnections),
             // A client owns these only if it mishandled a redirect, or ignored a switch.

@@ -74,6 +74,34 @@ impl RepeatEffect {
     }
 }
 
+/// The information that a reply gives its caller.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ReplyMeaning {
+    Read,
+    /// A status, a value or a count of the changes.
+    Result,
+    /// An integer that says whether the write's condition held.
+    Condition,
+    /// The value that has prevented the write, in which a caller can recognize its own.
+    Holder,
+    Script,
+}
+
+impl ReplyMeaning {
+    pub(crate) fn of_write(args: &[Arg]) -> ReplyMeaning {
+        let name = args.first().map(Arg::to_keyword).unwrap_or_default();
+        let has_option = |option| args.iter().skip(3).any(|arg| arg.is_keyword(option));
+
+        if name.ends_with("nx") || name.ends_with("ifeq") {
+            ReplyMeaning::Condition
+        } else if name == "set" && has_option("nx") && has_option("get") {
+            ReplyMeaning::Holder
+        } else {
+            ReplyMeaning::Result
+        }
+    }
+}
+
 /// Returns true for a data command. Only these count as the application's, not the library's.
 pub(crate) fn is_data_command(kind: CommandKind) -> bool {
     let data = Flags::READ.with(Flags::WRITE).with(Flags::MAY_REPLICATE);

@@ -11,7 +11,7 @@ use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BounceCounts, CallCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding,
     JudgedExtent, MODEL, RedirectChainHop, RedirectCounts, ResyncCounts, RunExtensions, RunReport,
-    ScenarioTestTotals, SweepReport, Verdict, WriteCounts,
+    ScenarioTestTotals, SweepReport, UnjudgedRepeatKind, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
@@ -182,6 +182,16 @@ impl<'a> RunOrSweepMetrics<'a> {
     /// Adds what is known about the callers of real clients.
     pub fn with_callers(mut self, extensions: &RunExtensions) -> Self {
         (self.has_real_clients, self.calls) = (!extensions.traffic.is_empty(), extensions.calls);
+
+        if let Some(possible) = &mut self.possible_duplicates {
+            let repeats = extensions
+                .traffic
+                .iter()
+                .flat_map(|traffic| &traffic.unjudged_repeats);
+            *possible += repeats
+                .filter(|repeat| repeat.kind == UnjudgedRepeatKind::UnconfirmedTransaction)
+                .count() as u64;
+        }
         self
     }
 

@@ -14,6 +14,7 @@ pub mod observing;
 pub mod on_request;
 pub mod one_judge;
 mod owners;
+pub mod resends;
 pub mod secrets;
 mod suite;
 mod test_suites;

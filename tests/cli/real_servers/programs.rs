@@ -7,6 +7,7 @@ use serde_json::json;
 use super::{Workspace, server};
 use crate::programs::actors::{causes_after_resend, test_with_resend};
 use crate::programs::network;
+use crate::programs::resends::{self, COMMON_CASES, REAL_SERVER_CASES};
 
 /// Runs a command with a program, and with the server's own `valkey-cli` in `PATH`. The run must be
 /// clean.
@@ -120,6 +121,27 @@ fn keys_and_flags_come_from_the_servers_command_table() {
             "{run}"
         );
     }
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn resends_are_judged_by_their_effects_on_real_servers() {
+    let options = format!("--server {}", server("9.1.0").display());
+    for deployment in [resends::standalone(), resends::cluster()] {
+        resends::assert_judged(&deployment, &options, COMMON_CASES);
+        resends::assert_judged(&deployment, &options, REAL_SERVER_CASES);
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn resends_of_scripts_do_not_pass_without_a_replication_stream() {
+    let options = format!("--server {}", server("9.1.0").display());
+    let cases = [
+        (r#"EVAL "redis.call('INCR', KEYS[1])" 1 @"#, "unseen-effect"),
+        ("MULTI; INCR @; EXPIRE @ 99; EXEC", "effect-again"),
+    ];
+    resends::assert_judged(&json!({"nodes": [{"name": "a"}]}), &options, &cases);
 }
 
 #[test]

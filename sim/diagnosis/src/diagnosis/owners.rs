@@ -54,7 +54,10 @@ pub struct UnservedRequest {
 pub fn owner_of_cause(cause: Cause) -> Owner {
     use Cause::*;
     let check = cause.check();
-    if matches!(cause, EffectAgain | LostPop | NeverExecuted | ByClient) {
+    if matches!(
+        cause,
+        EffectAgain | MisleadingReply | LostPop | NeverExecuted | ByClient
+    ) {
         // Only a client resends a command, drops a reply or opens connections.
         Owner::Client
     } else if matches!(
@@ -70,7 +73,8 @@ pub fn owner_of_cause(cause: Cause) -> Owner {
     ) {
         // Correct servers and clients do this too: Valkey promises nothing better.
         Owner::Scenario
-    } else if check.is_inconclusive() || matches!(cause, Unseen | FromNode | NoOrder) {
+    } else if check.is_inconclusive() || matches!(cause, Unseen | UnseenEffect | FromNode | NoOrder)
+    {
         // The finding shows a symptom, but not who caused it.
         Owner::Unknown
     } else if check.description().class != CheckClass::Clients

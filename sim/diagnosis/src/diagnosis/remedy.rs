@@ -53,6 +53,8 @@ pub enum ClientRemedy {
     SubscribeAtPrimary,
     /// It asked only a Sentinel that was down.
     TryOtherSentinels,
+    /// It resent a write whose reply depends on the first execution.
+    RepeatFirstReply,
 }
 
 use ClientRemedy::*;

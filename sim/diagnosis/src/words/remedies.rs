@@ -16,6 +16,7 @@ impl fmt::Display for ClientRemedy {
             RestartConsumer => "Catch the consumer's errors, and pop or subscribe again.",
             MoveConsumer => "Connect the consumer to another node when its own is down, and pop or subscribe there.",
             MakeIdempotent => "Make the write idempotent, or do not resend it after a lost reply.",
+            RepeatFirstReply => "Write in a script that stores its reply under a unique ID of the call, and returns that reply to a resend. Or do not resend after a lost reply, and treat the outcome as unknown.",
             ReliableQueue => "Keep each job on the server until it is done, with LMOVE or a stream's consumer group.",
             FollowRedirects => "Follow each redirect to its target, with ASKING after an ASK.",
             RetrySooner => "Shorten the longest delay between retries.",

@@ -139,6 +139,8 @@ pub struct ObservedRun {
     pub lost_messages: Vec<Time>,
     /// In the order of their ends.
     pub failed_calls: Vec<SurfacedError>,
+    /// The duplicates that wrote only once, and so have no record in the trace.
+    pub unrecorded_duplicates: u64,
     pub traffic: Vec<ClientTraffic>,
 }
 

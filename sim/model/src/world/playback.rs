@@ -30,6 +30,7 @@ pub(super) fn play<'a>(
     sink: &'a mut dyn Sink,
 ) {
     recorder.reset(plan);
+    recorder.counters.repeated_writes = observed.unrecorded_duplicates;
     let checks = &mut recorder.checks;
     checks.findings = observed.run.findings.clone();
     checks.set_kept_findings(sink.findings());

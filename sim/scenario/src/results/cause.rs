@@ -349,6 +349,10 @@ pub enum Cause {
     NeverExecuted,
     /// A connected replica lacks its primary's replication ID.
     WrongReplicationId,
+    /// A resent write met its own first execution, and gave its caller another answer.
+    MisleadingReply,
+    /// A resent script wrote again, and the run does not show whether that changed the data.
+    UnseenEffect,
 }
 
 impl From<StallReason> for Cause {
@@ -416,7 +420,9 @@ impl Cause {
             | Cause::NeverExecuted
             | Cause::Unseen => CheckId::LostWrite,
             Cause::NotAPrimary | Cause::DifferentPrimaries => CheckId::SentinelDisagreement,
-            Cause::EffectAgain | Cause::NoEffect => CheckId::DuplicateWrite,
+            Cause::EffectAgain | Cause::NoEffect | Cause::MisleadingReply | Cause::UnseenEffect => {
+                CheckId::DuplicateWrite
+            }
             Cause::SeveralWritten | Cause::OneWritten | Cause::NoneWritten => CheckId::TwoPrimaries,
             Cause::PrimaryDied | Cause::PrimaryDemoted | Cause::NeverOne | Cause::ClusterDown => {
                 CheckId::NoPrimary

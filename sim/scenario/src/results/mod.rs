@@ -80,4 +80,4 @@ pub use sweep::{
 };
 pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};
 #[doc(hidden)]
-pub use traffic::{CallCounts, ClientTraffic, RepeatedMessage};
+pub use traffic::{CallCounts, ClientTraffic, RepeatedMessage, UnjudgedRepeat, UnjudgedRepeatKind};

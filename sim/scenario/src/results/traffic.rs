@@ -23,6 +23,9 @@ pub struct ClientTraffic {
     pub resent_requests: u64,
     /// Those of them that may have been new commands, because the client repeats that request.
     pub uncertain_resends: u64,
+    /// Possible duplicates that only the application can judge. Missing if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unjudged_repeats: Vec<UnjudgedRepeat>,
     /// Commands whose reply the client turned off or never read. They count as unacknowledged.
     pub unread_replies: u64,
     /// Commands that never got a reply, although their client was served again on another connection.
@@ -37,6 +40,34 @@ pub struct ClientTraffic {
     /// The message that the program printed most often since the first fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repeated_message: Option<RepeatedMessage>,
+}
+
+/// A possible duplicate whose harm the wire does not show. It is no finding.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnjudgedRepeat {
+    /// The reason why it was not judged.
+    pub kind: UnjudgedRepeatKind,
+    /// The time at which the request ended.
+    pub at_ns: u64,
+    /// The explanation, in full sentences.
+    pub why: String,
+}
+
+/// The reason why a possible duplicate was not judged.
+#[doc(hidden)]
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum UnjudgedRepeatKind {
+    /// A transaction took effect without its caller's knowledge, and may have been computed again.
+    UnconfirmedTransaction,
+    /// A resend got another reply, such as a count, on which its caller may not rely.
+    ChangedReply,
+    /// A script recognized its repetition, but still wrote something, such as a log entry.
+    RemainingWrites,
 }
 
 /// The calls that programs have reported.

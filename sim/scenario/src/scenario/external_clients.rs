@@ -154,6 +154,10 @@ pub trait ExternalClients: ExternalCommandHandler {
     #[doc(hidden)]
     fn record_change_count(&mut self, _call: ExternalRequestId, _changes: u64) {}
 
+    /// Ends the turn of a real server, with the bytes that it has sent to one of its replicas.
+    #[doc(hidden)]
+    fn end_server_turn(&mut self, _replicated: &[u8]) {}
+
     /// Returns the clients' wall clock at the start of the run, as the time since 1970.
     fn wall_clock(&self) -> Option<Duration> {
         None

@@ -9,12 +9,14 @@ use rebound_sim::valkey::{
     ExternalRequestId, Reply,
 };
 
+use super::replies::MAX_REPLY_BYTES;
 use super::{RealClientBridge, RealClientIo};
 use crate::classify::{is_data_command, unmodelled_kind};
 use crate::commands::{
     CommandCall, CommandError, CommandTableEntry, ExecutingServerInfo, HandlerResult,
     KeyspaceForRealClients, ProtocolAndSubscriptions, ServerKind,
 };
+use crate::resp::tokens::split_reply;
 use crate::resp::{RespFrame, RespVersion};
 
 /// The limit on distinct unknown commands that are counted by name.
@@ -178,6 +180,30 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         (self.store_result(id, answer), mode)
     }
 
+    /// Shows the observer the writes and the reply of a request that a node has just executed.
+    fn record_modelled_execution(&mut self, id: ExternalRequestId, has_written: bool) {
+        let mut commands = std::mem::take(&mut self.model.store.script_writes);
+        if self.observer.execution_mut(id).is_none() {
+            return;
+        }
+
+        if has_written && commands.is_empty() {
+            commands.push(self.requests[&id].args.clone());
+        }
+        self.observer.on_inner_writes(id, &commands);
+
+        // A larger reply is never sent.
+        let mut bytes = Vec::new();
+        if let Some(frame) = &self.prepared_replies[&id].frame
+            && frame.size() <= MAX_REPLY_BYTES
+        {
+            frame.encode(RespVersion::Resp2, &mut bytes);
+        }
+        if let Some((reply, _)) = split_reply(&bytes) {
+            self.observer.on_executed(id, &reply);
+        }
+    }
+
     pub(super) fn execute_on_sentinel(
         &mut self,
         id: ExternalRequestId,
@@ -227,7 +253,9 @@ impl<O: RealClientIo> ExternalCommandHandler for RealClientBridge<'_, O> {
             node.set_mode(mode.protocol == RespVersion::Resp3, mode.is_subscriber());
             store.subscribers.insert(node.connection(), mode);
         }
-        self.observer.on_write(id, first.0..store.next_write().0);
+        let writes = first.0..store.next_write().0;
+        self.record_modelled_execution(id, !writes.is_empty());
+        self.observer.on_write(id, writes);
         let (mut call, _) = self.context_of(id, ExecutingServerInfo::of(node));
         let subject = call.subject(node);
         self.observer

@@ -9,6 +9,7 @@ mod loopback;
 mod pushes;
 mod relay;
 mod replay;
+mod replicated;
 mod replies;
 mod requests;
 
@@ -43,6 +44,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::InFlightReplyContent;
 use self::relay::RealServerConnectionState;
+use self::replicated::ReplicatingRequest;
 use self::requests::{OpenRequest, ReplyMode};
 use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState};
 use crate::config::SessionConfig;
@@ -153,6 +155,8 @@ pub(crate) struct RealClientBridge<'a, O> {
     requests: BTreeMap<ExternalRequestId, OpenRequest>,
     /// The model's replies that are crossing the simulated network.
     prepared_replies: BTreeMap<ExternalRequestId, InFlightReplyContent>,
+    /// The requests that a real server has answered in its current turn.
+    replicating_requests: Vec<ReplicatingRequest>,
     /// The messages of the last step, until the world takes them.
     outbox: VecDeque<(ConnSlot, Message)>,
     /// True if the servers are real binaries.
@@ -177,6 +181,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             connections: Vec::new(),
             requests: BTreeMap::new(),
             prepared_replies: BTreeMap::new(),
+            replicating_requests: Vec::new(),
             outbox: VecDeque::new(),
             is_real: config.behaviour.binaries().is_some(),
             catalog: None,
@@ -498,9 +503,13 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     }
 
     fn record_change_count(&mut self, call: ExternalRequestId, changes: u64) {
-        if let Some(result) = self.observer.script_result(call) {
-            result.changes = Some(changes);
+        if let Some(execution) = self.observer.execution_mut(call) {
+            execution.changes = Some(changes);
         }
+    }
+
+    fn end_server_turn(&mut self, replicated: &[u8]) {
+        self.attribute_stream(replicated);
     }
 
     fn wall_clock(&self) -> Option<Duration> {

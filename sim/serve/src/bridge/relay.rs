@@ -5,24 +5,25 @@
 //! described as one, for the trace and the observer. That never changes or holds back a byte,
 //! except behind a loopback port (`loopback`).
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use rebound_sim::client::ConnSlot;
 use rebound_sim::scenario::external_clients::{RealReply, ReplyingRealServer};
 use rebound_sim::scenario::intervention::{ExecutionEvidence, Intervention, InterventionReader};
 use rebound_sim::scenario::wire_evidence::PossibleWrite;
 use rebound_sim::valkey::{
-    Command, CommandKind, ExternalRequestId, HashSlot, Message, Reply, Request,
+    Command, CommandKind, ExternalRequestId, Flags, HashSlot, Message, Reply, Request,
 };
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::evidence::{is_wait_satisfied, max_changes, write_evidence};
 use super::pushes::SubscriberMode;
+use super::replicated::{self, ReplicatingRequest};
 use super::{RealClientBridge, RealClientIo, loopback};
 use crate::commands::ServerKind;
 use crate::observer::is_usage_error;
-use crate::resp::tokens::{RespToken, join, split_reply};
-use crate::resp::{Arg, RespFrame};
+use crate::resp::Arg;
+use crate::resp::tokens::{RespToken, elements, join, split_reply};
 
 /// A piece of a server's output on its way to the client.
 #[derive(Debug)]
@@ -49,6 +50,8 @@ pub(super) struct RealServerConnectionState {
     subscriber: SubscriberMode,
     /// In a cluster, the slot of the last write, which is also that of an `EXEC` after it.
     last_slot: Option<HashSlot>,
+    /// The requests of the open transaction, with their words.
+    queued: Vec<(ExternalRequestId, Vec<Arg>)>,
     incoming: VecDeque<OutputPiece>,
     reader: InterventionReader,
     pub interventions: Vec<Intervention>,
@@ -66,18 +69,6 @@ pub(crate) fn opaque_message(bytes: &[u8]) -> Message {
 /// of its commands inside its array.
 pub(super) fn is_failure(token: &RespToken) -> bool {
     matches!(token.kind, b'-' | b'!') && !is_usage_error(&String::from_utf8_lossy(&token.text))
-}
-
-pub(super) fn summary(first: &RespToken) -> String {
-    let text = Arg::new(&first.text);
-    match first.kind {
-        b'-' | b'!' => RespFrame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
-        _ if first.is_null() => RespFrame::Null.summary(),
-        b'*' | b'~' | b'>' => format!("an array of {text}"),
-        b'%' | b'|' => format!("a map of {text}"),
-        b'$' | b'=' => RespFrame::Bulk(text).summary(),
-        kind => format!("{}{text}", char::from(kind)),
-    }
 }
 
 impl<O: RealClientIo> RealClientBridge<'_, O> {
@@ -139,6 +130,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let found = relay.reader.read(asked.iter().map(|arg| &**arg), evidence);
                 relay.interventions.extend(found);
                 self.record_evidence(call, &frame, &mut relay.last_slot);
+                self.record_execution(call, &frame, &mut relay);
             }
             let error = (frame[0].kind == b'-')
                 .then(|| (server.read_error)(&String::from_utf8_lossy(&frame[0].text)));
@@ -198,15 +190,63 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         {
             *last_slot = request.slot;
         }
-        if let Some(result) = self.observer.script_result(call) {
-            result.reply_hash = xxh3_64(&join(reply));
-        }
         let evidence = write_evidence(request.kind, &request.args, &reply[0]);
         request.possible_write = evidence.map(|evidence| {
             let mut write = PossibleWrite::new(evidence, *last_slot);
             write.max_changes = max_changes(evidence, &request.args, &reply[0]);
             write
         });
+    }
+
+    /// Shows a reply to the observer as the server writes it, and keeps the request for
+    /// [`attribute_stream`](Self::attribute_stream).
+    fn record_execution(
+        &mut self,
+        call: ExternalRequestId,
+        reply: &[RespToken],
+        relay: &mut RealServerConnectionState,
+    ) {
+        let request = &self.requests[&call];
+        if reply[0].kind == b'+' && reply[0].text == b"QUEUED" {
+            relay.queued.push((call, request.args.clone()));
+            return;
+        }
+        self.observer.on_executed(call, reply);
+
+        let mut words = BTreeSet::new();
+        if request.kind == CommandKind::Multi {
+            relay.queued.clear();
+        } else if request.kind == CommandKind::Exec {
+            for ((queued, args), result) in relay.queued.drain(..).zip(elements(reply)) {
+                self.observer.on_executed(queued, result);
+                words.extend(args);
+            }
+        } else if request.possible_write.is_some() || request.kind.flags().any(Flags::MAY_REPLICATE)
+        {
+            words.extend(request.args.iter().cloned());
+        }
+
+        if !words.is_empty() {
+            self.replicating_requests
+                .push(ReplicatingRequest { call, words });
+        }
+    }
+
+    /// Ends a real server's turn, in which it has sent `stream` to a replica.
+    pub(super) fn attribute_stream(&mut self, stream: &[u8]) {
+        let requests = std::mem::take(&mut self.replicating_requests);
+        let is_needed = requests.iter().any(|request| {
+            self.observer
+                .execution_mut(request.call)
+                .is_some_and(|execution| execution.is_compound())
+        });
+        if !is_needed {
+            return;
+        }
+
+        for (call, commands) in replicated::attribute(&requests, stream).unwrap_or_default() {
+            self.observer.on_inner_writes(call, &commands);
+        }
     }
 
     /// Hands the client the next piece of a real server's output. Returns the start of the frame that

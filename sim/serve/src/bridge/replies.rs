@@ -4,7 +4,7 @@ use rebound_net::CloseReason;
 use rebound_sim::scenario::external_clients::Effects;
 use rebound_sim::valkey::{ExternalRequestId, Reply};
 
-use super::relay::{is_failure, summary};
+use super::relay::is_failure;
 use super::{DeliveredReply, RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
 use crate::observer::is_usage_error;
@@ -12,7 +12,7 @@ use crate::resp::RespFrame;
 use crate::resp::tokens::{RespToken, split_reply};
 
 /// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
-const MAX_REPLY_BYTES: usize = 64 << 20;
+pub(super) const MAX_REPLY_BYTES: usize = 64 << 20;
 
 impl<O: RealClientIo> RealClientBridge<'_, O> {
     fn send(&mut self, conn: u32, frame: &RespFrame) {
@@ -80,12 +80,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let summary = if self.is_real {
             let frame = self.deliver_relayed(conn);
             self.observe_wait(call, frame.iter().filter_map(RespToken::to_integer));
-            summary(
-                frame
-                    .iter()
-                    .find(|token| is_failure(token))
-                    .unwrap_or(&frame[0]),
-            )
+            let failure = frame.iter().find(|token| is_failure(token));
+            failure.unwrap_or(&frame[0]).summary()
         } else {
             let frame = self.build_reply_frame(conn, call, reply);
             if frame.size() > MAX_REPLY_BYTES {

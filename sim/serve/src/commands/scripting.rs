@@ -246,13 +246,20 @@ impl LuaScriptContext<'_> {
                 text.unwrap_or_default().to_owned(),
             ));
         }
+
+        let next_write = call.store.next_write();
         let mut inner = CommandCall {
             args,
             client: call.client,
             store: call.store,
             ..*call
         };
-        inner.on_node(spec, node)
+        let result = inner.on_node(spec, node);
+
+        if call.store.next_write() != next_write {
+            call.store.script_writes.push(args.clone());
+        }
+        result
     }
 }
 

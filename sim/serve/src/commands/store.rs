@@ -52,6 +52,8 @@ pub(crate) struct KeyspaceForRealClients {
     pub messages: BTreeMap<MessageId, (Arg, Arg)>,
     /// The subscriptions of each connection, as its node currently sees them.
     pub subscribers: BTreeMap<(NodeId, ConnSlot), ProtocolAndSubscriptions>,
+    /// The commands with which the last script has written, until the bridge takes them.
+    pub script_writes: Vec<Vec<Arg>>,
     /// Scripts by SHA1, with the processes that have cached them.
     pub scripts: BTreeMap<String, (Arg, BTreeSet<(NodeId, u32)>)>,
 }

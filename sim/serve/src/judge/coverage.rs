@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
 use rebound_sim::check::RawFinding;
-use rebound_sim::results::{Cause, ClientTraffic};
+use rebound_sim::results::{Cause, ClientTraffic, UnjudgedRepeat};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{ALL_CLIENTS, NO_SCENARIO, OPERATOR};
 use rebound_sim::scenario::wire_evidence::OvertakenCommand;
@@ -23,6 +23,7 @@ pub(super) fn count_traffic(
     all: &ClientCommands,
     missed: &MissedMessages,
     overtaken: &[OvertakenCommand],
+    repeats: Vec<(usize, UnjudgedRepeat)>,
 ) -> Vec<ClientTraffic> {
     let facts = &all.facts;
     let named = |program| ClientTraffic {
@@ -60,6 +61,9 @@ pub(super) fn count_traffic(
     {
         let is_unread = last.is_served() && !last.is_read && !last.is_wait();
         traffic[program_of(last.connection)].unread_replies += u64::from(is_unread);
+    }
+    for (program, repeat) in repeats {
+        traffic[program].unjudged_repeats.push(repeat);
     }
     for (program, _) in &facts.servers.failed_lookups {
         traffic[*program].failed_lookups += 1;

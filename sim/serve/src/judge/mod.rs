@@ -9,7 +9,8 @@
 //! | `rhythm` | The pace at which a client works when nothing fails |
 //! | `overtaken` | The requests that a client has left behind on another connection |
 //! | `outages`, `consumers` | The periods without service |
-//! | `duplicates` | Repeated writes and lost pops |
+//! | `surviving_writes` | The writes in the final data, and lost pops |
+//! | `duplicates` | The effects of resends |
 //! | `messages` | The lost messages and the silences of subscribers |
 //! | `calls` | Errors, outages and acknowledgements as a program's callers saw them |
 //! | `service` | The outages from the wire and from the calls, joined |
@@ -33,6 +34,7 @@ mod rhythm;
 mod scripts;
 mod senders;
 mod service;
+mod surviving_writes;
 mod unanswered;
 mod untouched;
 

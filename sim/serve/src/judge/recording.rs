@@ -15,9 +15,10 @@ use rebound_sim::trace::ClientOutage;
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, NodeId, WriteId};
 
 use super::commands::ClientCommands;
-use super::duplicates::SurvivingWrites;
+use super::duplicates::JudgedResends;
 use super::history::SessionOperationHistory;
 use super::service::{ServiceFindings, refusals};
+use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
 use super::{coverage, messages, overtaken, untouched};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
@@ -79,7 +80,7 @@ impl JudgedRecording {
         let mut service = ServiceFindings::of(plan, &all);
         let missed = messages::find_missed(plan, &all, &service.stalls);
         service.add_subscribers(&all, &missed);
-        let traffic = coverage::count_traffic(plan, &all, &missed, &overtaken);
+        let traffic = coverage::count_traffic(plan, &all, &missed, &overtaken, resends.unjudged);
 
         all.unacknowledged = service.unacknowledged;
         all.programs_with_calls = service.programs_with_calls;
@@ -98,7 +99,8 @@ impl JudgedRecording {
         let owned_by = |owner| move |found| (found, Attribution::To(owner));
         let mut findings = Vec::from_iter(unjudged.into_iter().map(owned_by(Owner::Unknown)));
         let writes = SurvivingWrites::new(plan, &all, &run);
-        let repetitions = writes.find_duplicates(&mut findings);
+        let resends = JudgedResends::of(plan, &all, &writes);
+        findings.extend(resends.findings);
         findings.extend(
             writes
                 .find_lost_pops()
@@ -106,7 +108,7 @@ impl JudgedRecording {
                 .map(owned_by(Owner::Client)),
         );
         let surviving_originals = writes.surviving_originals();
-        all.add_records(repetitions);
+        all.add_records(resends.records);
         findings.extend(missed.findings);
         let commands = Arc::new(all);
         JudgedRecording {
@@ -132,6 +134,7 @@ impl JudgedRecording {
                 commands: commands.clone(),
                 outages: service.outages,
                 failed_calls: service.failed_calls,
+                unrecorded_duplicates: resends.unrecorded,
                 lost_messages: missed.losses.iter().map(|loss| loss.published_at).collect(),
                 findings,
                 traffic,

@@ -7,6 +7,8 @@
 mod attempt;
 mod caller;
 mod connection;
+mod executions;
+mod key_writes;
 mod pubsub;
 mod replies;
 mod requests;
@@ -16,7 +18,9 @@ mod texts;
 pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};
 pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
 pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
-pub(crate) use pubsub::{ObservedSubscription, SubscriptionKind};
+pub(crate) use executions::{AttemptExecution, ExecutedReply, ReplyValueType};
+pub(crate) use key_writes::{KeyWrite, KeyWriteKind};
+pub(crate) use pubsub::{ObservedPublish, ObservedSubscription, SubscriptionKind};
 pub(crate) use replies::is_usage_error;
 pub(crate) use requests::SentRequest;
 pub(crate) use servers::ServerHistory;
@@ -48,14 +52,6 @@ pub(crate) struct ObservedWait {
     pub is_satisfied: Option<bool>,
 }
 
-/// The result of one execution of a script or a function.
-#[derive(Copy, Clone, Debug, Default)]
-pub(crate) struct ScriptResult {
-    pub reply_hash: u64,
-    /// An upper bound of its changes to the data, if it made any.
-    pub changes: Option<u64>,
-}
-
 /// The facts about the real clients of one run.
 #[derive(Debug, Default)]
 pub(crate) struct TrafficObserver {
@@ -76,8 +72,8 @@ pub(crate) struct TrafficObserver {
     pub waits: BTreeMap<ExternalRequestId, ObservedWait>,
     /// The connection and the time of each `SENTINEL` command, and of each request for the slot map.
     pub topology_queries: Vec<(u32, Time)>,
-    /// The scripts that real servers have executed, whether or not their replies arrived.
-    pub script_results: BTreeMap<AttemptId, ScriptResult>,
+    /// The results of the attempts that can write, whether or not their replies arrived.
+    pub executions: BTreeMap<AttemptId, AttemptExecution>,
     pub pubsub: PubSubFacts,
     pub servers: ServerHistory,
     /// The number of error replies other than redirects, by connection and code.
@@ -166,16 +162,6 @@ impl TrafficObserver {
         let mut exits = self.program_exits.iter();
         let exit = exits.find(|(program, at)| Some(*program) == connection.program && *at >= since);
         exit.map(|(_, at)| *at)
-    }
-
-    /// Returns the record of a request's result, if it calls a script outside a transaction.
-    pub(crate) fn script_result(
-        &mut self,
-        request: ExternalRequestId,
-    ) -> Option<&mut ScriptResult> {
-        let id = self.texts.attempt_of(request)?;
-        self.attempt(id).script()?;
-        Some(self.script_results.entry(id).or_default())
     }
 
     /// Records that a request has changed a server's data, with these write IDs.

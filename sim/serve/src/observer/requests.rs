@@ -193,8 +193,10 @@ impl TrafficObserver {
     }
 
     fn extend_attempt(&mut self, id: AttemptId, request: &SentRequest<'_>, is_last: bool) {
-        let attempt = &mut self.attempts[id as usize];
         let script = script_hash(request.args);
+        self.add_part(id, request, script.is_some());
+
+        let attempt = &mut self.attempts[id as usize];
         let words = &request.args[if script.is_some() { 2 } else { 0 }..];
         let seed = attempt.fingerprint ^ script.unwrap_or(0);
         attempt.fingerprint = words

@@ -5,6 +5,8 @@
 
 use rebound_host::resp::RawRespToken;
 
+use super::{Arg, RespFrame};
+
 /// A [`RawRespToken`] that owns its text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RespToken {
@@ -13,11 +15,26 @@ pub(crate) struct RespToken {
     /// The rest of the line, or the contents of a blob.
     pub(crate) text: Vec<u8>,
     is_blob: bool,
+    /// The number of values that belong to it.
+    pub(crate) children: usize,
 }
 
 impl RespToken {
     pub(crate) fn is_null(&self) -> bool {
         self.kind == b'_' || (b"$*".contains(&self.kind) && !self.is_blob && self.text == b"-1")
+    }
+
+    /// Returns a short description for a story.
+    pub(crate) fn summary(&self) -> String {
+        let text = Arg::new(&self.text);
+        match self.kind {
+            b'-' | b'!' => RespFrame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
+            _ if self.is_null() => RespFrame::Null.summary(),
+            b'*' | b'~' | b'>' => format!("an array of {text}"),
+            b'%' | b'|' => format!("a map of {text}"),
+            b'$' | b'=' => RespFrame::Bulk(text).summary(),
+            kind => format!("{}{text}", char::from(kind)),
+        }
     }
 
     pub(crate) fn to_integer(&self) -> Option<i64> {
@@ -40,9 +57,19 @@ pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<RespToken>, usize)> {
             kind,
             text: text.to_vec(),
             is_blob,
+            children,
         });
     }
     Some((tokens, bytes.len() - rest.len()))
+}
+
+/// Returns the tokens of each element of a whole aggregate.
+pub(crate) fn elements(reply: &[RespToken]) -> impl Iterator<Item = &[RespToken]> {
+    let mut missing = 0_usize;
+    reply[1..].split_inclusive(move |token| {
+        missing = missing.saturating_sub(1) + token.children;
+        missing == 0
+    })
 }
 
 /// Returns the bytes of a reply.

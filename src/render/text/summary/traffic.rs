@@ -57,7 +57,15 @@ pub(super) fn describe(traffic: &ClientTraffic) -> impl Iterator<Item = String> 
             format!("Messages from scripts or servers were not judged for {subscriptions}.")
         }),
     ];
-    sentences.into_iter().flatten()
+
+    // One example of each kind says what to assert on.
+    let repeats = traffic
+        .unjudged_repeats
+        .iter()
+        .sorted_by_key(|repeat| repeat.kind)
+        .dedup_by(|one, other| one.kind == other.kind)
+        .map(|repeat| repeat.why.clone());
+    sentences.into_iter().flatten().chain(repeats)
 }
 
 /// Quotes the message that a program has printed most often since the first fault.

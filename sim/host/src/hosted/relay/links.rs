@@ -155,6 +155,13 @@ impl PeerLinks {
         self.ends.get(&socket)?.peer
     }
 
+    /// Returns whether a socket is a primary's end of a replication link.
+    pub(super) fn feeds_replica(&self, socket: FileId) -> bool {
+        self.ends
+            .get(&socket)
+            .is_some_and(|link| link.replicates && link.origin.is_none())
+    }
+
     /// Handles a server's `connect`.
     pub(crate) fn dial(
         &mut self,

@@ -265,6 +265,9 @@ impl Relay {
                 bytes,
                 nodelay,
             } => {
+                if context.external.is_some() && self.links.feeds_replica(socket) {
+                    replies.add_replicated(socket, &bytes);
+                }
                 self.links
                     .send(servers, observers, socket, &bytes, nodelay, effects);
             }

@@ -1,5 +1,6 @@
 //! The outcome of the replies that a server has written to its clients during one turn.
 
+use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::scenario::wire_evidence::PossibleWrite;
 use rebound_sim::valkey::{ExternalRequestId, ReplOp, ReplicationStatus, Role, ServerEvent};
@@ -21,6 +22,8 @@ pub(crate) struct DecodedReplyBatch {
     count: u64,
     /// The number of postponed commands that have run.
     released_commands: u32,
+    /// The first replication link that the server has written to, with those bytes.
+    replicated: Option<(FileId, Vec<u8>)>,
 }
 
 impl DecodedReplyBatch {
@@ -30,6 +33,7 @@ impl DecodedReplyBatch {
             outcomes: Vec::new(),
             count: 0,
             released_commands: 0,
+            replicated: None,
         }
     }
 
@@ -55,6 +59,19 @@ impl DecodedReplyBatch {
     pub(super) fn count_reply(&mut self, was_postponed: bool) {
         self.count += 1;
         self.released_commands += u32::from(was_postponed);
+    }
+
+    /// Takes bytes for a replica. All replicas get the same commands, so one link is enough.
+    pub(super) fn add_replicated(&mut self, socket: FileId, bytes: &[u8]) {
+        let (link, stream) = self.replicated.get_or_insert((socket, Vec::new()));
+        if *link == socket {
+            stream.extend_from_slice(bytes);
+        }
+    }
+
+    /// Returns the part of the replication stream that accompanies these replies.
+    pub(crate) fn replicated(&self) -> &[u8] {
+        self.replicated.as_ref().map_or(&[], |(_, stream)| stream)
     }
 
     pub(super) fn push(&mut self, outcome: ReplyOutcome) {

@@ -162,6 +162,9 @@ impl Turn<'_> {
             self.run_iteration(false, &mut deferred, context)?;
             self.flush(was_primary, &mut deferred, &mut replies, context)?;
         }
+        if let Some(external) = &mut context.external {
+            external.end_server_turn(replies.replicated());
+        }
         self.checks.end_turn(self.servers, index, context);
         self.exercise
             .end_turn(self.servers, self.observers, index, context);
