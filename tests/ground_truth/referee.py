@@ -1,8 +1,8 @@
 """Compares the tables of `rebound init` and `rebound test` with what their clients experienced.
 
-    python3 -B tests/ground_truth/referee.py target/debug/rebound --cases 0..500
+    python3 -B tests/ground_truth/referee.py target/debug/rebound --cases 0..700
 
-Exits with 1 if a table disagrees, if a case cannot run, or if nothing was compared.
+Exits with 1 if a table disagrees, if a case cannot run, or if too many rows are undecided.
 """
 
 import argparse
@@ -24,23 +24,35 @@ from compare import parse_cases
 from referee_cases import FILES, Case, generate
 from referee_evidence import (
     MAX_SILENCE,
+    TOLERANCE,
+    Bounds,
     Evidence,
     Gap,
     RunError,
-    count_lost_writes,
-    find_gaps,
-    parse_program_log,
+    collect_drill_evidence,
     parse_requests,
     parse_seconds,
 )
+from referee_log import collect_program_evidence
+from referee_verdict import (
+    ANNOUNCEMENT_TIME,
+    MAX_OK_DELAY,
+    PROMPT_STYLES,
+    Truth,
+    bound_gaps,
+    find_allowed_results,
+)
 
 CLIENT = Path(__file__).resolve().with_name("referee_client.py")
-# Seconds for the round trips of a connection's setup and of a request.
-TOLERANCE = 0.01
+PROGRAM = ["--", sys.executable, "-BSE", str(CLIENT)]
 PROLONGATION = 45
 # The length of the fault is part of what these failovers mean, or the primary never returns.
 FIXED_LENGTH = ("quick-restart", "restart", "slow-hand-over", "lagging-replica")
-COUNTS = ("compared", "with a loss", "with an outage until the fault ends", "not comparable")
+EXIT_CODES = {"ok": 0, "harm": 0, "failed": 1, "inconclusive": 3, "not-tested": 3}
+# A batch may have one row without a verdict, and this share of its rows besides.
+MAX_UNDECIDED_SHARE = 0.1
+# The seconds below which a gap is much shorter than the pause between two requests.
+BRIEF_GAP = 0.05
 
 
 def prolong(scenario: dict) -> dict | None:
@@ -62,8 +74,8 @@ def prolong(scenario: dict) -> dict | None:
 def find_kinds_down_at_repair(run: Evidence) -> set[str]:
     repairs = [
         event["at_ns"] / 1e9
-        for event in run.fault_events
-        if re.search("up again|comes back|heal|normal", event["words"])
+        for event in run.changes
+        if event["kind"] == "fault" and re.search("up again|comes back|heal|normal", event["words"])
     ]
     repair = max(repairs, default=math.inf)
     return {gap.kind for gap in run.gaps if gap.start < repair < gap.end and gap.low > TOLERANCE}
@@ -75,11 +87,11 @@ class Referee:
     def __init__(self, case: Case, rebound: str, server: str | None, folder: Path) -> None:
         self.case, self.rebound, self.folder = case, rebound, folder
         self.server = ["--server", server] if server and case.prefers_real_server else []
-        self.program = ["--", sys.executable, "-BSE", str(CLIENT), *case.program]
         self.commands = [shlex.join(["cd", str(folder)])]
         self.disagreements: list[str] = []
         self.counts: list[str] = []
         self.summary = ""
+        self.truth: Truth | None = None
 
     def call(self, command: str, *arguments: str) -> tuple[int, str]:
         words = [self.rebound, command, "--json", *arguments]
@@ -105,8 +117,15 @@ class Referee:
         if not self.server:
             # Without this option, `test` would take a server from PATH.
             options += ["--behaviour", "9.0" if case.failover == "rolling-upgrade" else "9.1"]
-        code, output = self.call("test", *case.test, *options, *self.program)
-        row = json.loads(output)["programs"][0]["failovers"][0]
+        code, output = self.call("test", *case.test, *options, *PROGRAM, *case.program)
+        report = json.loads(output)
+        if case.is_on_request:
+            row = report["failovers"][0]
+            # The command's exit code belongs to the whole run, and not to a row.
+            is_failed = any(remark["result"] == "failed" for remark in report["remarks"])
+            result = "failed" if is_failed else row["result"]
+            return code, result, row["figures"], report["scenario"]
+        row = report["programs"][0]["failovers"][0]
         return code, row["result"], row.get("worst"), row.get("scenario")
 
     def replay(self, file: str, scenario: dict, kinds: str, *arguments: str) -> list[dict]:
@@ -115,15 +134,24 @@ class Referee:
         _, output = self.call("replay", file, "--all", *filters, *arguments)
         return json.loads(f"[{','.join(output.splitlines())}]")
 
+    def observe_program(self, file: str, scenario: dict, style: str) -> Evidence:
+        nodes = [node["name"] for node in scenario["nodes"]]
+        program = [*PROGRAM, style, *self.case.program[1:], *nodes]
+        events = self.replay(file, scenario, "log fault node", *self.server, *program)
+        run = collect_program_evidence(events, scenario)
+
+        if self.case.is_on_request and self.case.failover == "split-brain":
+            # On request, the outage of a new client counts too. It lasts until all servers name
+            # the same primary, which the program does not notice on its old connection.
+            run.gaps.append(Gap("a new client", "write", 0, 0, low=0, high=ANNOUNCEMENT_TIME))
+        return run
+
     def observe(self, file: str, scenario: dict) -> Evidence:
         if self.case.test:
-            nodes = [node["name"] for node in scenario["nodes"]]
-            events = self.replay(file, scenario, "log fault", *self.server, *self.program, *nodes)
-            requests, lost = parse_program_log(events)
-        else:
-            events = self.replay(file, scenario, "command gate message node fault", *self.server)
-            requests = parse_requests(events, scenario)
-            lost = count_lost_writes(events, scenario, requests)
+            return self.observe_program(file, scenario, self.case.client)
+
+        events = self.replay(file, scenario, "command gate message node fault", *self.server)
+        requests = parse_requests(events, scenario)
         if any(request.shard is None for request in requests.values()):
             # A seed gives each command the same key with and without faults.
             control = self.replay("control.json", scenario | {"timeline": []}, "command gate")
@@ -132,9 +160,24 @@ class Referee:
                 if requests[name].shard not in (None, twins[name].shard):
                     raise RunError(f"the command {name} has another shard without faults")
                 requests[name].shard = twins[name].shard
-        load_ends = parse_seconds(scenario["phases"]["load_until"])
-        gaps = find_gaps(requests, load_ends, math.inf if self.case.test else MAX_SILENCE)
-        return Evidence(gaps, lost, [event for event in events if event["kind"] == "fault"])
+        return collect_drill_evidence(events, scenario, requests)
+
+    def find_truth(self, scenario: dict) -> Truth:
+        case = self.case
+        runs = [self.observe("run.json", scenario)]
+        waiting = set() if case.failover in FIXED_LENGTH else find_kinds_down_at_repair(runs[0])
+        truth = Truth(runs, waiting=set())
+        if case.is_on_request:
+            truth.waiting = waiting
+        elif waiting and (longer := prolong(scenario)):
+            scenario = longer
+            runs.append(self.observe("prolonged.json", scenario))
+            truth.waiting = find_kinds_down_at_repair(runs[1])
+
+        can_be_late = case.test and case.client not in PROMPT_STYLES
+        if can_be_late and bound_gaps(truth.gaps).high > MAX_OK_DELAY:
+            truth.twin = self.observe_program("twin.json", scenario, "correct")
+        return truth
 
     def require(self, holds: bool, complaint: str) -> None:
         if not holds:
@@ -155,50 +198,89 @@ class Referee:
             holds = holds and not waits and not worst.is_endless
         else:
             holds = worst.low - TOLERANCE <= shown["at-least-ns"] / 1e9 <= high + TOLERANCE
-            holds = holds and not waits
+            holds = holds and (not waits or self.case.is_on_request)
         self.require(holds, f"{name}: the table has {shown}, but {truth}")
 
-    def check_result(self, code: int, result: str, gaps: list[Gap], lost: int, waits: bool) -> None:
-        case, is_endless = self.case, waits or any(gap.is_endless for gap in gaps)
-        low = math.inf if is_endless else max(gap.low for gap in gaps)
-        high = max(low, *(math.inf if gap.end == math.inf else gap.high for gap in gaps))
-        max_outage = case.max_outage or math.inf
-        loses_too_many = case.max_lost_writes is not None and lost > case.max_lost_writes
-        complaint = f"{result} and exit code {code}, with a gap of {low:.3f} s and {lost} lost"
-        if loses_too_many or low - TOLERANCE > max_outage:
-            self.require(code != 0 and result not in ("ok", "harm"), f"past a limit: {complaint}")
-        elif not case.test and high + TOLERANCE <= max_outage:
-            self.require(code != 1, f"within the limits: {complaint}")
-        self.require(result != "ok" or not (lost or is_endless), f"hidden harm: {complaint}")
+    def check_brief_outage(self, shown: float, run: Evidence) -> None:
+        """Bounds say little about a brief gap. It began with its request, a fault or a new role."""
+        changes = [event["at_ns"] / 1e9 for event in run.changes]
+        lengths = [gap.low for gap in run.gaps]
+        lengths += [gap.end - at for gap in run.gaps for at in changes if gap.end - at <= gap.high]
+
+        holds = any(abs(shown - length) <= TOLERANCE for length in lengths)
+        self.require(holds, f"outage_ns: nothing happened {shown:.3f} s before a client recovered")
+
+    def check_outages(self, figures: dict, truth: Truth) -> None:
+        for kind in sorted({gap.kind for gap in truth.gaps}):
+            name = f"{kind}_outage"
+            gaps = [gap for gap in truth.gaps if gap.kind == kind]
+            self.check_outage(name, figures[name], gaps, kind in truth.waiting)
+
+        shown = figures["outage_ns"] / 1e9
+        gaps = truth.gaps
+        if truth.waiting:
+            # The figure is then a lower bound, which need not include the prolongation.
+            shorter = [gap for gap in gaps if gap.low - TOLERANCE <= shown]
+            matching = [
+                gap for gap in shorter if gap.is_endless or shown <= gap.low + 2 * MAX_SILENCE
+            ]
+            gaps = truth.runs[0].gaps + matching
+        self.check_outage("outage_ns", {"at-least-ns": figures["outage_ns"]}, gaps, waits=False)
+        if not self.case.test and all(gap.low < BRIEF_GAP for gap in gaps):
+            self.check_brief_outage(shown, truth.runs[0])
+
+    def check_count(self, name: str, shown: int | None, counts: list[Bounds]) -> None:
+        """`counts` has the bounds of each run whose count the table may show."""
+        holds = shown is not None and any(shown in bounds for bounds in counts)
+        truth = " or ".join(str(bounds) for bounds in counts)
+        self.require(holds, f"{name}: the table has {shown}, but the clients count {truth}")
+
+    def check_counts(self, figures: dict, truth: Truth) -> None:
+        if truth.lost_writes.high < math.inf:
+            self.check_count("lost_writes", figures["lost_writes"], [truth.lost_writes])
+
+        duplicates = [run.duplicates for run in truth.runs]
+        self.check_count("duplicates", figures["duplicates"], duplicates)
+
+        lost_messages = [run.lost_messages for run in truth.runs]
+        self.check_count("lost_messages", figures.get("lost_messages", 0), lost_messages)
+
+    def check_row(
+        self, code: int, result: str, figures: dict | None, scenario: dict | None
+    ) -> None:
+        self.summary = f"{result}, exit code {code}"
+        self.require(code == EXIT_CODES[result], f"the exit code should be {EXIT_CODES[result]}")
+        if not figures or not scenario:
+            self.disagreements.append("the row has no figures or no scenario")
+            return
+
+        # Falsified rows share the replays of the true one.
+        self.truth = truth = self.truth or self.find_truth(scenario)
+        self.check_outages(figures, truth)
+        self.check_counts(figures, truth)
+
+        if self.case.client == "resends" and self.case.failover == "lost-reply":
+            self.require(truth.runs[0].resends > 0, "the lost reply provoked no resend")
+
+        allowed = find_allowed_results(self.case, truth)
+        expected = " or ".join(f"{name} ({reason})" for name, reason in allowed.items())
+        self.require(result in allowed, f"the result should be {expected}")
+
+        properties = {
+            "compared": True,
+            "with one right exit code": len({EXIT_CODES[name] for name in allowed}) == 1,
+            "with one right result": len(allowed) == 1,
+            "with a loss": truth.lost_writes.low > 0,
+            "with a harmful resend": truth.has_repeated_effect,
+            "with lost messages": truth.runs[0].lost_messages.low > 0,
+            "with an outage until the fault ends": bool(truth.waiting),
+            "with unreadable data": truth.lost_writes.high == math.inf,
+            "undecided": code == 3,
+        }
+        self.counts = [name for name, holds in properties.items() if holds]
 
     def check(self) -> None:
-        code, result, figures, scenario = self.run_trial()
-        self.summary = f"{result}, exit code {code}"
-        if self.case.test:
-            expected = {"ok": 0, "harm": 0, "failed": 1}.get(result, 3)
-            self.require(code == expected, f"the exit code should be {expected}")
-        if not figures or not scenario:
-            self.counts.append("not comparable")
-            self.require(code != 0, "the trial passes without figures or a scenario")
-            return
-        runs, waiting = [self.observe("run.json", scenario)], set()
-        longer = None if self.case.failover in FIXED_LENGTH else prolong(scenario)
-        if longer and find_kinds_down_at_repair(runs[0]):
-            runs.append(self.observe("prolonged.json", longer))
-            waiting = find_kinds_down_at_repair(runs[1])
-        gaps = [gap for run in runs for gap in run.gaps]
-        for kind in sorted({gap.kind for gap in gaps}):
-            name, own = f"{kind}_outage", [gap for gap in gaps if gap.kind == kind]
-            self.check_outage(name, figures[name], own, kind in waiting)
-        if self.case.test and not waiting:
-            self.check_outage("outage_ns", {"at-least-ns": figures["outage_ns"]}, gaps, waits=False)
-        losses = [run.lost_writes for run in runs]
-        lost, shown = max(count or 0 for count in losses), figures["lost_writes"]
-        holds = None in losses or shown == lost
-        self.require(holds, f"lost_writes: the table has {shown}, but the runs lost {losses}")
-        self.check_result(code, result, gaps, lost, bool(waiting))
-        flags = None not in losses, lost, waiting, None in losses
-        self.counts = [name for name, flag in zip(COUNTS, flags, strict=True) if flag]
+        self.check_row(*self.run_trial())
 
 
 def find_binary(name: str) -> str:
@@ -210,7 +292,7 @@ def find_binary(name: str) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("rebound", type=find_binary, help="the binary to test")
-    parser.add_argument("--cases", type=parse_cases, default="0..500", help="such as 7,20..30")
+    parser.add_argument("--cases", type=parse_cases, default="0..700", help="such as 7,20..30")
     parser.add_argument("--server", type=find_binary, help="Valkey 9.1, for a share of the cases")
     parser.add_argument("--jobs", type=int, default=1, help="the number of concurrent cases")
     parser.add_argument("--verbose", action="store_true", help="also print the cases that agree")
@@ -232,16 +314,24 @@ def main() -> int:
     counts: Counter[str] = Counter()
     with ThreadPoolExecutor(options.jobs) as pool:
         for number, referee in zip(options.cases, pool.map(check_case, options.cases), strict=True):
-            counts.update(referee.counts, disagreeing=int(bool(referee.disagreements)))
-            if referee.disagreements or options.verbose or "compared" not in referee.counts:
-                case, outcome = referee.case, ", ".join([referee.summary, *referee.counts])
-                lines = [f"case {number}: {case.deployment} {case.failover} {case.client}", outcome]
-                if referee.disagreements:
-                    lines += referee.disagreements + [f"$ {line}" for line in referee.commands]
+            counts.update(referee.counts)
+            lines = [f"case {number}: {referee.case.describe()}", referee.summary]
+            if referee.disagreements:
+                counts["disagreeing"] += 1
+                lines += referee.disagreements + [f"$ {line}" for line in referee.commands]
+            if referee.disagreements or options.verbose:
                 print("\n  ".join(lines), flush=True)
-    totals = ", ".join(f"{counts[name]} {name}" for name in (*COUNTS, "disagreeing"))
-    print(f"{len(options.cases)} trials: {totals}")
-    return 0 if counts["compared"] and not counts["disagreeing"] else 1
+
+    disagreeing = counts.pop("disagreeing", 0)
+    print(f"{len(options.cases)} trials: {disagreeing} disagreeing")
+    for name, count in counts.most_common():
+        print(f"  {count} {name}")
+
+    max_undecided = 1 + int(MAX_UNDECIDED_SHARE * len(options.cases))
+    if counts["undecided"] > max_undecided:
+        print(f"At most {max_undecided} of these trials may be undecided.")
+        return 1
+    return 1 if disagreeing else 0
 
 
 if __name__ == "__main__":

@@ -57,6 +57,41 @@ FIRST_CASES = [
     ("test", "dns", "frozen-primary", "no-timeout"),
     ("init", "standalone", "quick-restart", "jedis"),
 ]
+PROGRAM_TIMING = ["--max-time", "0", "--duration", "5s", "--jobs", "1"]
+
+# From this number on, programs also keep sockets, resend, subscribe and request their failovers.
+FIRST_EFFECT_CASE = 500
+# These cases come first, so that a small sample has each kind of program. The columns are the
+# command, mode, failover, style, operations and --max-outage.
+EFFECT_CASES = [
+    ("test", "sentinel", "silent-host", "keeps-sockets", "incr", None),
+    ("test", "cluster", "silent-host", "keeps-sockets", "write", 10),
+    ("test", "dns", "lost-reply", "resends", "write", None),
+    ("test", "dns", "lost-reply", "resends", "incr", None),
+    ("test", "dns", "lost-reply", "resends", "set-nx", None),
+    ("test", "dns", "lost-reply", "resends", "set", None),
+    ("test", "dns", "lost-reply", "resends", "renew", None),
+    ("test", "dns", "crash", "correct", "publish", None),
+    ("test", "sentinel", "frozen-primary", "passive-subscriber", "publish", 8),
+    ("test", "dns", "crash", "subscribes-once", "publish", None),
+    ("test", "dns", "frozen-primary", "no-timeout", "write", None),
+    ("on-request", "dns", "frozen-primary", "no-timeout", "write", None),
+    ("on-request", "dns", "lagging-replica", "correct", "write", None),
+    ("on-request", "sentinel", "silent-host", "keeps-sockets", "incr", 10),
+    ("on-request", "dns", "lost-reply", "resends", "write", None),
+    ("on-request", "dns", "lost-reply", "resends", "set-nx", None),
+    ("on-request", "dns", "lost-reply", "resends", "expire", None),
+    ("asserting", "dns", "lost-reply", "resends", "incr", None),
+    ("on-request", "dns", "partition", "passive-subscriber", "publish", 5),
+    ("on-request", "dns", "planned", "ignores-readonly", "write", None),
+]
+EXPIRIES = ("expire", "renew")
+PROGRAMS = [
+    *((style, "write") for style in STYLES),
+    *(("keeps-sockets", operations) for operations in ("write", "write,read", "incr")),
+    *(("resends", operation) for operation in ("write", "incr", "set-nx", "set", *EXPIRIES)),
+    *((style, "publish") for style in ("correct", "passive-subscriber", "subscribes-once")),
+]
 
 
 @dataclass
@@ -72,6 +107,18 @@ class Case:
     init: list[str] = field(default_factory=list)
     test: list[str] = field(default_factory=list)
     program: list[str] = field(default_factory=list)
+
+    @property
+    def is_on_request(self) -> bool:
+        return "--on-request" in self.test
+
+    @property
+    def has_assertion(self) -> bool:
+        return "assert=once" in self.program
+
+    def describe(self) -> str:
+        words = [self.deployment, self.failover, *(self.program or [self.client])]
+        return " ".join(words + self.format_limits())
 
     def format_limits(self) -> list[str]:
         outage = [] if self.max_outage is None else [f"--max-outage={self.max_outage}s"]
@@ -106,7 +153,57 @@ def choose_init_arguments(rng: random.Random, case: Case, library: str) -> list[
     return arguments + [f"--set={setting}" for setting in settings]
 
 
+def build_effect_case(
+    command: str, mode: str, failover: str, style: str, operations: str, max_outage: int | None
+) -> Case:
+    case = Case(mode, failover, style, max_outage, max_lost_writes=None, prefers_real_server=False)
+    case.program = [style, operations]
+    if command == "test":
+        case.test = ["--mode", mode, "--failover", failover, *PROGRAM_TIMING]
+    else:
+        case.test = ["--mode", mode, "--on-request"]
+        case.program.append(f"failover={failover}")
+
+    if command == "asserting":
+        case.program.append("assert=once")
+    return case
+
+
+def choose_effect_case(rng: random.Random) -> Case:
+    style, operations = rng.choice(PROGRAMS)
+    commands = ["test", "on-request"]
+    if style in STYLES and operations == "write":
+        # The earlier cases run these programs with `test`.
+        commands.remove("test")
+    if operations in ("incr", "set-nx"):
+        commands.append("asserting")
+
+    mode = rng.choice(list(FAILOVERS))
+    failovers = FAILOVERS[mode]
+    if operations in EXPIRIES or (style == "resends" and rng.random() < 0.5):
+        # A lost reply always provokes a resend. It also loses no expiry, which the next would hide.
+        failovers = ["lost-reply"]
+    if operations not in ("incr", "set", "set-nx"):
+        # The model's migration affects only new keys.
+        failovers = [name for name in failovers if name != "slot-migration"]
+    if style == "no-timeout":
+        # These hosts never return, so the program would wait for an hour.
+        failovers = [name for name in failovers if not name.startswith("silent-host")]
+
+    command = rng.choice(commands)
+    max_outage = rng.choice([None, None, None, 1, 5, 10])
+    case = build_effect_case(command, mode, rng.choice(failovers), style, operations, max_outage)
+    case.max_lost_writes = rng.choice([None, None, 0, 30])
+    case.prefers_real_server = rng.random() < REAL_SERVER_SHARE
+    return case
+
+
 def generate(number: int) -> Case:
+    if number >= FIRST_EFFECT_CASE + len(EFFECT_CASES):
+        return choose_effect_case(random.Random(number))
+    if number >= FIRST_EFFECT_CASE:
+        return build_effect_case(*EFFECT_CASES[number - FIRST_EFFECT_CASE])
+
     rng, is_first = random.Random(number), number < len(FIRST_CASES)
     command, deployment, failover, client = FIRST_CASES[number] if is_first else choose_trial(rng)
     max_outage = rng.choice([None, None, 1, 3, 5, 10, 20, 100])
@@ -121,6 +218,6 @@ def generate(number: int) -> Case:
     if command != "init":
         case.test = ["drill.json"] if case.init else ["--mode", deployment]
         case.test += ["--failover", "drill" if case.init else failover]
-        case.test += ["--max-time", "0", "--duration", "5s", "--jobs", "1"]
+        case.test += PROGRAM_TIMING
         case.program = [client, rng.choice(["write", "write", "write,read"])]
     return case

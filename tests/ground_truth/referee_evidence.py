@@ -1,15 +1,16 @@
-"""The gaps and lost writes of one run, from its events or from the program's own log.
+"""The evidence of one run, and its collection from the events of modelled clients.
 
 Times are in seconds since the start of the run.
 """
 
-import ast
 import math
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 
 MAX_SILENCE = 1.0
+# Seconds for the round trips of a connection's setup and of a request.
+TOLERANCE = 0.01
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60}
 STREAM = re.compile(r"receives (?:.*replication stream.*|\S+ bytes) from \S+ sent (\S+) earlier")
 ROLE = re.compile(r"(?:starts as|is|\w+ itself: it is) a (?:primary|replica of `?([^ ,`]+))")
@@ -17,6 +18,23 @@ ROLE = re.compile(r"(?:starts as|is|\w+ itself: it is) a (?:primary|replica of `
 
 class RunError(Exception):
     """Rebound or the program did not produce a result."""
+
+
+@dataclass(frozen=True)
+class Bounds:
+    """The least and the greatest value of a figure that fit the evidence."""
+
+    low: float
+    high: float
+
+    def __contains__(self, value: float) -> bool:
+        return self.low <= value <= self.high
+
+    def __str__(self) -> str:
+        return f"{self.low:g}" if self.low == self.high else f"{self.low:g} to {self.high:g}"
+
+
+ZERO = Bounds(0, 0)
 
 
 @dataclass
@@ -51,7 +69,16 @@ class Evidence:
 
     gaps: list[Gap]
     lost_writes: int | None
-    fault_events: list[dict]
+    # The faults, and the changes of a node's state.
+    changes: list[dict]
+    duplicates: Bounds
+    resends: int = 0
+    # The resends whose reply was not the one that a single execution gives.
+    misled: int = 0
+    lost_messages: Bounds = ZERO
+    probe_lost_writes: int = 0
+    # The time for which the program's writes were still being lost after a promotion.
+    time_at_old_primary: float = 0
 
 
 # The key is the client and the number of its command.
@@ -62,7 +89,9 @@ def parse_seconds(text: str) -> float:
     return sum(float(count) * UNITS[unit] for count, unit in re.findall(r"([\d.]+)([a-z]+)", text))
 
 
-def find_gaps(requests: Requests, load_ends: float, max_silence: float) -> list[Gap]:
+def find_gaps(
+    requests: Requests, load_ends: float, run_ends: float, max_silence: float
+) -> list[Gap]:
     streams, gaps, served_between = defaultdict(list), [], []
     for (client, _), request in requests.items():
         streams[client, request.kind, request.shard].append(request)
@@ -80,7 +109,8 @@ def find_gaps(requests: Requests, load_ends: float, max_silence: float) -> list[
                 low = last_failure - start
                 high -= request.start - last_failure - max_silence
             elif is_last:
-                low, high = min(load_ends, last_failure) - start, math.inf
+                low = min(load_ends, last_failure) - start
+                high = run_ends - start
             if failed or low > 0.002:
                 high += min(start - last_served, max_silence)
             if failed or not is_last:
@@ -93,7 +123,10 @@ def find_gaps(requests: Requests, load_ends: float, max_silence: float) -> list[
     for gap, (earliest, latest) in zip(gaps, served_between, strict=True):
         since, until = gap.start, gap.start + gap.low
         for other in long_gaps if gap.low > 0 and gap.high > 0.002 else []:
-            is_near = other.start <= until + max_silence and since <= other.start + other.low + max_silence
+            is_near = (
+                other.start <= until + max_silence
+                and since <= other.start + other.low + max_silence
+            )
             if other.client == gap.client and is_near:
                 since, until = min(since, other.start), max(until, other.start + other.low)
                 gap.high = max(gap.high, min(until, latest) - max(since - max_silence, earliest))
@@ -116,12 +149,10 @@ def parse_requests(events: list[dict], scenario: dict) -> Requests:
     return requests
 
 
-def count_lost_writes(events: list[dict], scenario: dict, requests: Requests) -> int:
+def find_lost_writes(events: list[dict], scenario: dict, requests: Requests) -> set[tuple]:
     """Follows each acknowledged write through replication, full resyncs and restarts."""
     writes = {
-        name
-        for name, request in requests.items()
-        if request.kind == "write" and request.served and "-writer/" not in name[0]
+        name for name, request in requests.items() if request.kind == "write" and request.served
     }
     # For each node, the time at which each write arrived.
     memory = {node["name"]: {} for node in scenario["nodes"]}
@@ -151,27 +182,34 @@ def count_lost_writes(events: list[dict], scenario: dict, requests: Requests) ->
             primaries.discard(node)
             if "exits cleanly" in words:
                 disk[node] = dict(memory[node])
-    return len(writes.difference(*(memory[node] for node in primaries or memory)))
+    return writes.difference(*(memory[node] for node in primaries or memory))
 
 
-def parse_program_log(events: list[dict]) -> tuple[Requests, int | None]:
-    """Returns the requests of `referee_client.py`, and the number of its lost writes."""
-    entries, offset = defaultdict(list), None
-    for event in events:
-        if line := re.search(r"TRUTH (\(.*\))", event["words"]):
-            name, *values = ast.literal_eval(line[1])
-            entries[name].append(values)
-            if name == "clock":
-                offset = event["at_ns"] / 1e9 - values[0]
-    if offset is None:
-        raise RunError(f"the program's log is incomplete; the run ends with {events[-3:]}")
-    requests = {
-        ("program", number): Request(kind, shard, start + offset, end and end + offset, served)
-        for number, kind, shard, start, end, served in entries["request"]
-    }
-    if any([request.shard] not in entries["shard"] for request in requests.values()):
-        return requests, None
-    return requests, sum(
-        request.kind == "write" and request.served and [number] not in entries["stored"]
-        for (_, number), request in requests.items()
+def select_changes(events: list[dict]) -> list[dict]:
+    return [event for event in events if event["kind"] in ("fault", "node")]
+
+
+def collect_drill_evidence(events: list[dict], scenario: dict, requests: Requests) -> Evidence:
+    lost = find_lost_writes(events, scenario, requests)
+    lost_by_probes = sum("-writer/" in client for client, _ in lost)
+
+    # A second `SET` has an effect only if another came in between, and events do not show keys.
+    executions = Counter(
+        (event["other"], event["command"])
+        for event in events
+        if event["command"] is not None and "passes all gates" in event["words"]
+    )
+    repetitions = sum(
+        count - 1 for name, count in executions.items() if requests[name].kind == "write"
+    )
+
+    load_ends = parse_seconds(scenario["phases"]["load_until"])
+    # Modelled clients are done when their last command has ended.
+    run_ends = max(load_ends, *(request.end or math.inf for request in requests.values()))
+    return Evidence(
+        gaps=find_gaps(requests, load_ends, run_ends, MAX_SILENCE),
+        lost_writes=len(lost) - lost_by_probes,
+        changes=select_changes(events),
+        duplicates=Bounds(0, repetitions),
+        probe_lost_writes=lost_by_probes,
     )
