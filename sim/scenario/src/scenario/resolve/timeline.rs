@@ -156,6 +156,13 @@ fn timeline_item(
 
 /// Requires a fault to start before `faults_until`, and any other action before `load_until`.
 fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &RunLimits) -> Result<()> {
+    // Longer phases would not help such a step.
+    if at >= Time::ZERO + super::LONGEST_RUN {
+        let message =
+            format!("{at} is later than a run can last: expected less than an hour (60m)");
+        return Err(FieldError::new(path, message));
+    }
+
     let (last, phase, reason) = if act.kind().description().is_fault() {
         (limits.heal_at, "faults_until", "when everything heals")
     } else {

@@ -144,6 +144,7 @@ fn contradictions() {
         /timeline/- | {"when": {"node": "old"}, "do": {"restart": {"node": "old"}}} | timeline[0].when | exactly one of
         /timeline/- | {"when": {"node": "old", "becomes": "replica", "sends": "psync-failover"}, "do": {"restart": {"node": "old"}}} | timeline[0].when | exactly one of
         /timeline/- | {"at": "6s", "do": {"crash": {"node": "old"}}} | timeline[0].at | not before phases.faults_until (5.000000s)
+        /timeline/- | {"at": "2h", "do": {"crash": {"node": "old"}}} | timeline[0].at | less than an hour
         /timeline/- | {"at": "4s", "after": "2s", "do": {"crash": {"node": "old"}}} | timeline[0].at | 6.000000s is not before
         /timeline/- | {"at": "7s", "after": "2s", "do": {"restart": {"node": "old"}}} | timeline[0].at | phases.load_until (8.000000s)
         /timeline/- | {"at": "1s", "then": true} | timeline[0].then | follows the previous one
