@@ -11,6 +11,7 @@ use itertools::Itertools;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::escape;
 
+use crate::arguments::paths::CommandPaths;
 use crate::arguments::{ProgramArguments, is_input_file, spellings};
 use crate::commands::{
     audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, explore,
@@ -19,8 +20,8 @@ use crate::commands::{
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
-    ColorMode, GlobalOptions, MESSAGE_COLOR, OutputFormat, ignore_broken_pipe, print_failure,
-    print_usage_error,
+    ColorMode, GlobalOptions, MESSAGE_COLOR, Output, OutputFormat, ignore_broken_pipe,
+    print_failure, print_usage_error,
 };
 
 /// The text of `--version`. A release is a commit, so the package's version alone says little.
@@ -48,7 +49,7 @@ pub struct Cli {
     #[arg(skip)]
     command_name: String,
     #[arg(skip)]
-    pub command_matches: ArgMatches,
+    command_matches: ArgMatches,
 }
 
 /// A subcommand with its arguments.
@@ -109,6 +110,21 @@ pub enum CliCommand {
 }
 
 impl Cli {
+    /// Checks every output path, and directs `out` to the file of `--out`.
+    pub fn prepare_outputs(&self, out: &mut Output) -> Result<(), Failure> {
+        let program = command();
+        let subcommand = program
+            .find_subcommand(&self.command_name)
+            .expect("clap has matched this name");
+        let paths = CommandPaths::new(subcommand, &self.command_matches);
+        paths.check()?;
+
+        if let Some(file) = paths.redirection() {
+            out.redirect(file.path.to_owned(), file.kind);
+        }
+        Ok(())
+    }
+
     /// Checks that the subcommand supports `--format`.
     pub fn check_format(&self) -> Result<(), Failure> {
         let format = match self.global.format {
@@ -213,10 +229,12 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
     } else {
         command()
     };
-    let error = program
+    let mut error = program
+        .clone()
         .try_get_matches_from(&escaped)
         .err()
         .unwrap_or(error);
+    crate::hints::improve(&mut error, &program, &escaped);
     let text = render_error(&error);
     if error.use_stderr() {
         print_usage_error(&text);
@@ -237,6 +255,66 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
         Err(failure) => {
             print_failure(&failure);
             failure.exit.into()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::any::TypeId;
+    use std::path::PathBuf;
+
+    use super::*;
+    use crate::arguments::paths::{PathRole, role};
+
+    fn takes_path(option: &Arg) -> bool {
+        let placeholders = option
+            .get_value_names()
+            .unwrap_or_default()
+            .iter()
+            .join(" ");
+        option.get_value_parser().type_id() == TypeId::of::<PathBuf>()
+            || ["FILE", "DIR", "FOLDER", "PATH"]
+                .iter()
+                .any(|word| placeholders.contains(word))
+    }
+
+    #[test]
+    fn every_path_option_is_an_input_or_refuses_to_replace_a_configuration() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "port 6379\n").unwrap();
+        let path = file.path().to_str().unwrap();
+
+        for subcommand in command().get_subcommands() {
+            let name = subcommand.get_name();
+            for option in subcommand
+                .get_arguments()
+                .filter(|option| takes_path(option))
+            {
+                let Some(long) = option.get_long() else {
+                    continue;
+                };
+                let flag = format!("--{long}");
+                let role = role(name, option)
+                    .unwrap_or_else(|| panic!("add {name} {flag} to arguments/paths/roles.rs"));
+
+                if matches!(role, PathRole::Input | PathRole::Words) {
+                    let help = option.get_help().unwrap().to_string();
+                    let writes = ["Write", "Save", "Keep"]
+                        .iter()
+                        .any(|verb| help.starts_with(verb));
+                    assert!(!writes, "{name} {flag} is listed as an input");
+                    continue;
+                }
+
+                let lenient = subcommand.clone().ignore_errors(true);
+                let matches = lenient.get_matches_from([name, &flag, path]);
+                let refusal = CommandPaths::new(subcommand, &matches)
+                    .check()
+                    .expect_err(&format!("{name} {flag}"));
+                assert_eq!(refusal.exit, Exit::Usage);
+                assert!(refusal.message.starts_with(&flag), "{}", refusal.message);
+            }
         }
     }
 }

@@ -5,12 +5,14 @@ mod cli;
 mod commands;
 mod exit;
 mod help;
+mod hints;
 mod interrupts;
 mod library;
 mod output;
 mod panic;
 mod progress;
 mod render;
+mod writer;
 
 use std::process::ExitCode;
 
@@ -33,9 +35,7 @@ fn main() -> ExitCode {
         || "outside of any run".to_owned(),
         || {
             cli.check_format()?;
-            if let Some(file) = arguments::spellings::output_file(&cli.command_matches)? {
-                out.redirect(file);
-            }
+            cli.prepare_outputs(&mut out)?;
             dispatch(cli.command, &mut out)
         },
     )

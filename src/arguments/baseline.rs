@@ -9,7 +9,7 @@ use rebound_batch::baseline::{
 use rebound_batch::suite::{DiscoveryMode, TestReport};
 use rebound_sim::results::SweepReport;
 
-use super::input::{ReportInput, read_input};
+use super::input::{ReportInput, read_expecting};
 use crate::exit::Failure;
 use crate::render::report::ReportDocument;
 
@@ -64,13 +64,14 @@ impl BaselineArguments {
     /// # Errors
     /// If a file is not a test in `mode`, or `=known` is given without `--since`.
     pub fn load_tests(&self, mode: DiscoveryMode) -> Result<Vec<TestReport>, Failure> {
-        let read = |path: &PathBuf| match read_input(path)? {
+        let expected = "expected the output of `rebound test --format json`";
+        let read = |path: &PathBuf| match read_expecting(path, expected)? {
             ReportInput::Document(ReportDocument::Test(report)) if report.mode == mode => {
                 Ok(*report)
             }
             ReportInput::Document(_) | ReportInput::Scenario | ReportInput::Folder => {
                 Err(Failure::usage(format!(
-                    "--since {}: expected the output of `rebound test --format json` in {} mode",
+                    "--since {}: {expected} in {} mode",
                     path.display(),
                     mode.name()
                 )))
@@ -116,10 +117,11 @@ pub fn classify(earlier: &[FindingsOfReport], report: &SweepReport) -> Vec<Findi
 }
 
 fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
-    match read_input(path)? {
+    let expected = "expected the output of `rebound sweep --format json`";
+    match read_expecting(path, expected)? {
         ReportInput::Document(document) => findings_of(&document, path),
         ReportInput::Scenario | ReportInput::Folder => Err(Failure::usage(format!(
-            "{} is not a report: expected the output of `rebound sweep --format json`",
+            "{} is not a report: {expected}",
             path.display()
         ))),
     }

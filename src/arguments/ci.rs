@@ -9,6 +9,7 @@ use clap::Args;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::render::ci::{CiReport, annotations, junit, sarif, summary};
+use crate::writer::{self, OutputKind};
 use rebound_batch::files;
 
 /// `--summary`, the only CI option that `compare` has.
@@ -53,20 +54,6 @@ impl CiArguments {
 }
 
 impl CiSummaryArgument {
-    /// Returns whether the summary goes to `path`.
-    pub fn writes_to(&self, path: &Path) -> bool {
-        (self.summary.as_deref()).is_some_and(|summary| files::are_same(summary, path))
-    }
-
-    /// Checks that the summary file is writable.
-    pub fn probe(&self) -> Result<(), Failure> {
-        match self.summary.as_deref() {
-            None => Ok(()),
-            Some(path) if is_step_summary(path) => open_for_append(path).map(drop),
-            Some(path) => Ok(files::probe(path)?),
-        }
-    }
-
     /// Writes the summary. `text` is called only if `--summary` was given.
     pub fn write(&self, text: impl FnOnce() -> String) -> Result<(), Failure> {
         let Some(path) = self.summary.as_deref() else {
@@ -76,7 +63,7 @@ impl CiSummaryArgument {
         if is_step_summary(path) {
             return append(path, &text);
         }
-        Ok(files::write(path, text.as_bytes())?)
+        writer::write_report(path, text)
     }
 }
 
@@ -97,7 +84,7 @@ impl CiArguments {
     }
 
     /// Returns each output file with its option.
-    pub fn output_files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+    fn output_files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
         [
             ("--junit", &self.junit),
             ("--sarif", &self.sarif),
@@ -106,22 +93,6 @@ impl CiArguments {
         ]
         .into_iter()
         .filter_map(|(option, path)| Some((option, path.as_deref()?)))
-    }
-
-    /// Checks that the output files are writable and distinct, so that a bad path fails before the
-    /// work starts.
-    pub fn probe(&self) -> Result<(), Failure> {
-        self.probe_with(None)
-    }
-
-    /// Like [`probe`](Self::probe), with one more option and its file.
-    pub fn probe_with(&self, extra: Option<(&'static str, &Path)>) -> Result<(), Failure> {
-        let outputs: Vec<_> = self.output_files().chain(extra).collect();
-        for (_, path) in outputs.iter().filter(|(option, _)| *option != "--summary") {
-            files::probe(path)?;
-        }
-        self.summary.probe()?;
-        check_distinct(&outputs)
     }
 
     /// Writes the requested formats and passes `outcome` on. If the command failed, the failure is
@@ -155,15 +126,13 @@ impl CiArguments {
     /// Tries every format, even after one has failed, and returns the first error.
     fn write(&self, ci_report: &CiReport) -> Result<(), Failure> {
         let junit = self.junit.as_deref().map_or(Ok(()), |path| {
-            Ok(files::write(path, junit::document(ci_report)?.as_bytes())?)
+            writer::write_report(path, junit::document(ci_report)?)
         });
         let sarif = self.sarif.as_deref().map_or(Ok(()), |path| {
-            Ok(files::write_json(path, &sarif::log(ci_report))?)
+            writer::write_json(path, OutputKind::Report, &sarif::log(ci_report))
         });
         let html = match (&self.html, &ci_report.page) {
-            (Some(path), Some(page)) => {
-                files::write(path, page().as_bytes()).map_err(Failure::from)
-            }
+            (Some(path), Some(page)) => writer::write_report(path, page()),
             // A command that failed early has no page.
             (Some(_), None) | (None, _) => Ok(()),
         };
@@ -177,28 +146,14 @@ impl CiArguments {
     }
 }
 
-/// Checks that no two options name the same output file.
-pub fn check_distinct(outputs: &[(&str, &Path)]) -> Result<(), Failure> {
-    for (index, (option, path)) in outputs.iter().enumerate() {
-        let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
-        if let Some((other, _)) = outputs[..index].iter().find(same) {
-            return Err(Failure::usage(format!(
-                "{other} and {option} both name {}: expected a file for each",
-                path.display()
-            )));
-        }
-    }
-    Ok(())
-}
-
 /// Returns whether `path` is the job summary of a GitHub runner, which other commands also append
 /// to.
-fn is_step_summary(path: &Path) -> bool {
+pub(super) fn is_step_summary(path: &Path) -> bool {
     std::env::var_os("GITHUB_STEP_SUMMARY")
         .is_some_and(|summary| !summary.is_empty() && files::are_same(Path::new(&summary), path))
 }
 
-fn open_for_append(path: &Path) -> Result<File, Failure> {
+pub(super) fn open_for_append(path: &Path) -> Result<File, Failure> {
     File::options()
         .append(true)
         .create(true)

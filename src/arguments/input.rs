@@ -67,6 +67,11 @@ pub enum ReportInput {
 /// # Errors
 /// If it is neither a result nor a scenario. The message says what it is instead.
 pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
+    read_expecting(path, EXPECTED)
+}
+
+/// Like [`read_input`], for a caller that accepts less. Its errors end with `expected`.
+pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failure> {
     let piped = path == Path::new(stdin::ARGUMENT);
     if path.is_dir() {
         return Ok(ReportInput::Folder);
@@ -90,7 +95,7 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
             _ => return Err(unsupported()),
         })
     } else {
-        read_and_recognise(path, piped, &name)?
+        read_and_recognise(path, piped, &name, expected)?
     };
     if let ReportInput::Document(document) = &found {
         warn_if_other_model(&name, document.model());
@@ -98,7 +103,12 @@ pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     Ok(found)
 }
 
-fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInput, Failure> {
+fn read_and_recognise(
+    path: &Path,
+    piped: bool,
+    name: &str,
+    expected: &str,
+) -> Result<ReportInput, Failure> {
     let unreadable = |error| Failure::usage(format!("cannot read {name}: {error}"));
     let bytes = read_bytes(path, piped).map_err(unreadable)?;
     let text = decode_text(&bytes);
@@ -107,7 +117,7 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInpu
         // The tokens of UTF-16 can be counted only after decoding.
         std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
     }
-    detect_format(json).or_else(|message| {
+    detect_format(json, expected).or_else(|message| {
         // Results are strict JSON, so any other syntax is for the scenario's loader to judge.
         let extension = path.extension().and_then(|it| it.to_str());
         if matches!(extension, Some("jsonc" | "yaml" | "yml"))
@@ -145,22 +155,22 @@ struct JsonSchemaTag {
 
 /// Detects the format of `bytes`. An error is the rest of a sentence that starts with the file
 /// name.
-fn detect_format(bytes: &[u8]) -> Result<ReportInput, String> {
+fn detect_format(bytes: &[u8], expected: &str) -> Result<ReportInput, String> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if bytes.iter().all(u8::is_ascii_whitespace) {
-        return Err(format!("is empty: {EXPECTED}"));
+        return Err(format!("is empty: {expected}"));
     }
-    let syntax_error = |error| describe_syntax_error(bytes, &error);
+    let syntax_error = |error| describe_syntax_error(bytes, &error, expected);
     if !bytes.trim_ascii_start().starts_with(b"{") {
         let value = serde_json::from_slice(bytes).map_err(syntax_error)?;
-        return Err(format!("has {}: {EXPECTED}", describe_type(&value)));
+        return Err(format!("has {}: {expected}", describe_type(&value)));
     }
     let object: JsonFieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
     let header: JsonSchemaTag = serde_json::from_slice(bytes).map_err(syntax_error)?;
     match &header.schema {
-        Some(Value::String(schema)) => parse_by_schema(bytes, schema),
+        Some(Value::String(schema)) => parse_by_schema(bytes, schema, expected),
         Some(other) => Err(format!(
-            "has {} as \"schema\": {EXPECTED}",
+            "has {} as \"schema\": {expected}",
             describe_type(other)
         )),
         None if ["nodes", "cluster", "clients"]
@@ -170,16 +180,16 @@ fn detect_format(bytes: &[u8]) -> Result<ReportInput, String> {
             Ok(ReportInput::Scenario)
         }
         None if object.contains_key("words") && object.contains_key("at_ns") => {
-            Err(describe_replay_output())
+            Err(describe_replay_output(expected))
         }
         None if object.contains_key("$schema") && object.contains_key("properties") => {
-            Err(format!("is a JSON Schema: {EXPECTED}"))
+            Err(format!("is a JSON Schema: {expected}"))
         }
-        None => Err(format!("has no field \"schema\": {EXPECTED}")),
+        None => Err(format!("has no field \"schema\": {expected}")),
     }
 }
 
-fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
+fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportInput, String> {
     let shown: String = schema.chars().take(80).collect();
     let (stem, version) = match schema.rsplit_once('/') {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
@@ -215,12 +225,12 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
             }
             _ => "",
         };
-        return Err(format!("is {what}, schema {shown:?}: {EXPECTED}{hint}"));
+        return Err(format!("is {what}, schema {shown:?}: {expected}{hint}"));
     }
     let names: Vec<_> = ReportPageKind::iter().map(|it| it.schema()).collect();
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
-    Err(format!("has schema {shown:?}{near}: {EXPECTED}"))
+    Err(format!("has schema {shown:?}{near}: {expected}"))
 }
 
 fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
@@ -262,7 +272,7 @@ fn deserialize<T: DeserializeOwned>(mut bytes: &[u8], kind: ReportPageKind) -> R
     })
 }
 
-fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
+fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error, expected: &str) -> String {
     // `replay --format json` prints a sequence of values.
     let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<JsonFieldNames>();
     let first = values.next().and_then(Result::ok);
@@ -270,24 +280,24 @@ fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
         && first.contains_key("words")
         && first.contains_key("at_ns")
     {
-        return describe_replay_output();
+        return describe_replay_output(expected);
     }
     let (line, column) = (error.line(), error.column());
     if first.is_some() {
-        return format!("has trailing data at line {line}, column {column}: {EXPECTED}");
+        return format!("has trailing data at line {line}, column {column}: {expected}");
     }
     if bytes.first().is_some_and(|byte| *byte == b'<') {
-        return format!("is markup instead of JSON, perhaps an HTML report: {EXPECTED}");
+        return format!("is markup instead of JSON, perhaps an HTML report: {expected}");
     }
     if error.is_eof() {
         return format!("is truncated at line {line}, column {column}: write it again");
     }
-    format!("is not JSON: {error}: {EXPECTED}")
+    format!("is not JSON: {error}: {expected}")
 }
 
-fn describe_replay_output() -> String {
+fn describe_replay_output(expected: &str) -> String {
     format!(
-        "is the output of replay: {EXPECTED}; `rebound report SCENARIO --seed N` writes the page for \
+        "is the output of replay: {expected}; `rebound report SCENARIO --seed N` writes the page for \
          that run"
     )
 }
@@ -308,7 +318,7 @@ mod tests {
     use super::*;
 
     fn error_for(text: &str) -> String {
-        match detect_format(text.as_bytes()) {
+        match detect_format(text.as_bytes(), EXPECTED) {
             Ok(_) => panic!("{text} is taken"),
             Err(message) => message,
         }
@@ -369,7 +379,7 @@ mod tests {
     #[test]
     fn a_scenario_is_recognised_but_not_parsed() {
         assert!(matches!(
-            detect_format(b"\xef\xbb\xbf{\"nodes\": 1}"),
+            detect_format(b"\xef\xbb\xbf{\"nodes\": 1}", EXPECTED),
             Ok(ReportInput::Scenario)
         ));
     }

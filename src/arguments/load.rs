@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 use rebound_sim::scenario::programs::NO_SCENARIO;
-use rebound_sim::scenario::{self, Plan, SCENARIO_EXTENSIONS, ScenarioError, nearest};
+use rebound_sim::scenario::{self, Plan, SCENARIO_EXTENSIONS, ScenarioError, nearest, shell_path};
 use rebound_sim::valkey::Behaviour;
 
 use super::overrides::check_modelled;
@@ -13,6 +13,7 @@ use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 use crate::output::{print_failure, print_message};
+use crate::writer::recognise;
 
 /// The directory that is searched first for a scenario given by its bare name.
 pub const SCENARIO_DIRECTORY: &str = "scenarios";
@@ -154,20 +155,24 @@ impl ScenarioSource {
         Err(Failure::usage(format!(
             "{}: there is no such file{}",
             argument.display(),
-            suggest(stem_of(&name).unwrap_or(stem), &directories)
+            suggest_option(&argument.to_string_lossy())
+                .unwrap_or_else(|| suggest(stem_of(&name).unwrap_or(stem), &directories))
         )))
     }
 
     /// Like [`ScenarioSource::resolve`], for commands that cannot run a recorded session.
     ///
     /// # Errors
-    /// Also if the file is a session.
+    /// Also if the file is a session, or an input of `init`.
     pub fn resolve_scenario(argument: &Path) -> Result<ScenarioSource, Failure> {
         let source = ScenarioSource::resolve(argument)?;
         if let ScenarioSource::File(file) = &source
             && session::is_session(file)
         {
             return Err(session::needs_scenario(&file.to_string_lossy(), "this"));
+        }
+        if let ScenarioSource::File(file) = &source {
+            reject_configuration(file)?;
         }
         Ok(source)
     }
@@ -183,6 +188,43 @@ impl ScenarioSource {
             ScenarioSource::StandardInput => load_standard_input(),
         }
     }
+}
+
+/// Refuses an input of `init` in place of a scenario, whose syntax errors would not help.
+pub fn reject_configuration(file: &Path) -> Result<(), Failure> {
+    let content = recognise(file);
+    if content.describes_deployment() && scenario::load(file).is_err() {
+        return Err(Failure::usage(format!(
+            "{} is {content}, not a scenario: {}",
+            file.display(),
+            advise_init(&[file])
+        )));
+    }
+    Ok(())
+}
+
+/// Returns the advice to pass a deployment's files to `init`.
+pub fn advise_init(files: &[&Path]) -> String {
+    let mut words = files.iter().map(|file| shell_path(&file.to_string_lossy()));
+    format!(
+        "to make a scenario of a deployment's files, use `rebound init {}`",
+        words.join(" ")
+    )
+}
+
+/// Returns the end of a "no such file" message, if `word` looks like the value of an option.
+fn suggest_option(word: &str) -> Option<String> {
+    let is_seed = |text: &str| text.parse::<u64>().is_ok();
+    if is_seed(word) {
+        return Some(format!(
+            "; a seed needs its scenario, as in `rebound replay SCENARIO --seed {word}`"
+        ));
+    }
+
+    let (first, end) = word.split_once("..")?;
+    (is_seed(first) && is_seed(end)).then(|| {
+        format!("; seeds need their scenario, as in `rebound sweep SCENARIO --seeds {word}`")
+    })
 }
 
 fn load_standard_input() -> Result<Plan, Vec<ScenarioError>> {
@@ -220,7 +262,9 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
     }
     let mut candidates: Vec<&str> = files.iter().map(|(stem, _)| stem.as_str()).collect();
     candidates.extend(BuiltInScenario::names());
-    let Some(near) = nearest(stem, &candidates) else {
+    // Any two very short names are a typo apart.
+    let is_plausible = |near: &&str| *near == stem || near.len().max(stem.len()) > 2;
+    let Some(near) = nearest(stem, &candidates).filter(is_plausible) else {
         return "; `rebound scenarios` lists the built-in scenarios".to_owned();
     };
     match files.iter().find(|(stem, _)| stem == near) {

@@ -8,12 +8,14 @@ mod jobs;
 mod load;
 mod overrides;
 mod owners;
+pub mod paths;
 mod programs;
 mod run;
 mod scripts;
 mod seeds;
 mod servers;
 pub mod session;
+pub mod setting_hints;
 pub mod spellings;
 pub mod stdin;
 pub mod stored;
@@ -23,8 +25,8 @@ mod window;
 pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
-    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_model_can_run, check_runnable, load,
-    load_plan, report_all,
+    SCENARIO_DIRECTORY, ScenarioSource, advise_init, behaviour_named, check_model_can_run,
+    check_runnable, load, load_plan, reject_configuration, report_all,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;

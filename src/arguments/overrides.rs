@@ -3,6 +3,7 @@
 use clap::Args;
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 
+use super::setting_hints;
 use crate::exit::Failure;
 
 /// The overrides of a command that runs scenarios.
@@ -21,9 +22,12 @@ pub struct OverrideArguments {
 /// A message that names the first one that it lacks, followed by `advice` or else by the advice to
 /// use `--server`.
 pub fn check_modelled(overrides: &[ScenarioOverride], advice: Option<&str>) -> Result<(), Failure> {
-    let refusal = overrides.iter().find_map(|it| match advice {
-        Some(advice) => it.why_not_modelled().map(|why| format!("{why}; {advice}")),
-        None => it.check_modelled().err(),
+    let refusal = overrides.iter().find_map(|change| {
+        let why = change.why_not_modelled()?;
+        setting_hints::for_override(change).or_else(|| match advice {
+            Some(advice) => Some(format!("{why}; {advice}")),
+            None => change.check_modelled().err(),
+        })
     });
     refusal.map_or(Ok(()), |why| Err(Failure::usage(format!("--set: {why}"))))
 }
@@ -64,6 +68,13 @@ impl OverrideArguments {
     /// # Errors
     /// If one is malformed or makes the scenario invalid.
     pub fn apply(&self, plan: &Plan) -> Result<Plan, Failure> {
-        (plan.with_overrides(&self.parse()?)).map_err(Failure::usage)
+        let overrides = self.parse()?;
+        plan.with_overrides(&overrides).map_err(|error| {
+            // An unknown key is taken for a setting of real servers, so the error would blame its target.
+            match overrides.iter().find_map(setting_hints::for_override) {
+                Some(hint) => Failure::usage(format!("--set: {hint}")),
+                None => Failure::usage(error),
+            }
+        })
     }
 }

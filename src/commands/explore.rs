@@ -6,8 +6,8 @@ use clap::Args;
 use clap::builder::{PossibleValue, TypedValueParser};
 use rebound_batch::files;
 use rebound_explore::{
-    CheckVerdict, Counterexample, EarlyStopDetails, ExplorationBounds, ExploreOptions,
-    ExploreReport, ExploreStopReason, RequestedSearchBounds, browse,
+    CheckVerdict, EarlyStopDetails, ExplorationBounds, ExploreOptions, ExploreReport,
+    ExploreStopReason, RequestedSearchBounds, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{portable_file_name, shell_path};
@@ -17,6 +17,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
 use crate::render::text::format::{count, grouped, wrap};
+use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound explore`.
 #[derive(Args)]
@@ -98,9 +99,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let report = progress::explore(&options, out)?;
     if let Some(folder) = &arguments.out {
         for explored in &report.checks {
-            if let Some(text) = explored.broken.as_ref().and_then(Counterexample::text) {
+            if let Some(broken) = &explored.broken
+                && let Some(scenario) = &broken.run
+                && let Some(text) = broken.text()
+            {
                 let path = folder.join(file_name(&report, explored.check));
-                files::write(&path, text.as_bytes())?;
+                writer::write(&path, OutputKind::of_generated(scenario, &path), &text)?;
             }
         }
     }

@@ -46,7 +46,6 @@ pub struct Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let formats = &arguments.formats;
-    formats.probe()?;
     arguments.table.check(out)?;
     let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
     let merged = list_shards(arguments)

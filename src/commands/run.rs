@@ -16,12 +16,13 @@ use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 use rebound_view::chart::RunChart;
 
-use crate::arguments::{FailOnArgument, RunArguments, TimeWindowArguments, ci, session};
+use crate::arguments::{FailOnArgument, RunArguments, TimeWindowArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::chart::ChartCollector;
 use crate::render::report::run::capture;
 use crate::render::report::{ReportDocument, command_line, page};
+use crate::writer::{self, OutputKind};
 
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, chain, events, figure_rows, finding_background, grouped,
@@ -32,7 +33,6 @@ use crate::render::text::summary::{
     owners, paragraph, traffic, warnings,
 };
 use crate::render::text::{audit, chart, executions, latency, programs, width};
-use rebound_batch::files;
 
 /// Arguments of `rebound run`.
 #[derive(Args)]
@@ -103,20 +103,6 @@ fn execute(
     case: &RunSpec,
     wants_chart: bool,
 ) -> Result<(ExplainedRunReport, Option<RunChart>), Failure> {
-    let paths = [
-        ("--record", &arguments.record),
-        ("--history", &arguments.history),
-        ("--html", &arguments.html),
-    ];
-    let outputs = Vec::from_iter(
-        paths
-            .iter()
-            .filter_map(|(option, path)| Some((*option, path.as_deref()?))),
-    );
-    outputs
-        .iter()
-        .try_for_each(|(_, path)| files::probe(path))?;
-    ci::check_distinct(&outputs)?;
     let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
     let mut collector =
         ChartCollector::new(case, history.as_mut().map(|sink| sink as &mut dyn Sink));
@@ -135,14 +121,11 @@ fn execute(
     }
     let (explanation, chart) = collector.finish(case, &report)?;
     if let Some((path, history)) = arguments.history.as_ref().zip(history) {
-        files::write(path, history.edn().as_bytes())?;
+        writer::write_report(path, history.edn())?;
     }
     if let Some(path) = &arguments.html {
         let run = capture(case, TimeWindowArguments::default().window()?)?;
-        files::write(
-            path,
-            page(&ReportDocument::Run(Box::new(run)), &[]).as_bytes(),
-        )?;
+        writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]))?;
     }
     let explained = ExplainedRunReport::extended(report, extensions, explanation);
     Ok((explained, wants_chart.then_some(chart)))
@@ -159,7 +142,7 @@ fn run_and_record(
     };
     session::reject(case, "--record")?;
     let (report, extensions, schedule) = case.record_extended(sink)?;
-    files::write_json(path, &schedule)?;
+    writer::write_json(path, OutputKind::Report, &schedule)?;
     Ok((report, extensions))
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use rebound_batch::shrink::ShrinkSizeMetrics;
 use rebound_batch::verify::RunSpec;
-use rebound_batch::{ShrinkOptions, ShrinkReport, files};
+use rebound_batch::{ShrinkOptions, ShrinkReport};
 use rebound_sim::results::CheckId;
 
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wall_time, session};
@@ -15,6 +15,7 @@ use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::{count, grouped, row};
 use crate::render::text::format::{server_options, story_lines};
+use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound shrink`.
 #[derive(Args)]
@@ -37,9 +38,6 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     session::reject(&case, "shrinking")?;
-    if let Some(path) = &arguments.out {
-        files::probe(path)?;
-    }
     let options = ShrinkOptions {
         case,
         check: arguments.check,
@@ -48,7 +46,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     let report = progress::shrink(&options, out)?;
     if let Some(path) = &arguments.out {
-        files::write(path, report.text().as_bytes())?;
+        writer::write(path, OutputKind::Reproducer, report.text())?;
     }
     out.report(&report, |out| {
         text(arguments, &options.case, &report, out.quiet())

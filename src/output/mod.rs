@@ -11,12 +11,12 @@ use std::sync::{LazyLock, OnceLock};
 
 use clap::builder::StyledStr;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use rebound_batch::files;
 use rebound_import::collect::PasswordMask;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
 
 use crate::exit::{Exit, Failure};
+use crate::writer::{self, OutputKind};
 pub use options::{ColorMode, GlobalOptions, OutputFormat};
 
 /// Buffered standard output.
@@ -26,7 +26,7 @@ pub use options::{ColorMode, GlobalOptions, OutputFormat};
 pub struct Output {
     stdout: BufWriter<Stdout>,
     /// The file of `--out` and its contents, which replace it at the end.
-    file: Option<(PathBuf, Vec<u8>)>,
+    file: Option<(PathBuf, OutputKind, Vec<u8>)>,
     global: GlobalOptions,
     color: bool,
     closed: bool,
@@ -89,16 +89,16 @@ impl Output {
     }
 
     /// Collects the output for `file` instead of printing it.
-    pub fn redirect(&mut self, file: PathBuf) {
+    pub fn redirect(&mut self, file: PathBuf, kind: OutputKind) {
         self.color = self.global.color.applies(false);
-        self.file = Some((file, Vec::new()));
+        self.file = Some((file, kind, Vec::new()));
     }
 
     /// Flushes the output, or writes its file. A command that failed without output leaves the file alone.
     pub fn finish(mut self, has_succeeded: bool) -> Result<(), Failure> {
         match &self.file {
-            Some((path, contents)) if has_succeeded || !contents.is_empty() => {
-                Ok(files::write(path, contents)?)
+            Some((path, kind, contents)) if has_succeeded || !contents.is_empty() => {
+                writer::write(path, *kind, contents)
             }
             Some(_) | None => self.flush(),
         }
@@ -106,7 +106,7 @@ impl Output {
 
     fn writer(&mut self) -> &mut dyn Write {
         match &mut self.file {
-            Some((_, contents)) => contents,
+            Some((_, _, contents)) => contents,
             None => &mut self.stdout,
         }
     }

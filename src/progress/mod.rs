@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
-use rebound_batch::check::SkippedFile;
+use rebound_batch::check::CheckOmissions;
 use rebound_batch::check::{
     CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
 };
@@ -215,7 +215,7 @@ pub fn check(
     options: &RegressionCheckOptions,
     subject: &CheckSubject<'_>,
     out: &Output,
-) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
+) -> Result<(RegressionCheckResults, CheckOmissions), RegressionCheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
     let show = |bar: &ProgressBar, progress: &RegressionCheckProgress| {
         bar.set_length(progress.of as u64);

@@ -20,6 +20,7 @@ mod explorations;
 mod file_system;
 mod flagged_seeds;
 mod formats;
+mod hints;
 mod histories;
 mod hostile;
 mod init;
@@ -32,6 +33,7 @@ mod manual;
 mod mistakes;
 mod mutants;
 mod outputs;
+mod overwriting;
 mod program;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;

@@ -124,7 +124,7 @@ fn mistakes_get_one_message_each() {
             &["run", CLEAN, "--behaviour", "memcached"],
             "`rebound behaviours` lists them",
         ),
-        (&["run", "clean-failover", "-o", CLEAN], "already uses"),
+        (&["run", "clean-failover", "-o", CLEAN], "also an input"),
         (&["run", CLEAN, "-o", "run.html"], "use --html"),
         (&["check", "--bless", "--set", "hz=5"], "one run to keep"),
         (&["sweep", CLEAN, "--seeds", "9..3"], "did you mean 3..9?"),

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
+use crate::overwriting::SCENARIO;
 use crate::program::Lab;
 
 const REASON: &str = "all expectations are about real servers; pass --server PATH";
@@ -76,4 +77,78 @@ fn a_wrong_expectation_of_servers_is_named() {
         assert_eq!(ended.code, 2, "{entry}");
         assert!(ended.stderr.contains(message), "{}", ended.stderr);
     }
+}
+
+/// Runs a passing `check`, and returns what it says in each format.
+fn every_format(lab: &Lab) -> Vec<String> {
+    let text = lab
+        .shell("rebound check --junit out.xml --sarif out.sarif --summary out.md --html out.html");
+    assert_eq!(text.code, 0, "{}", text.stderr);
+    crate::validators::junit(&lab.read("out.xml"));
+    crate::validators::sarif(&lab.read("out.sarif"));
+
+    let json = lab.shell("rebound check --json --annotations");
+    assert_valid(lab, "check", &serde_json::from_str(&json.stdout).unwrap());
+    let annotations = json.stderr.lines().filter(|line| line.starts_with("::"));
+
+    let mut outputs = vec![text.stdout, json.stdout, annotations.collect()];
+    outputs.extend(["out.xml", "out.sarif", "out.md", "out.html"].map(|file| lab.read(file)));
+    outputs
+}
+
+#[test]
+fn a_file_with_nothing_to_check_is_named_in_every_format() {
+    let lab = Lab::empty();
+    write_scenario(&lab, "expecting", json!([{"verdict": "clean"}]));
+    write_scenario(&lab, "forgotten", json!([]));
+    write_scenario(&lab, "kept", json!([]));
+    lab.write("scenarios/compose.yml", "services: {}\n");
+    lab.shell("rebound check kept --bless --seed 1");
+
+    for output in every_format(&lab) {
+        assert!(
+            output.contains("forgotten.json") && output.contains("compose.yml"),
+            "{output}"
+        );
+    }
+    assert_eq!(
+        lab.json(&["check"]).1["skipped"].as_array().unwrap().len(),
+        2
+    );
+}
+
+#[test]
+fn a_seed_of_another_version_has_a_warning_until_its_command_is_run() {
+    let lab = Lab::empty();
+    lab.write("my s.yaml", &SCENARIO.replace("8.0.0-rc1", "'9.1'"));
+    lab.shell("rebound check 'my s.yaml' --bless --seed 1 --set hz=20");
+    assert_eq!(lab.json(&["check"]).1["warnings"], Value::Null);
+
+    lab.write("my s.yaml", SCENARIO);
+    for output in every_format(&lab) {
+        assert!(output.contains("8.0.0-rc1"), "{output}");
+    }
+
+    let (_, report) = lab.json(&["check"]);
+    lab.shell(report["warnings"][0]["command"].as_str().unwrap());
+    let ended = lab.shell("rebound check --junit out.xml --summary out.md");
+    assert!(!ended.stdout.contains("warning"), "{}", ended.stdout);
+    for file in ["out.xml", "out.md"] {
+        assert_eq!(
+            lab.read(file).matches("still flagged, as recorded").count(),
+            2,
+            "{file}"
+        );
+    }
+}
+
+#[test]
+fn a_chosen_version_has_no_warning_until_the_scenario_changes() {
+    let lab = Lab::empty();
+    lab.write("s.yaml", SCENARIO);
+    lab.shell("rebound check s.yaml --bless --seed 1 --behaviour 9.1");
+    assert_eq!(lab.json(&["check"]).1["warnings"], Value::Null);
+
+    lab.write("s.yaml", &SCENARIO.replace("8.0.0-rc1", "8.0.1"));
+    assert!(lab.run(&["check"]).stdout.contains("now names 8.0.1"));
 }

@@ -16,3 +16,4 @@ mod paths;
 mod repository;
 #[cfg(unix)]
 mod steps;
+mod writer;

@@ -16,6 +16,9 @@ pub(crate) fn find(given: &Path) -> Result<PathBuf, String> {
         candidates
             .find(|candidate| candidate.is_file())
             .ok_or_else(|| {
+                if !given.is_file() {
+                    return "is not in PATH".to_owned();
+                }
                 format!(
                     "is not in PATH; for a file in this directory write ./{}",
                     given.display()
@@ -40,6 +43,12 @@ pub(crate) fn find(given: &Path) -> Result<PathBuf, String> {
 #[doc(hidden)]
 pub fn find_server(given: &Path) -> Result<PathBuf, String> {
     find(given).map_err(|why| {
+        if let Some(arguments) = given.to_str().and_then(init_arguments) {
+            return format!(
+                "must be a binary, not an address: Rebound starts its own servers. To rehearse \
+                 failovers of a running deployment, use `rebound init {arguments}`"
+            );
+        }
         if given.parent() != Some(Path::new("")) || given.exists() {
             return why;
         }
@@ -53,6 +62,27 @@ pub fn find_server(given: &Path) -> Result<PathBuf, String> {
              `conda install -c conda-forge {package}`"
         )
     })
+}
+
+/// Returns the arguments with which `init` reads the server at `address`, if that is an address.
+fn init_arguments(address: &str) -> Option<String> {
+    // A URL may hold a password, so it is not repeated.
+    if address.contains("://") {
+        return Some("URL".to_owned());
+    }
+    if address == "localhost" || address.parse::<std::net::IpAddr>().is_ok() {
+        return Some(format!("--cli 'valkey-cli -h {address}'"));
+    }
+
+    // A small number is more likely the tag of an image, as in `redis:7`.
+    let (host, port) = address.rsplit_once(':')?;
+    let is_port = port.parse::<u16>().is_ok_and(|port| port >= 80);
+    let host = host.trim_matches(['[', ']']);
+    let is_host = !host.is_empty()
+        && host
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || "-_.:".contains(char));
+    (is_host && is_port).then(|| format!("--cli 'valkey-cli -h {host} -p {port}'"))
 }
 
 /// Returns the hash that identifies a binary.

@@ -82,8 +82,6 @@ pub struct Arguments {
 
 /// Runs the audit. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let checkpoint = arguments.resume.as_deref().map(|path| ("--resume", path));
-    arguments.formats.probe_with(checkpoint)?;
     let mut ci_report = CiReport::new("rebound audit", &arguments.builds.server);
     let outcome = audit_and_print(arguments, &mut ci_report, out);
     arguments.formats.finish(ci_report, outcome, out)

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use rebound_batch::check::{
-    RegressionCheckError, RegressionTask, RegressionTaskKind, RegressionTaskResult, SkippedFile,
+    KeptVersionWarning, RegressionCheckError, RegressionTask, RegressionTaskKind,
+    RegressionTaskResult, SkippedFile,
 };
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
@@ -11,6 +12,8 @@ use rebound_sim::scenario::ExpectedVerdict;
 use crate::render::ci::{
     CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
+
+const STILL_FLAGGED: &str = "still flagged, as recorded";
 
 /// Adds the cases of a check that failed with `error`: invalid files, items that could not run, and
 /// the items that did.
@@ -31,10 +34,34 @@ pub fn add_broken(ci_report: &mut CiReport, error: &RegressionCheckError) {
     ci_report.cases.extend(items);
 }
 
-/// Adds a case for each item.
-pub fn add(ci_report: &mut CiReport, items: &[(RegressionTask, RegressionTaskResult)]) {
-    let cases = items.iter().map(|(item, judged)| to_ci_case(item, judged));
-    ci_report.cases.extend(cases);
+/// Adds a case for each item, with the caveats that "passed" would hide.
+pub fn add(
+    ci_report: &mut CiReport,
+    items: &[(RegressionTask, RegressionTaskResult)],
+    warnings: &[KeptVersionWarning],
+) {
+    for (item, judged) in items {
+        let mut case = to_ci_case(item, judged);
+
+        if super::text::is_still_flagged(&judged.item) {
+            case.details.push((STILL_FLAGGED, case.found.clone()));
+            ci_report.figures.push((STILL_FLAGGED, case.context()));
+        }
+
+        let own_warning = warnings.iter().find(|warning| {
+            warning.scenario == item.plan.path
+                && warning.behaviour == item.behaviour.name
+                && warning.seed == judged.item.seeds
+        });
+        if let Some(warning) = own_warning {
+            case.details.push(("warning", warning.to_string()));
+        }
+
+        ci_report.cases.push(case);
+    }
+    ci_report
+        .warnings
+        .extend(warnings.iter().map(ToString::to_string));
 }
 
 /// Adds a case for each file of which nothing was checked.

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::check::{
-    CheckSubject, RegressionCheckResults, RegressionFile, RegressionTaskKind, SkippedFile,
+    CheckOmissions, CheckSubject, RegressionCheckResults, RegressionFile, RegressionTaskKind,
     regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
@@ -77,7 +77,6 @@ impl Arguments {
 
 /// Runs the checks. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    arguments.formats.probe()?;
     let selected = folders::select(arguments);
     let first = selected.iter().flat_map(BTreeMap::keys).next();
     let folder = first.map_or(arguments.default_folder(), PathBuf::as_path);
@@ -95,7 +94,7 @@ fn check_folder(
     (folder, scenarios): (PathBuf, &[PathBuf]),
     ci_report: &mut CiReport,
     out: &Output,
-) -> Result<(ScenarioTestReport, Vec<SkippedFile>), Failure> {
+) -> Result<(ScenarioTestReport, CheckOmissions), Failure> {
     let options = RegressionCheckOptions {
         folder,
         seeds_per_scenario: arguments.seeds_per_scenario,
@@ -133,7 +132,7 @@ fn check_folder(
         seeds_to_keep: &arguments.seeds_to_keep,
         fail_on: arguments.fail_on.owners(),
     };
-    let (checks, skipped) = match progress::check(&options, &subject, out) {
+    let (checks, omissions) = match progress::check(&options, &subject, out) {
         Ok(checks) => checks,
         Err(error) => {
             cases::add_broken(ci_report, &error);
@@ -166,9 +165,9 @@ fn check_folder(
         ));
     }
     print_warnings(arguments, &checks);
-    cases::add(ci_report, &checks.items);
-    cases::add_skipped(ci_report, &skipped);
-    Ok((checks.report, skipped))
+    cases::add(ci_report, &checks.items, &omissions.warnings);
+    cases::add_skipped(ci_report, &omissions.skipped);
+    Ok((checks.report, omissions))
 }
 
 fn check_and_print(
@@ -177,11 +176,13 @@ fn check_and_print(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let (mut items, mut skipped) = (Vec::new(), Vec::new());
+    let mut items = Vec::new();
+    let mut omissions = CheckOmissions::default();
     for (folder, scenarios) in folders {
-        let (report, files) = check_folder(arguments, (folder, &scenarios), ci_report, out)?;
+        let (report, omitted) = check_folder(arguments, (folder, &scenarios), ci_report, out)?;
         items.extend(report.items);
-        skipped.extend(files);
+        omissions.skipped.extend(omitted.skipped);
+        omissions.warnings.extend(omitted.warnings);
     }
     let all = ScenarioTestReport {
         schema: ScenarioTestReport::SCHEMA.to_owned(),
@@ -189,7 +190,7 @@ fn check_and_print(
         totals: ScenarioTestTotals::of(&items),
         items,
     };
-    let report = CheckReport::new(all, skipped);
+    let report = CheckReport::new(all, omissions);
     ci_report.heading = check_totals(&report.totals);
     let document = ReportDocument::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));

@@ -15,11 +15,23 @@ pub fn is_untested(item: &ScenarioTestResult) -> bool {
     (item.kind, item.outcome) == (ScenarioTestKind::Regression, CheckOutcome::NotJudged)
 }
 
-/// Lists the skipped files, the items that did not pass, and the totals. With `passed`, it lists all items.
+/// Returns whether an item is a seed that passes because its findings were recorded.
+pub fn is_still_flagged(item: &ScenarioTestResult) -> bool {
+    item.kind == ScenarioTestKind::Regression
+        && item.outcome == CheckOutcome::Passed
+        && item.found.starts_with(Verdict::Flagged.name())
+}
+
+/// Lists the skipped files, the warnings, the items that did not pass, and the totals.
+/// With `passed`, it lists all items.
 pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     let mut text = String::new();
     if !out.quiet() {
         text.push_str(&list_skipped_files(out, &report.skipped));
+    }
+    for warning in &report.warnings {
+        let word = out.paint(Style::Warning, "warning");
+        text.push_str(&format!("{word}  {}\n", escape(&warning.to_string())));
     }
     for item in &report.items {
         let (style, word) = match item.outcome {
@@ -64,10 +76,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     }
     text.push_str(&check_totals(&report.totals));
     text.push('\n');
-    let still_flagged = report.items.iter().filter(|it| {
-        (it.kind, it.outcome) == (ScenarioTestKind::Regression, CheckOutcome::Passed)
-            && it.found.starts_with(Verdict::Flagged.name())
-    });
+    let still_flagged = report.items.iter().filter(|item| is_still_flagged(item));
     let still_flagged = still_flagged.count() as u64;
     if still_flagged > 0 && !out.quiet() {
         let seeds = count(still_flagged, "seed");

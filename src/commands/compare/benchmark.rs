@@ -18,6 +18,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::render::{report, text};
+use crate::writer;
 
 /// The time of all threads together for each build, unless the user limits the time or the seeds.
 const DEFAULT_TIME: Duration = Duration::from_secs(240);
@@ -50,7 +51,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         files::prepare_folder(folder)?;
         for (_, trials) in &options.cases {
             let plan = &trials[0].plan;
-            files::write_json(Path::new(&plan.path), &*plan.written)?;
+            writer::write_scenario(Path::new(&plan.path), &plan.written)?;
         }
     }
     let (result, ended) = progress::benchmark(&options, out)?;
@@ -62,7 +63,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     out.flush()?;
     arguments.summary.write(markdown)?;
     if let Some(path) = &arguments.html {
-        files::write(path, report::benchmark::page(&result).as_bytes())?;
+        writer::write_report(path, report::benchmark::page(&result))?;
     }
     ended?;
     Ok(if result.is_conclusive() {

@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
 use itertools::Itertools;
+use rebound_batch::CompareOptions;
 use rebound_batch::compare::{
     CompareCompletion, CompareReport, Metric, ScenarioComparison, check_behaviours,
 };
-use rebound_batch::{CompareOptions, files};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -32,6 +32,7 @@ use crate::render::report::{ReportDocument, page};
 use crate::render::text::comparison::rows;
 use crate::render::text::programs;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
+use crate::writer;
 
 /// The release candidate with the redirect loop of Valkey issue 821, and the fixes proposed for it.
 pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
@@ -103,19 +104,6 @@ impl Arguments {
         self.suggest || self.vary.is_some()
     }
 
-    /// Checks that the output files are writable and distinct.
-    fn probe(&self) -> Result<(), Failure> {
-        self.summary.probe()?;
-        match &self.html {
-            Some(path) if self.summary.writes_to(path) => Err(Failure::usage(format!(
-                "--html and --summary both name {}: expected a file for each",
-                path.display()
-            ))),
-            Some(path) => Ok(files::probe(path)?),
-            None => Ok(()),
-        }
-    }
-
     /// Prints the report, writes the requested files and returns the exit code.
     fn finish(
         &self,
@@ -132,14 +120,13 @@ impl Arguments {
             let page = notice
                 .into_iter()
                 .fold(page(&document, &[]), |page, it| with_notice(&page, it));
-            files::write(path, page.as_bytes())?;
+            writer::write_report(path, &page)?;
         }
         Ok(exit)
     }
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    arguments.probe()?;
     arguments.table.check(out)?;
     if arguments.scenarios.is_empty() {
         return benchmark::run(arguments, out);

@@ -27,7 +27,7 @@ use super::trial::{LagFreeLiveRun, LiveScenarioRunner};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::panic::catch;
-use rebound_batch::files;
+use crate::writer::{self, OutputKind};
 
 /// One live run.
 struct LiveRunJob<'a> {
@@ -230,6 +230,6 @@ fn save_recording(
         .map(|line| Ok(serde_json::to_string(line)? + "\n"));
     let text: serde_json::Result<String> = lines.collect();
     let text = text.map_err(|why| Failure::usage(format!("cannot write a recording: {why}")))?;
-    files::write(&path, text.as_bytes())?;
+    writer::write(&path, OutputKind::Recording, &text)?;
     Ok(path.display().to_string())
 }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rebound_batch::Seeds;
-use rebound_batch::files;
 use rebound_conform::live::{LiveError, LiveRunResult, ServerBinary, verdict};
 use rebound_conform::{ModelAgreement, ReferenceModelRuns};
 use rebound_sim::scenario::{Plan, escape, parse};
@@ -20,6 +19,7 @@ use super::stories::LiveAndModelEvents;
 use super::trial::LiveScenarioRunner;
 use crate::exit::Failure;
 use crate::render::text::table::TextAlign::Left;
+use crate::writer;
 
 /// The number of consecutive runs that must show a difference. A race that real servers
 /// occasionally resolve the other way is not a bug in the model.
@@ -85,7 +85,7 @@ pub fn name(seed: u64) -> String {
 pub fn save_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
     for seed in seeds.0.clone() {
         let scenario = rebound_generate::drivable(seed);
-        files::write_json(&folder.join(name(seed)), &scenario)?;
+        writer::write_scenario(&folder.join(name(seed)), &scenario)?;
     }
     Ok(())
 }
@@ -225,9 +225,9 @@ impl MinimisedMismatchScenario {
     /// Writes the scenario, and a text file with the comparison's `table` and the events.
     pub fn save(&mut self, folder: &Path, stem: &str, table: &str) -> Result<(), Failure> {
         let path = folder.join(format!("{stem}.json"));
-        files::write_json(&path, &self.scenario)?;
+        writer::write_scenario(&path, &self.scenario)?;
         let log = format!("{table}{}", self.stories.text());
-        files::write(&folder.join(format!("{stem}.txt")), log.as_bytes())?;
+        writer::write_report(&folder.join(format!("{stem}.txt")), &log)?;
         self.file = Some(path.display().to_string());
         Ok(())
     }

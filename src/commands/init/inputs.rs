@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use itertools::Itertools;
-use rebound_batch::files;
 use rebound_import::collect::{CliCommand, CollectError, collect};
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::files::InitInputs;
@@ -16,6 +15,7 @@ use super::Arguments;
 use crate::arguments::{report_all, stdin};
 use crate::exit::Failure;
 use crate::output::print_message;
+use crate::writer::{self, OutputKind};
 
 /// The most errors that are printed.
 const MAX_ERRORS: usize = 50;
@@ -42,7 +42,7 @@ fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
     })
     .map_err(refuse)?;
     if let Some(path) = &arguments.save {
-        files::write(path, replies.as_bytes())?;
+        writer::write(path, OutputKind::SavedReplies, &replies)?;
     }
     let name = arguments
         .save

@@ -18,7 +18,7 @@ mod sensitivity;
 use std::sync::OnceLock;
 
 use itertools::Itertools;
-use rebound_batch::{Error, files};
+use rebound_batch::Error;
 use rebound_import::drill::DrillError;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
 use rebound_trial::measure::why_real_servers;
@@ -27,6 +27,7 @@ use serde_json::Value;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
 use crate::render::ci::CiReport;
+use crate::writer::{self, OutputKind};
 pub use options::Arguments;
 use options::DrillSelection;
 use rehearsal::Rehearsal;
@@ -59,7 +60,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn print(report: &InitReport, arguments: &Arguments, out: &mut Output) -> Result<(), Failure> {
     let scenario = rebound_batch::shrink::text(&report.scenario);
     if let (Some(path), Some(_)) = (&arguments.out, &report.file) {
-        files::write(path, scenario.as_bytes())?;
+        writer::write(path, OutputKind::Scenario, &scenario)?;
     }
     if out.json_wanted() {
         out.json(report)?;
@@ -76,34 +77,18 @@ fn print(report: &InitReport, arguments: &Arguments, out: &mut Output) -> Result
     Ok(())
 }
 
+/// Asks for `--force` before a scenario or a saved state is replaced, because users edit those.
 fn check_outputs(arguments: &Arguments) -> Result<(), Failure> {
-    let mut taken = arguments
-        .paths()
-        .map(|path| ("an input", path))
-        .collect_vec();
-    let own = [
-        ("--out", &arguments.out),
-        ("--save", &arguments.save),
-        ("--resume", &arguments.resume),
-    ];
-    let own = own
-        .into_iter()
-        .filter_map(|(option, path)| Some((option, path.as_deref()?)));
-    for (option, path) in own.chain(arguments.formats.output_files()) {
-        let name = path.display();
-        if let Some((role, _)) = taken.iter().find(|(_, other)| files::are_same(other, path)) {
+    for path in arguments.out.iter().chain(&arguments.save) {
+        let has_content = path
+            .metadata()
+            .is_ok_and(|file| file.is_file() && file.len() > 0);
+        if has_content && !arguments.force {
             return Err(Failure::usage(format!(
-                "{name} is also {role}: expected another file for {option}"
+                "{} exists: pass --force to replace it",
+                path.display()
             )));
         }
-        // Users edit scenarios and states, but not results.
-        if path.is_file() && !arguments.force && matches!(option, "--out" | "--save") {
-            return Err(Failure::usage(format!(
-                "{name} exists: pass --force to replace it"
-            )));
-        }
-        files::probe(path)?;
-        taken.push(("another output", path));
     }
     Ok(())
 }

@@ -19,14 +19,14 @@ use crate::arguments::baseline::findings_of;
 use crate::arguments::input::{ReportInput, read_input};
 use crate::arguments::{
     JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource, SeedRange,
-    TimeWindowArguments, parse_seed_range,
+    TimeWindowArguments, parse_seed_range, reject_configuration,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, sanitize};
 use crate::render::report::index::KIND;
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::baseline;
-use rebound_batch::files;
+use crate::writer;
 
 /// Arguments of `rebound report`.
 #[derive(Args)]
@@ -125,11 +125,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         && folder.is_dir()
         && let Some((path, page)) = index::build(arguments, folder)?
     {
-        files::write(&path, page.as_bytes())?;
+        writer::write_report(&path, &page)?;
         return announce(arguments, KIND, &path, "", &[], out);
-    }
-    if let Some(path) = &arguments.out {
-        files::probe(path)?;
     }
     let (document, statuses) = read(arguments, out)?;
     let path = match &arguments.out {
@@ -142,7 +139,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             folder.join(format!("{}.html", file_name::default_stem(&document)))
         }
     };
-    files::write(&path, page(&document, &statuses).as_bytes())?;
+    writer::write_report(&path, page(&document, &statuses))?;
     let remark = document.no_diagram_reason().map_or(String::new(), |why| {
         format!(", without a diagram: {}", sanitize::message(why))
     });
@@ -229,6 +226,7 @@ fn read(
                 }
             }
         };
+        reject_configuration(&path)?;
         match read_input(&path)? {
             ReportInput::Scenario => scenarios.push(path),
             ReportInput::Folder => {

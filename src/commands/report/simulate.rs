@@ -153,9 +153,9 @@ pub fn check(
         built_in: BuiltInScenario::texts(),
         ..CheckSubject::default()
     };
-    let (checks, skipped) =
+    let (checks, omissions) =
         progress::check(&options, &subject, out).map_err(|error| error.error)?;
-    let report = CheckReport::new(checks.report, skipped);
+    let report = CheckReport::new(checks.report, omissions);
     if report.items.is_empty() {
         let message = format!(
             "nothing to check or to index: {shown} has no pages, and no scenario with an expectation"

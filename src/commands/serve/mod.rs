@@ -13,7 +13,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Args, value_parser};
-use rebound_batch::files;
 use rebound_serve::{
     ServeEndReason, ServeOptions, ServeOutcome, SessionConfig, SimServersOnLoopback,
     WireTrafficReport,
@@ -35,6 +34,7 @@ use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::report;
 use crate::render::text::format::counts;
+use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound serve`.
 #[derive(Args)]
@@ -103,8 +103,6 @@ const NO_FILE: &str = "FILE_OF_RECORD";
 
 /// Serves the scenario. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let record = arguments.record.as_deref().map(|path| ("--record", path));
-    arguments.formats.probe_with(record)?;
     let mut ci_report = CiReport::new("rebound serve", &arguments.scenario);
     let outcome = serve(arguments, out).and_then(|(served, mut program_failure)| {
         let judged = report_session(
@@ -146,11 +144,6 @@ fn serve(
 ) -> Result<(ServeOutcome, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
     let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
-    if (arguments.record.as_ref()).is_some_and(|path| files::are_same(path, plan.path.as_ref())) {
-        return Err(Failure::usage(
-            "--record names the scenario: expected another file",
-        ));
-    }
     let group = arguments.group.as_deref();
     let setting = SessionConfig::new(Arc::clone(&plan), behaviour, arguments.seed, group);
     let options = ServeOptions {
@@ -209,7 +202,7 @@ fn report_session(
 ) -> Result<Exit, Failure> {
     let record = arguments.record.as_deref();
     let saved = record.map_or(Ok(()), |path| {
-        files::write(path, served.session.json().as_bytes())
+        writer::write(path, OutputKind::Recording, served.session.json())
     });
     let file = record.map_or(NO_FILE.into(), |path| path.to_string_lossy());
     let (case, wire) = session::to_case(served.session, &file).ok_or_else(|| {

@@ -74,7 +74,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.swarm.swarm {
         return swarm::run(arguments, out);
     }
-    arguments.formats.probe()?;
     let mut ci_report = CiReport::new("rebound sweep", &arguments.scenario);
     let outcome = sweep_and_print(arguments, &mut ci_report, out);
     arguments.formats.finish(ci_report, outcome, out)

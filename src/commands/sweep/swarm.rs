@@ -27,6 +27,7 @@ use crate::render::text::summary::findings::signature_text;
 use crate::render::text::summary::owners::{folded_text, is_folded};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
+use crate::writer::{self, OutputKind};
 
 /// The options that apply only with `--swarm`.
 #[derive(Args)]
@@ -133,13 +134,16 @@ fn save_failure(
     let seed = run.run_seed;
     let hint = match folder.map(|folder| folder.join("failed-run.json")) {
         None => format!("a run with seed {seed} failed; --keep saves its scenario"),
-        Some(path) => match files::write(&path, run.scenario.as_bytes()) {
+        Some(path) => match writer::write(&path, OutputKind::Scenario, &run.scenario) {
             Ok(()) => format!(
                 "a run failed; repeat it with: rebound run {} --seed {seed}{}",
                 finished.arguments_of_variant(&path),
                 server_options(finished.behaviour)
             ),
-            Err(error) => format!("a run with seed {seed} failed and was not saved: {error}"),
+            Err(error) => format!(
+                "a run with seed {seed} failed and was not saved: {}",
+                error.message
+            ),
         },
     };
     print_message(&hint);
@@ -150,7 +154,11 @@ fn save_finds(finds: &[FaultSearchFinding], folder: &Path) -> Result<(), Failure
     for find in finds {
         files::prepare_folder(&folder.join(find.folder()))?;
         for way in &find.ways {
-            files::write(&folder.join(find.path(way)), way.text().as_bytes())?;
+            writer::write(
+                &folder.join(find.path(way)),
+                OutputKind::Reproducer,
+                way.text(),
+            )?;
         }
     }
     Ok(())

@@ -103,9 +103,6 @@ pub struct Arguments {
 
 /// Runs the test. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    arguments
-        .formats
-        .probe_with(arguments.resume.as_deref().map(|path| ("--resume", path)))?;
     let mut ci_report = CiReport::new(
         "rebound test",
         arguments.drill.clone().unwrap_or(".".into()),

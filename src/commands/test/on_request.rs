@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use clap::Args;
-use rebound_batch::files;
 use rebound_batch::suite::{OnRequestReport, TestOptions, test_on_request};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
@@ -13,6 +12,7 @@ use crate::output::{Output, print_message};
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation};
 use crate::render::report::on_request::page;
 use crate::render::text::on_request as words;
+use crate::writer;
 
 #[derive(Args)]
 pub struct OnRequestArguments {
@@ -29,10 +29,8 @@ pub fn run(
     let report = test_on_request(options)?;
     add_cases(ci_report, &report);
     out.report(&report, |out| words::text(out, &report))?;
-    if let Err(error) = files::prepare_folder(&options.folder)
-        .and_then(|_| files::write_json(Path::new(&report.file), &report.scenario))
-    {
-        print_message(&format!("warning: {error}"));
+    if let Err(error) = writer::write_scenario(Path::new(&report.file), &report.scenario) {
+        print_message(&format!("warning: {}", error.message));
     }
     let exit = report.verdict.into();
     ci_report.page = Some(Box::new(move || page(&report)));

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use rebound_batch::files;
 use rebound_batch::suite::TestReport;
 use rebound_sim::results::Verdict;
 
@@ -12,6 +11,7 @@ use crate::output::{Output, print_message};
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::{failed_run::FailedRun, suite};
+use crate::writer;
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
@@ -35,10 +35,11 @@ pub fn print(
         if file.exists() {
             continue;
         }
-        let folder = file.parent().map(files::prepare_folder).transpose();
-        match folder.and_then(|_| files::write_json(file, &finding.scenario)) {
+        match writer::write_scenario(file, &finding.scenario) {
             // A test that passes needs no writable folder.
-            Err(error) if exit == Exit::Clean => print_message(&format!("warning: {error}")),
+            Err(error) if exit == Exit::Clean => {
+                print_message(&format!("warning: {}", error.message))
+            }
             saved => saved?,
         }
     }

@@ -21,7 +21,33 @@ pub fn lines(ci_report: &CiReport) -> String {
         let title = escape_property(&escape(&case.context()));
         format!("::notice title={title}::{shown}\n")
     });
-    problems.into_iter().chain(resolved).collect()
+
+    let skipped: Vec<String> = ci_report
+        .skipped()
+        .map(|case| format!("skipped {}: {}", case.scenario, case.found))
+        .collect();
+    let caveats = [
+        combined("warning", ci_report.command, &ci_report.warnings),
+        combined("notice", ci_report.command, &skipped),
+    ];
+    problems
+        .into_iter()
+        .chain(resolved)
+        .chain(caveats)
+        .collect()
+}
+
+/// Returns one annotation with all `messages`, so that GitHub's limit drops none of them.
+fn combined(kind: &str, title: &str, messages: &[String]) -> String {
+    if messages.is_empty() {
+        return String::new();
+    }
+    let lines: Vec<String> = messages.iter().map(|message| escape(message)).collect();
+    format!(
+        "::{kind} title={}::{}\n",
+        escape_property(title),
+        escape_message(&lines.join("\n"))
+    )
 }
 
 fn of_level(ci_report: &CiReport, level: Severity) -> String {

@@ -31,6 +31,8 @@ pub struct CiReport {
     pub figures: Vec<(&'static str, String)>,
     /// The cases, in the command's order.
     pub cases: Vec<CiCase>,
+    /// Caveats that fail no case.
+    pub warnings: Vec<String>,
     /// Renders the HTML page. `None` until there is a result.
     pub page: Option<Box<dyn Fn() -> String>>,
     /// The command's input, for failures without a location of their own.
@@ -55,6 +57,7 @@ impl CiReport {
             table: Vec::new(),
             figures: Vec::new(),
             cases: Vec::new(),
+            warnings: Vec::new(),
             page: None,
             default_location: SourceLocation::of(default_location),
         }

@@ -96,7 +96,11 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
         let text = format!("skipped {}: {}", case.context(), case.message());
         json!({ "level": "note", "message": { "text": text } })
     });
-    let notifications: Vec<Value> = skipped.collect();
+    let warnings = ci_report
+        .warnings
+        .iter()
+        .map(|text| json!({ "level": "warning", "message": { "text": text } }));
+    let notifications: Vec<Value> = skipped.chain(warnings).collect();
     if !notifications.is_empty() {
         invocation["toolExecutionNotifications"] = notifications.into();
     }

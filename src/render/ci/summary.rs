@@ -25,6 +25,9 @@ pub fn render(ci_report: &CiReport) -> String {
             .collect();
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
     }
+    for warning in &ci_report.warnings {
+        text.push_str(&format!("\n**Warning:** {}\n", prose(warning)));
+    }
     text.push_str(&render_totals(ci_report));
     text.push_str(&skipped_files_table(ci_report));
     text.push('\n');

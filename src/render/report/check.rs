@@ -1,7 +1,7 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use itertools::Itertools;
-use rebound_batch::check::SkippedFile;
+use rebound_batch::check::{CheckOmissions, KeptVersionWarning, SkippedFile};
 use rebound_sim::results::{
     CheckOutcome, ScenarioTestKind, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
     Verdict,
@@ -27,17 +27,21 @@ pub struct CheckReport {
     /// The files of which nothing was checked. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<SkippedFile>,
+    /// The kept seeds that run another version than their scenario names. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<KeptVersionWarning>,
     /// The number of items with each outcome.
     pub totals: ScenarioTestTotals,
 }
 
 impl CheckReport {
-    pub fn new(report: ScenarioTestReport, skipped: Vec<SkippedFile>) -> CheckReport {
+    pub fn new(report: ScenarioTestReport, omissions: CheckOmissions) -> CheckReport {
         CheckReport {
             schema: report.schema,
             model: report.model,
             items: report.items,
-            skipped,
+            skipped: omissions.skipped,
+            warnings: omissions.warnings,
             totals: report.totals,
         }
     }
@@ -66,6 +70,7 @@ pub fn page(report: &CheckReport) -> String {
     let body = [
         html::heading("Check", &subtitle),
         shares,
+        warnings_section(&report.warnings),
         render_matrix(report),
         render_filter_bar(report),
         render_items(report),
@@ -188,6 +193,17 @@ fn render_items(report: &CheckReport) -> Markup {
         (report.items.iter().enumerate()).sorted_by_key(|(_, item)| outcome_sort_key(item.outcome));
     let items: Markup = items.map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
+}
+
+fn warnings_section(warnings: &[KeptVersionWarning]) -> Markup {
+    if warnings.is_empty() {
+        return Markup::default();
+    }
+    let entries: Markup = warnings
+        .iter()
+        .map(|warning| markup!("<li>{}</li>\n", html::prose(&warning.to_string())))
+        .collect();
+    markup!("<h2>Warnings</h2>\n<ul>\n{}</ul>\n", entries)
 }
 
 fn skipped_files_section(files: &[SkippedFile]) -> Markup {

@@ -182,7 +182,7 @@ fn mistakes_are_named() {
         ("--pace 0", "expected a number from 0.001 to 10"),
         ("--pace NaN", "expected a number from 0.001 to 10"),
         ("--group ap", "no group \"ap\""),
-        ("--record s.json", "names the scenario"),
+        ("--record s.json", "also an input"),
         ("--record x --junit x", "both name x"),
         ("--record nowhere/x", "cannot write nowhere/x"),
         ("-- no-such-program", "cannot start no-such-program"),

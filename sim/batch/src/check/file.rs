@@ -47,6 +47,9 @@ pub(crate) struct RegressionEntry {
     pub set: Vec<String>,
     /// The behaviour that nodes follow, or `server` for the binary that `--server` names.
     pub behaviour: String,
+    /// The scenario's own version when the seed was kept, if `behaviour` was chosen to differ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario_behaviour: Option<String>,
     /// The client groups that run the command line's programs. `clients` stands for `-- PROGRAM`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     programs: BTreeSet<String>,
@@ -148,6 +151,7 @@ impl RegressionEntry {
                 .servers
                 .map_or(&*run.behaviour, |_| REAL_SERVERS)
                 .to_owned(),
+            scenario_behaviour: None,
             programs: subject.program_groups.clone(),
             scripts: subject.scripts(),
             seed: run.seed.clone(),

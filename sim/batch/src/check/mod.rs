@@ -11,6 +11,7 @@ mod schedule_files;
 mod selection;
 mod subject;
 mod tasks;
+mod versions;
 
 use std::path::{Path, PathBuf};
 
@@ -39,6 +40,9 @@ pub use tasks::{
     InputFileError, RegressionTask, RegressionTaskKind, is_unrelated_file, regression_file,
     scenario_files,
 };
+
+#[doc(hidden)]
+pub use versions::KeptVersionWarning;
 
 #[doc(hidden)]
 pub use crate::compat::check::*;
@@ -91,6 +95,17 @@ pub struct RegressionCheckResults {
     pub items: Vec<(RegressionTask, RegressionTaskResult)>,
     /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
     pub blessed: Vec<ScenarioTestResult>,
+}
+
+/// The parts of a folder that a check has not tested as their author may expect.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct CheckOmissions {
+    /// The files of which nothing was checked.
+    pub skipped: Vec<SkippedFile>,
+    /// The kept seeds that run another version than their scenario names.
+    pub warnings: Vec<KeptVersionWarning>,
 }
 
 /// An error that prevented a report.
@@ -165,7 +180,8 @@ pub fn check_and_list_skipped(
         bless: options.bless && servers.is_none(),
         ..options.clone()
     };
-    check_subject(&options, &subject, observer)
+    let (results, omissions) = check_subject(&options, &subject, observer)?;
+    Ok((results, omissions.skipped))
 }
 
 /// Like [`check_and_list_skipped`], for any software. Blessing also adds the flagged seeds of real
@@ -178,7 +194,7 @@ pub fn check_subject(
     options: &RegressionCheckOptions,
     subject: &CheckSubject<'_>,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
+) -> Result<(RegressionCheckResults, CheckOmissions), RegressionCheckError> {
     let file = regression_file(&options.folder);
     let has_regressions = subject.overrides.is_empty() || subject.names_runs();
     let blesses = options.bless && has_regressions;
@@ -214,6 +230,16 @@ pub fn check_subject(
             .iter()
             .try_for_each(|scenario| search.search(scenario))?;
     }
+
+    selection.skip_scenarios_without_tasks(&scenarios);
+    if subject.scenarios.is_empty() {
+        selection.skip_unrelated_files(&options.folder)?;
+    }
+    let omissions = CheckOmissions {
+        skipped: std::mem::take(&mut selection.skipped),
+        warnings: versions::warnings(&options.folder, &entries, &selection.pinned),
+    };
+
     let items: Vec<RegressionTask> = selection.tasks().cloned().collect();
     let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
     let selected: Vec<_> = selection
@@ -259,7 +285,7 @@ pub fn check_subject(
         items: items.into_iter().zip(judged).collect(),
         blessed,
     };
-    Ok((results, selection.skipped))
+    Ok((results, omissions))
 }
 
 /// Judges items in parallel; the results are in the items' order. The first items belong to

@@ -192,6 +192,10 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
     }
 
     fn select(&mut self, entry: usize, case: RunSpec) {
+        let named = case.plan.behaviour.name;
+        let is_other_version = self.subject.servers.is_none() && case.behaviour.name != named;
+        self.entries[entry].scenario_behaviour = is_other_version.then(|| named.to_owned());
+
         let task = RegressionTask {
             plan: case.plan,
             behaviour: case.behaviour,

@@ -4,15 +4,18 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_sim::scenario::ServerExpectation;
+use rebound_sim::scenario::{SCENARIO_EXTENSIONS, ServerExpectation};
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::file::RegressionEntry;
 use super::subject::CheckSubject;
-use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks};
+use super::tasks::{
+    PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, is_unrelated_file,
+};
 use crate::error::Error;
+use crate::files;
 
 /// A scenario whose expectations were not checked, or a regression file with seeds that were not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -103,6 +106,33 @@ impl TaskSelection {
             };
             self.skip(&path, reason);
         }
+    }
+
+    /// Lists the scenarios that have no task, and no other reason for that.
+    pub fn skip_scenarios_without_tasks(&mut self, scenarios: &[ScenarioTasks]) {
+        for ScenarioTasks { plan, expectations } in scenarios {
+            let is_own = |path: &str| files::are_same(path.as_ref(), plan.path.as_ref());
+            let is_reported = !expectations.is_empty()
+                || self
+                    .pinned
+                    .iter()
+                    .any(|pinned| is_own(&pinned.task.plan.path))
+                || self.skipped.iter().any(|skipped| skipped.file == plan.path);
+            if !is_reported {
+                let reason = r#"no expectation, and no kept seed that applies; add "expect": [{"verdict": "clean"}]"#;
+                self.skip(&plan.path, reason.to_owned());
+            }
+        }
+    }
+
+    /// Lists the YAML files in `folder` that were taken for those of other tools.
+    pub fn skip_unrelated_files(&mut self, folder: &Path) -> Result<(), Error> {
+        for path in files::list(folder, &SCENARIO_EXTENSIONS)? {
+            if is_unrelated_file(&path) {
+                self.skip(&path.to_string_lossy(), "not a scenario".to_owned());
+            }
+        }
+        Ok(())
     }
 
     /// Returns the tasks in the order of the report.

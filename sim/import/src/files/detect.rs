@@ -9,7 +9,7 @@ use crate::catalog::is_known;
 use crate::directive::{self, ConfigDirective, is_name};
 use crate::files::containers::Manifest;
 use crate::notes::ImportNotes;
-use crate::source::InputLine;
+use crate::source::{InputLine, InputPlace};
 use crate::template::find_placeholder;
 
 /// The end of a message about an input in no known format.
@@ -85,6 +85,13 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
         )));
     }
     Err(format!("{file} is not recognised: {EXPECTED}"))
+}
+
+/// Returns whether `text` is a configuration file or a server's reply, even one with mistakes.
+pub fn is_deployment_file(text: &str) -> bool {
+    let lines = InputPlace::default().with_lines(text);
+    lines.iter().any(InputLine::has_content)
+        && parse(&lines, &mut ImportNotes::ignoring(Vec::new())).is_ok()
 }
 
 /// Returns whether the first line that is not a template's starts a YAML or JSON document.

@@ -27,6 +27,7 @@ pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
 pub use concatenation::is_error_reply;
 use containers::{ClusterCreation, Manifest, PodSpec, ServerPods};
+pub use detect::is_deployment_file;
 use detect::{EXPECTED, InitInputContent};
 pub use haproxy::ImportedProxy;
 pub use info::InfoOutput;

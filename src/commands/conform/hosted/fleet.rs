@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use rebound_batch::{Seeds, files};
+use rebound_batch::Seeds;
 use rebound_conform::virtual_time::{
     DistributionComparison, GroupSequentialTest, MetricComparisonRow,
 };
@@ -21,6 +21,7 @@ use crate::commands::conform::stories::LiveAndModelEvents;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::panic::catch;
+use crate::writer;
 
 /// The random scenarios whose first differing row is of one kind, on one server.
 #[derive(Serialize, JsonSchema)]
@@ -79,7 +80,7 @@ impl VirtualTimeCompareOptions<'_> {
     fn random_scenario(&self, seed: u64, results: &mut ConformResults) -> Result<(), Failure> {
         let scenario = rebound_generate::hosted(seed);
         if let Some(folder) = &self.arguments.out {
-            files::write_json(&folder.join(name(seed)), &scenario)?;
+            writer::write_scenario(&folder.join(name(seed)), &scenario)?;
         }
         let plan = plan(&scenario, seed)?;
         for server in self.servers_of(seed) {

@@ -1,0 +1,81 @@
+//! Hints for a name that a user takes for a setting, as in `--clients 100` or `--set max_hops=2`.
+
+use itertools::Itertools;
+use rebound_sim::scenario::{self, ScenarioOverride, nearest, shell_word};
+
+/// Everyday words for the most used keys of `--set`.
+const SYNONYMS: [(&str, &[&str]); 5] = [
+    ("count", &["clients", "client-count", "num-clients"]),
+    ("loss", &["packet-loss", "loss-rate", "network.loss"]),
+    ("latency", &["network.latency"]),
+    ("library", &["client", "client-library"]),
+    ("version", &["server-version", "valkey-version"]),
+];
+
+/// Returns the key of `--set` for which `word` is another name.
+pub fn key_for(word: &str) -> Option<&'static str> {
+    let word = word.replace('_', "-");
+    let (key, _) = SYNONYMS.iter().find(|(_, words)| words.contains(&&*word))?;
+    Some(key)
+}
+
+/// Like [`nearest`], but a name with an added word is no typo: `seed-count` does not mean `seed`.
+pub fn correct_typo<'n>(word: &str, names: &[&'n str]) -> Option<&'n str> {
+    let mut names = names.to_vec();
+    names.retain(|name| word.len() <= name.len() + 1);
+    nearest(word, &names)
+}
+
+/// Returns the advice for a parameter of a check, if `key` is the end of exactly one's path.
+pub fn for_check_parameter(key: &str, value: &str) -> Option<String> {
+    let schema = scenario::schema();
+    let checks = &schema["properties"]["checks"]["default"];
+    let wanted = format!(".{key}").replace('-', "_");
+
+    let parameters = checks.as_object()?.iter().flat_map(|(check, settings)| {
+        let fields = settings.as_object().into_iter().flatten();
+        fields.map(move |(parameter, _)| (check, parameter))
+    });
+    let matching = parameters.filter(|(check, parameter)| {
+        format!(".checks.{check}.{parameter}")
+            .replace('-', "_")
+            .ends_with(&wanted)
+    });
+    let (check, parameter) = matching.exactly_one().ok()?;
+
+    // JSON is also valid in a YAML file.
+    let value: serde_json::Value = serde_json::from_str(value).unwrap_or_else(|_| value.into());
+    Some(format!(
+        "{parameter} belongs to checks.{check} in the scenario file: \
+         add `\"checks\": {{\"{check}\": {{\"{parameter}\": {value}}}}}`"
+    ))
+}
+
+/// Returns what the user probably meant by an override that the model lacks.
+pub fn for_override(change: &ScenarioOverride) -> Option<String> {
+    if change.check_modelled().is_ok() {
+        return None;
+    }
+
+    let written = change.key();
+    if matches!(written, "seed" | "seeds") {
+        return Some(
+            "a seed is not a setting: `run` takes --seed N, and `sweep` --seeds A..B".into(),
+        );
+    }
+    if let Some(advice) = for_check_parameter(written, change.value()) {
+        return Some(advice);
+    }
+
+    let key = key_for(written).or_else(|| correct_typo(written, &SYNONYMS.map(|(key, _)| key)))?;
+    let name = change.name();
+    let target = name.strip_suffix(written)?;
+    let meant: ScenarioOverride = format!("{target}{key}={}", change.value()).parse().ok()?;
+    meant.check_modelled().ok()?;
+
+    Some(format!(
+        "there is no setting \"{written}\"; replace `--set {}` with `--set {}`",
+        shell_word(&change.to_string()),
+        shell_word(&meant.to_string())
+    ))
+}

@@ -1,0 +1,109 @@
+//! The writer of output files, which refuses to replace a file that the user cannot get back.
+
+mod recognition;
+
+use std::path::Path;
+
+use rebound_batch::files;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::exit::Failure;
+pub use recognition::{FileContent, recognise};
+
+/// The kind of an output, which decides what it may replace.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum OutputKind {
+    /// Results in any format.
+    Report,
+    Checkpoint,
+    /// A recording of real clients or real servers.
+    Recording,
+    /// A scenario that repeats one run.
+    Reproducer,
+    /// A copy of a built-in scenario.
+    BuiltInScenario,
+    /// A scenario whose file is known to be free, because of `--force` or a generated name.
+    Scenario,
+    /// The replies of a deployment.
+    SavedReplies,
+    CompletionScript,
+}
+
+impl OutputKind {
+    /// Returns the kind of a generated scenario that goes to `path`. It may replace a scenario of the
+    /// same name, which is taken for its earlier version.
+    pub fn of_generated(scenario: &Value, path: &Path) -> OutputKind {
+        let has_same_name = |earlier: Value| earlier["name"] == scenario["name"];
+        if path.is_file() && files::read_json(path, "a scenario").is_ok_and(has_same_name) {
+            OutputKind::Scenario
+        } else {
+            OutputKind::Reproducer
+        }
+    }
+
+    /// Returns whether this output may replace a file with `content`.
+    ///
+    /// Results can be computed again, so any output may replace them. A file that Rebound has
+    /// written as an input for later gives way only to another of its kind.
+    pub fn may_replace(self, content: FileContent) -> bool {
+        match content {
+            FileContent::Nothing
+            | FileContent::Report
+            | FileContent::JsonResult
+            | FileContent::History
+            | FileContent::Unknown => true,
+            FileContent::Checkpoint => self == Self::Checkpoint,
+            FileContent::Recording => self == Self::Recording,
+            FileContent::SavedReplies => self == Self::SavedReplies,
+            FileContent::CompletionScript => self == Self::CompletionScript,
+            FileContent::Reproducer => matches!(self, Self::Reproducer | Self::Scenario),
+            FileContent::BuiltInScenario => matches!(self, Self::BuiltInScenario | Self::Scenario),
+            FileContent::Scenario => self == Self::Scenario,
+            FileContent::Regressions
+            | FileContent::Deployment
+            | FileContent::Configuration
+            | FileContent::Program
+            | FileContent::Unreadable => false,
+        }
+    }
+}
+
+/// Writes `contents` to `path` atomically.
+///
+/// The paths of options were checked before the work began. The check here covers the files in
+/// output folders, and those that have appeared since.
+///
+/// # Errors
+/// If the file cannot be written, or `kind` may not replace it. It is then unchanged.
+pub fn write(path: &Path, kind: OutputKind, contents: impl AsRef<[u8]>) -> Result<(), Failure> {
+    let content = recognise(path);
+    if !kind.may_replace(content) {
+        return Err(Failure::usage(format!(
+            "cannot write {}: it is {content}; move it, or choose another place for the output",
+            path.display()
+        )));
+    }
+
+    Ok(files::write(path, contents.as_ref())?)
+}
+
+/// Like [`write()`], for results in any format.
+pub fn write_report(path: &Path, contents: impl AsRef<[u8]>) -> Result<(), Failure> {
+    write(path, OutputKind::Report, contents)
+}
+
+/// Like [`write()`], for pretty-printed JSON.
+pub fn write_json(path: &Path, kind: OutputKind, value: &impl Serialize) -> Result<(), Failure> {
+    let text = serde_json::to_string_pretty(value)
+        .map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))?;
+    write(path, kind, text + "\n")
+}
+
+/// Saves a generated scenario, and creates its folder.
+pub fn write_scenario(path: &Path, scenario: &Value) -> Result<(), Failure> {
+    if let Some(folder) = path.parent() {
+        files::prepare_folder(folder)?;
+    }
+    write_json(path, OutputKind::of_generated(scenario, path), scenario)
+}

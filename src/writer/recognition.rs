@@ -1,0 +1,235 @@
+//! Recognition of what an existing file holds.
+//!
+//! A scenario with a syntax error is as valuable as a valid one, so these rules look for telling
+//! keys instead of parsing. The file's name counts only if its text decides nothing.
+
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use rebound_batch::check::regression_file;
+use rebound_import::files::is_deployment_file;
+use rebound_sim::scenario::decode_text;
+
+use crate::library::BuiltInScenario;
+
+/// The length of the part of a file that is examined.
+const MAX_BYTES: u64 = 1 << 20;
+
+const SCENARIO_KEYS: [&str; 4] = ["nodes", "clients", "timeline", "expect"];
+
+/// Keys of Kubernetes manifests, Compose files and ElastiCache parameter groups.
+const MANIFEST_KEYS: [&str; 3] = ["apiVersion", "services", "Parameters"];
+
+/// Extensions, or whole names, that none of Rebound's reports has.
+const CONFIGURATION_NAMES: &[&str] = &[
+    "acl",
+    "cfg",
+    "cnf",
+    "conf",
+    "dockerfile",
+    "env",
+    "ini",
+    "j2",
+    "jsonc",
+    "properties",
+    "tf",
+    "toml",
+    "tpl",
+    "yaml",
+    "yml",
+];
+const PROGRAM_NAMES: &[&str] = &[
+    "bash", "c", "cc", "cjs", "cpp", "cs", "diff", "ex", "exs", "go", "h", "jar", "java", "js",
+    "kt", "lua", "makefile", "mjs", "patch", "php", "pl", "py", "rb", "rs", "scala", "sh", "tcl",
+    "ts",
+];
+
+/// The content of a file. It displays as the end of the sentence "The file is …".
+#[derive(Copy, Clone, Debug, PartialEq, Eq, strum::Display)]
+pub enum FileContent {
+    /// A missing or empty file, a device or a pipe.
+    #[strum(to_string = "empty")]
+    Nothing,
+    #[strum(to_string = "a report")]
+    Report,
+    #[strum(to_string = "a JSON result")]
+    JsonResult,
+    #[strum(to_string = "a history")]
+    History,
+    #[strum(to_string = "a checkpoint")]
+    Checkpoint,
+    #[strum(to_string = "a recording")]
+    Recording,
+    #[strum(to_string = "the saved state of a deployment")]
+    SavedReplies,
+    #[strum(to_string = "a completion script")]
+    CompletionScript,
+    /// A scenario that Rebound has saved to repeat one run.
+    #[strum(to_string = "a scenario")]
+    Reproducer,
+    /// An unedited copy of a built-in scenario.
+    #[strum(to_string = "a scenario")]
+    BuiltInScenario,
+    #[strum(to_string = "a scenario")]
+    Scenario,
+    #[strum(to_string = "a regression file")]
+    Regressions,
+    /// A file that `init` reads.
+    #[strum(to_string = "a configuration file")]
+    Deployment,
+    #[strum(to_string = "a configuration file")]
+    Configuration,
+    #[strum(to_string = "a program or its source")]
+    Program,
+    #[strum(to_string = "a file that cannot be read")]
+    Unreadable,
+    /// Anything else, which includes Rebound's plain text.
+    #[strum(to_string = "a file of another kind")]
+    Unknown,
+}
+
+impl FileContent {
+    /// Returns whether this is an input of `init`.
+    pub fn describes_deployment(self) -> bool {
+        matches!(self, FileContent::Deployment | FileContent::SavedReplies)
+    }
+}
+
+/// Returns what `path` holds, following links. A pipe or a device is not opened.
+pub fn recognise(path: &Path) -> FileContent {
+    if !path.is_file() {
+        return FileContent::Nothing;
+    }
+    let Ok(text) = read_start(path) else {
+        return FileContent::Unreadable;
+    };
+    let text = text.trim_start_matches('\u{feff}').trim();
+
+    let target = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    by_text(text)
+        .or_else(|| by_name(&target))
+        .or_else(|| by_name(path))
+        .unwrap_or(FileContent::Unknown)
+}
+
+fn read_start(path: &Path) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
+    Ok(decode_text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()))
+}
+
+fn by_text(text: &str) -> Option<FileContent> {
+    let starts_with_any = |starts: &[&str]| starts.iter().any(|start| text.starts_with(start));
+    let is_junit = text.starts_with("<?xml") && text.contains("<testsuites");
+
+    if text.is_empty() {
+        Some(FileContent::Nothing)
+    } else if is_junit || starts_with_any(&["<!doctype html>", "<svg", "## rebound "]) {
+        Some(FileContent::Report)
+    } else if starts_with_any(&["{:", "[{:"]) {
+        Some(FileContent::History)
+    } else if text.starts_with("_rebound()") {
+        Some(FileContent::CompletionScript)
+    } else if starts_with_any(&["#!", "\x7fELF"]) {
+        Some(FileContent::Program)
+    } else if BuiltInScenario::texts()
+        .iter()
+        .any(|(_, own)| own.trim() == text)
+    {
+        Some(FileContent::BuiltInScenario)
+    } else {
+        by_syntax(text)
+    }
+}
+
+/// Chooses the rules by the first line that is not a comment.
+fn by_syntax(text: &str) -> Option<FileContent> {
+    let mut lines = text.lines().map(str::trim);
+    let first_line = lines.find(|line| !line.is_empty() && !line.starts_with(['#', '/', '*']))?;
+    let first_word = first_line.split_whitespace().next()?;
+
+    if first_word.starts_with(['{', '[', '"']) {
+        by_json_keys(text)
+    } else if first_word.ends_with(':') || first_word == "---" {
+        by_keys(|key| {
+            text.lines()
+                .any(|line| line.starts_with(&format!("{key}:")))
+        })
+    } else if first_line.contains("> INFO") {
+        Some(FileContent::SavedReplies)
+    } else {
+        // A report begins with its scenario's name, which can also be that of a setting, such as
+        // `sentinel`. A directive has no such punctuation.
+        let is_prose = first_line.contains(", ") || first_line.contains(": ");
+        (!is_prose && is_deployment_file(text)).then_some(FileContent::Deployment)
+    }
+}
+
+fn by_json_keys(text: &str) -> Option<FileContent> {
+    // Without quotes and spaces, JSON and the flow style of YAML look alike.
+    let compact = text.replace(|char: char| char.is_whitespace() || char == '"', "");
+    let has_key = |key: &str| compact.contains(&format!("{key}:"));
+
+    let is_json_schema = compact.contains("$schema:https://json-schema.org/");
+    let is_sarif = compact.contains("tool:{driver:");
+    if is_json_schema || is_sarif {
+        return Some(FileContent::Report);
+    }
+
+    if let Some((_, schema)) = compact.split_once("schema:rebound.")
+        && let Some((format, _)) = schema.split_once('/')
+        && format
+            .chars()
+            .all(|char| char.is_ascii_lowercase() || char == '-')
+    {
+        return Some(match format {
+            "regressions" => FileContent::Regressions,
+            "scenario" => FileContent::Scenario,
+            "session" | "recording" => FileContent::Recording,
+            _ if format.ends_with("-state") => FileContent::Checkpoint,
+            _ => FileContent::JsonResult,
+        });
+    }
+
+    // The events of `replay` have no schema.
+    if has_key("at_ns") {
+        return Some(FileContent::Report);
+    }
+    if has_key("reproduces") || (has_key("choices") && has_key("source")) {
+        return Some(FileContent::Reproducer);
+    }
+    by_keys(has_key).or_else(|| has_key("name").then_some(FileContent::Configuration))
+}
+
+fn by_keys(has_key: impl Fn(&str) -> bool) -> Option<FileContent> {
+    if MANIFEST_KEYS.into_iter().any(&has_key) {
+        Some(FileContent::Deployment)
+    } else if SCENARIO_KEYS.into_iter().any(&has_key) {
+        Some(FileContent::Scenario)
+    } else {
+        None
+    }
+}
+
+fn by_name(path: &Path) -> Option<FileContent> {
+    let folder = path.parent()?;
+    let is_kept_schedule =
+        folder.ends_with("schedules") && regression_file(folder.parent()?).exists();
+    if is_kept_schedule || path == regression_file(folder) {
+        return Some(FileContent::Regressions);
+    }
+
+    let name = path.file_name().map(OsStr::to_string_lossy)?.to_lowercase();
+    let ending = name.rsplit('.').next()?;
+    if CONFIGURATION_NAMES.contains(&ending) {
+        Some(FileContent::Configuration)
+    } else if PROGRAM_NAMES.contains(&ending) {
+        Some(FileContent::Program)
+    } else if ending == "edn" {
+        Some(FileContent::History)
+    } else {
+        None
+    }
+}

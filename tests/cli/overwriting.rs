@@ -1,0 +1,265 @@
+//! No output replaces a user's file, and every output replaces its own earlier version.
+
+use std::fs;
+
+use crate::program::Lab;
+
+/// A short run whose clients start two redirects away from the primary.
+pub const SCENARIO: &str = "\
+name: sentinel
+version: 8.0.0-rc1
+nodes: [{name: a}, {name: b, replica_of: a}, {name: c, replica_of: b}]
+clients: [{name: web, count: 2, start: c}]
+phases: {faults_until: 500ms, load_until: 500ms}
+";
+
+/// Returns a folder with `s.yaml` and `sentinel.conf`.
+pub fn lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write("s.yaml", SCENARIO);
+    lab.write("sentinel.conf", "sentinel monitor prod 10.0.0.1 6379 2\n");
+    lab
+}
+
+#[track_caller]
+fn assert_refused(lab: &Lab, line: &str, victim: &str, reason: &str) {
+    let before = fs::read(lab.path(victim)).unwrap();
+    let ended = lab.shell(&format!("rebound {line}"));
+
+    assert_eq!(ended.code, 2, "{line}: {}", ended.stderr);
+    assert!(ended.stderr.contains(reason), "{line}: {}", ended.stderr);
+    assert_eq!(ended.stdout, "", "{line}");
+    assert_eq!(fs::read(lab.path(victim)).unwrap(), before, "{line}");
+}
+
+#[test]
+fn an_option_that_swallows_an_input_is_refused_before_any_other_output() {
+    let lab = lab();
+    lab.write("a.yaml", SCENARIO);
+    for command in [
+        "check --sarif other --junit",
+        "check --summary",
+        "check -o",
+        "run --record",
+        "run --history",
+        "run --html",
+        "sweep --resume",
+        "compare --html",
+        "report -o",
+        "shrink -o",
+        "merge -o",
+        "serve --record",
+    ] {
+        assert_refused(
+            &lab,
+            &format!("{command} *.yaml"),
+            "a.yaml",
+            "which is a scenario",
+        );
+    }
+    assert!(!lab.path("other").exists());
+
+    assert_refused(&lab, "sweep missing --junit a.yaml", "a.yaml", "a scenario");
+    assert_refused(
+        &lab,
+        "scenarios clean-failover -o a.yaml",
+        "a.yaml",
+        "a scenario",
+    );
+    assert_refused(&lab, "explore -o *.yaml", "a.yaml", "expected a folder");
+    assert_refused(
+        &lab,
+        "run --html a.yaml",
+        "a.yaml",
+        "--html has taken a.yaml",
+    );
+
+    lab.write("a.conf", "port 6379\n");
+    for option in ["--html", "--force -o"] {
+        assert_refused(
+            &lab,
+            &format!("init {option} *.conf"),
+            "a.conf",
+            "a configuration file",
+        );
+    }
+}
+
+#[test]
+fn a_file_is_recognised_in_any_encoding_and_despite_mistakes() {
+    let lab = lab();
+    for (name, text, kind) in [
+        ("plain", SCENARIO, "a scenario"),
+        (
+            "unclosed",
+            "# mine\nname: x\nnodes: [{name: a\n",
+            "a scenario",
+        ),
+        (
+            "cut.json",
+            "// mine\n{\"name\": \"x\", \"nodes\": [",
+            "a scenario",
+        ),
+        ("typos.yml", "nmae x\n", "a configuration"),
+        (
+            "seeds",
+            "{\"schema\": \"rebound.regressions/1\"}",
+            "a regression",
+        ),
+        ("regressions.json", "<<<<<<< HEAD\n", "a regression"),
+        (
+            "server",
+            "## Ours\nport 6379\nappendonly maybe\n",
+            "a configuration",
+        ),
+        ("users", "user app on nopass ~* +@all\n", "a configuration"),
+        (
+            "proxy",
+            "backend valkey\n  server a 10.0.0.1:6379 check\n",
+            "a configuration",
+        ),
+        (
+            "compose",
+            "services:\n  a: {image: valkey}\n",
+            "a configuration",
+        ),
+        ("pods.json", "{\"apiVersion\": \"v1\"}", "a configuration"),
+        (
+            "info.txt",
+            "# Server\nredis_version:7.2.4\nrole:master\n",
+            "a configuration",
+        ),
+        (
+            "state.txt",
+            "10.0.0.1:6379> INFO\nrole:master\n",
+            "the saved state",
+        ),
+        ("worker.py", "import valkey\n", "a program"),
+        ("start", "#!/bin/sh\n", "a program"),
+    ] {
+        let marked = format!("\u{feff}{text}");
+        let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [text.into(), marked.into_bytes(), utf16] {
+            fs::write(lab.path(name), bytes).unwrap();
+            assert_refused(&lab, &format!("check s.yaml --junit {name}"), name, kind);
+        }
+    }
+}
+
+#[test]
+fn links_and_other_spellings_hide_no_file() {
+    let lab = lab();
+    lab.write("data", "anything\n");
+    lab.write("app.py", "pass\n");
+    assert_eq!(
+        lab.shell("ln data hard && ln -s data soft && ln -s app.py out.xml && ln -s . here")
+            .code,
+        0
+    );
+
+    for line in [
+        "run data --html hard",
+        "run data --html soft",
+        "run - --html data < data",
+        "sweep s --since data --junit here/data",
+        "test --junit data -- sh data",
+        "run s --history data --program 'web=sh data'",
+    ] {
+        assert_refused(&lab, line, "data", "also an input");
+    }
+    assert_refused(&lab, "check --junit out.xml", "app.py", "a program");
+    assert_refused(
+        &lab,
+        "sweep s --resume new --junit here/new",
+        "s.yaml",
+        "both name",
+    );
+}
+
+#[test]
+fn an_earlier_output_is_kept_from_the_command_that_reads_it() {
+    let lab = lab();
+    lab.shell("rebound sweep s --seeds 1 --resume shard --json -o result; rebound run s --history history");
+
+    assert_refused(&lab, "merge --junit shard other", "shard", "a checkpoint");
+    assert_refused(&lab, "report -o result other", "result", "a JSON result");
+    assert_refused(
+        &lab,
+        "check-history -o history other",
+        "history",
+        "a history",
+    );
+    assert_ne!(lab.shell("rebound merge shard -o shard").code, 2);
+}
+
+#[test]
+fn every_output_replaces_an_empty_file_and_then_itself() {
+    let lab = lab();
+    for line in [
+        "run s -o",
+        "run s -q -o",
+        "run s --json -o",
+        "run s --record",
+        "run s --history",
+        "replay s -o",
+        "replay s --json -o",
+        "replay s --state --json -o",
+        "replay s --format svg -o",
+        "replay s --format mermaid -o",
+        "sweep s --seeds 1 -o",
+        "sweep s --seeds 1 -q -o",
+        "sweep s --seeds 1 --junit",
+        "sweep s --seeds 1 --sarif",
+        "sweep s --seeds 1 --summary",
+        "compare s --seeds 1 --behaviours 8.1,9.1 --summary",
+        "compare s --seeds 1 --behaviours 8.1,9.1 -o",
+        "check s -o",
+        "report s -o",
+        "shrink s -o",
+        "init sentinel.conf --force -o",
+        "scenarios clean-failover -o",
+        "schema scenario -o",
+        "schema regressions -o",
+        "policies lettuce -o",
+        "behaviours -o",
+        "completions bash -o",
+        "completions zsh -o",
+    ] {
+        lab.write("out", "");
+        for _ in 0..2 {
+            let ended = lab.shell(&format!("rebound {line} out"));
+            assert_ne!(ended.code, 2, "{line}: {}", ended.stderr);
+            assert_ne!(lab.read("out"), "", "{line}");
+        }
+    }
+}
+
+#[test]
+fn devices_pipes_and_the_step_summary_are_written() {
+    let lab = lab();
+    lab.write("step", "services:\n");
+    let ended = lab.shell(
+        "mkfifo pipe; timeout 60 cat pipe > piped &
+         GITHUB_STEP_SUMMARY=step rebound sweep s --seeds 1 --summary step --junit /dev/stdout \
+             --sarif pipe --html /dev/null -o /dev/null; wait",
+    );
+
+    assert!(ended.stdout.contains("<testsuites"), "{}", ended.stderr);
+    assert!(lab.read("piped").contains("\"runs\""));
+    assert!(lab.read("step").starts_with("services:\n## rebound sweep"));
+}
+
+#[test]
+fn a_scenario_in_an_output_folder_gives_way_only_to_its_next_version() {
+    let lab = lab();
+    let line =
+        "explore clean-failover --behaviour 8.0.0-rc1 --clients 1 --commands 1 --losses 1 -o found";
+    for _ in 0..2 {
+        let ended = lab.shell(&format!("rebound {line}"));
+        assert_eq!(ended.code, 1, "{}", ended.stderr);
+    }
+
+    let file = "found/clean-failover-bounce.json";
+    lab.write(file, r#"{"name": "mine", "nodes": [{"name": "a"}]}"#);
+    assert_refused(&lab, line, file, "it is a scenario");
+}
