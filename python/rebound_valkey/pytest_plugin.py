@@ -190,6 +190,8 @@ class OuterSession:
         self.summary += [f"{row['test']}: {headline(row)}" for row in result["failovers"]]
         self.summary += [it["why"] for it in result["remarks"] if it["result"] == "ok"]
         self.summary += [it for it in result["program"].get("warnings", []) if "RDRAND" not in it]
+        if note := result.get("blind_spot_note"):
+            self.summary.append(note)
         servers = ("" if result["real_servers"] else "the model of ") + result["behaviour"]
         self.summary.append(f"On {servers}, seed {result['seed']}, trace {result['trace_hash']}")
         if status not in (None, 0, 1):
@@ -242,5 +244,6 @@ def add_diagnosis(report: pytest.TestReport, rows: list[Any], commands: list[str
         for phase in row["outage"]["phases"] if row["outage"] else []:
             totals[phase["why"]] = totals.get(phase["why"], 0) + phase["length_ns"] / 1e9
         lines += [f"  For {time:.2f}s, {why}." for why, time in totals.items() if time >= 0.01]
+        lines += [f"  Remedy: {remedy}" for remedy in row.get("remedies", [])]
     if report.failed:
         report.sections.append(("Rebound", "\n".join(lines + commands)))

@@ -16,6 +16,7 @@ pub mod merge;
 pub mod mutate;
 pub mod policies;
 pub mod replay;
+mod replay_files;
 pub mod report;
 pub mod run;
 pub mod scenarios;

@@ -41,6 +41,7 @@ mod programs;
 mod real_servers;
 mod regressions;
 mod reports;
+mod rows;
 mod serve;
 mod shards;
 mod since;

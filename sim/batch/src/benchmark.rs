@@ -76,6 +76,9 @@ pub struct BenchmarkRow {
     pub event: &'static str,
     #[serde(skip)]
     pub first_seed: u64,
+    /// The first seed on each build.
+    #[serde(skip)]
+    pub first_runs: [RunSpec; 2],
 }
 
 impl BenchmarkReport {
@@ -143,6 +146,10 @@ impl BenchmarkOptions {
         jobs
     }
 
+    fn first_run(&self, trial: &Trial) -> RunSpec {
+        RunSpec::new(trial.plan.clone(), trial.behaviour, self.seeds.0.start)
+    }
+
     fn report(&self, finished: &[CaseRuns], interrupted: bool) -> BenchmarkReport {
         let comparisons =
             (1..self.builds.len()).map(|new| BuildComparison {
@@ -156,6 +163,7 @@ impl BenchmarkOptions {
                         result: self.compare(runs, new),
                         event: case.event,
                         first_seed: self.seeds.0.start,
+                        first_runs: [new - 1, new].map(|build| self.first_run(&trials[build])),
                     },
                 )),
             });

@@ -91,6 +91,7 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
         },
         expected: found.expected.clone(),
         found: found.found.clone(),
+        details: kept_test_details(item, judged),
         reproducer: judged.seed.filter(|_| differs).map(|seed| Reproducer {
             seed,
             plan: Arc::clone(&item.plan),
@@ -99,6 +100,24 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
         }),
         ..pending_case(item)
     }
+}
+
+/// A kept test has no single run that a reproducer could explain, and it can pass with harm.
+fn kept_test_details(
+    item: &RegressionTask,
+    judged: &RegressionTaskResult,
+) -> Vec<(&'static str, String)> {
+    let is_kept_test = matches!(item.what, RegressionTaskKind::Seed(..))
+        && judged.seed.is_none()
+        && judged.run.is_none();
+    let mut details = Vec::new();
+    if is_kept_test && judged.item.outcome == CheckOutcome::Passed {
+        details.push(("result", judged.item.found.clone()));
+    }
+    if is_kept_test && let Some(replay) = &judged.item.replay {
+        details.push((CiCase::REPLAY, replay.clone()));
+    }
+    details
 }
 
 /// Returns the checks that must have no finding, with the explicitly named ones first.

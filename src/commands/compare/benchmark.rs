@@ -1,6 +1,7 @@
 //! `rebound compare` without a scenario: the failover benchmark of builds.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
@@ -11,9 +12,11 @@ use rebound_sim::scenario::no_such;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::benchmark::{BENCHMARK_CASES, BenchmarkCase};
 use rebound_trial::measure::Trial;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Arguments, TableFormat};
 use crate::arguments::{behaviour_named, check_runnable, parse_wall_time};
+use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
@@ -23,6 +26,9 @@ use crate::writer;
 /// The time of all threads together for each build, unless the user limits the time or the seeds.
 const DEFAULT_TIME: Duration = Duration::from_secs(240);
 const DEFAULT_SEEDS: Seeds = Seeds(0..200);
+
+/// The folder for the scenarios that replay commands name, without `--keep`.
+const DEFAULT_FOLDER: &str = "rebound-benchmark";
 
 const HEADING: &str = "The benchmark, which runs without a scenario";
 
@@ -55,6 +61,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
     }
     let (result, ended) = progress::benchmark(&options, out)?;
+
+    let rows = result
+        .comparisons
+        .iter()
+        .flat_map(|comparison| &comparison.cases);
+    let plans = rows
+        .filter(|row| text::benchmark::is_notable(row))
+        .map(|row| &row.first_runs[0].plan);
+    replay_files::save_or_warn(plans.map(|plan| (plan.path.as_str(), &*plan.written)));
+
     let markdown = || report::benchmark::markdown(&result);
     out.report(&result, |out| match arguments.table.table {
         TableFormat::Markdown => markdown(),
@@ -170,10 +186,16 @@ fn trials(
     let deployment = arguments.overrides.apply(&case.deployment())?;
     let folder = arguments.benchmark.keep.clone().unwrap_or_default();
     let file = folder.join(format!("{}.json", deployment.name));
-    let trials = case
+    let mut trials = case
         .trials(&deployment, builds, &file.to_string_lossy())
         .map_err(Failure::usage)?;
-    for trial in &trials {
+    for trial in &mut trials {
+        // The hash keeps a later benchmark from changing what an earlier command replays.
+        if arguments.benchmark.keep.is_none() {
+            let hash = xxh3_64(trial.plan.written.to_string().as_bytes()) as u32;
+            Arc::make_mut(&mut trial.plan).path =
+                format!("{DEFAULT_FOLDER}/{}-{hash:08x}.json", deployment.name);
+        }
         check_runnable(&trial.plan, trial.behaviour)?;
     }
     Ok(trials)

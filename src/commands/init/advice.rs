@@ -34,7 +34,7 @@ pub struct DrillAdvice {
     /// The kind of harm.
     worst: HarmKind,
     /// The drill that does it.
-    drill: String,
+    pub drill: String,
     /// Its answer.
     harm: DrillHarm,
     /// The number of changes that were tried.
@@ -176,29 +176,30 @@ impl DrillAdvice {
         self.remedy.as_ref().filter(|it| !it.is_withheld)
     }
 
-    /// Describes the remedies, then the harms without one, and then the inputs that those lack.
-    pub fn describe_all(all: &[DrillAdvice]) -> impl Iterator<Item = String> {
-        let open = all.iter().filter(|it| it.change().is_none());
-        let hint = ask_for(open.flat_map(|it| &it.missing_inputs));
-        all.iter()
-            .sorted_by_key(|it| it.change().is_none())
-            .map(Self::describe)
-            .chain(hint)
+    pub fn is_for_loss(&self) -> bool {
+        self.worst == HarmKind::Loss
     }
 
-    fn describe(&self) -> String {
-        let label = match self.worst {
-            HarmKind::Loss => "Loss",
-            HarmKind::Outage => "Worst outage",
-        };
-        let mut text = format!("{label}: {} {}. ", self.drill, self.harm.describe());
+    /// Asks for the inputs that the harms without a remedy lack.
+    pub fn request_inputs(all: &[DrillAdvice]) -> Option<String> {
+        let open = all.iter().filter(|advice| advice.change().is_none());
+        ask_for(open.flat_map(|advice| &advice.missing_inputs))
+    }
+
+    /// Describes the remedy, or says that there is none.
+    pub fn describe(&self) -> String {
         if let Some(remedy) = self.change() {
-            return text + &remedy.describe();
+            return format!("The drill {}. {}", self.harm.describe(), remedy.describe());
         }
-        text += &match self.tried {
-            0 => "No remedy was found.".to_owned(),
+
+        let harm = match self.worst {
+            HarmKind::Loss => "loss",
+            HarmKind::Outage => "outage",
+        };
+        let mut text = match self.tried {
+            0 => format!("No remedy was found for the {harm}."),
             tried => format!(
-                "No remedy was found among {}.",
+                "No remedy was found among {} for the {harm}.",
                 count(tried as u64, "change")
             ),
         };

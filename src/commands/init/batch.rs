@@ -41,6 +41,15 @@ impl TrialOutline for DrillOutline {
     const JOB: &str = "rehearsal";
     const PARTS: &str = "drills";
 
+    /// Releases up to `cbbd54e` stored no reasons, so their drills run again.
+    fn reuse(&mut self, rows: &[DrillRow]) -> usize {
+        let lacks_evidence =
+            |drill: &DrillOutcome| drill.figures.is_some() && drill.evidence.is_empty();
+        rows.iter()
+            .take_while(|row| !row.outcome.as_ref().is_some_and(lacks_evidence))
+            .count()
+    }
+
     fn has_failed(row: &DrillRow) -> bool {
         (row.outcome.iter()).any(|it| it.result == Some(TrialResult::Failed))
     }
@@ -172,7 +181,12 @@ pub fn run(
         .flat_map(|it| &mut it.outcome)
         .zip(&positions)
     {
-        row.decisive_run = row.sample.worst_run(positions);
+        let Some((_, trial)) = positions.first() else {
+            continue;
+        };
+        for evidence in &mut row.evidence {
+            evidence.run = evidence.load(row.failover.drill_name(), trial.behaviour);
+        }
     }
     let is_finished = (trials.len() == drills.len()).then_some(());
     for (drill, _) in &drills[trials.len()..] {

@@ -5,12 +5,14 @@
 mod advice;
 mod batch;
 mod changes;
+mod evidence;
 mod harm;
 mod inputs;
 mod options;
 mod outcome;
 mod rehearsal;
 mod report;
+mod rows;
 mod sample;
 mod scripts;
 mod sensitivity;
@@ -48,6 +50,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             ended.clone()?;
         }
         report.add_cases(&mut ci_report);
+        report.save_scenarios();
         print(&report, arguments, out)?;
         match ended {
             Ok(()) | Err(Error::Stopped) => Ok(outcome::exit_code(&report.drills, report.limits)),

@@ -12,6 +12,7 @@ use rebound_import::options::{
 use rebound_trial::catalogue::TrialCommand;
 use rebound_trial::limits::HarmLimits;
 
+use super::evidence;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, one_of};
 use crate::exit::Failure;
@@ -125,6 +126,8 @@ impl Arguments {
             .iter()
             .map(PathBuf::as_path)
             .filter(|path| !path.to_str().is_some_and(is_url))
+            // A repeated `rebound init *` also names the folder that the first one created.
+            .filter(|path| !(path.ends_with(evidence::FOLDER) && path.is_dir()))
     }
 
     /// Returns the commands and URLs that lead to running servers.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_batch::verify::RunSpec;
 use rebound_import::drill::START;
 use rebound_sim::results::{Cause, Verdict};
 use rebound_trial::catalogue::FailoverKind;
@@ -18,6 +17,7 @@ use rebound_trial::whole_run::ProgramHabits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::evidence::DrillEvidence;
 use super::harm::{DrillHarm, SECOND};
 use super::sample::DrillSample;
 use crate::exit::Exit;
@@ -71,9 +71,9 @@ pub struct DrillOutcome {
     pub sample: DrillSample,
     /// The frequency of that worst case, and the choice of servers, as sentences.
     pub notes: Vec<String>,
-    /// The worst run, for the chart on a page.
-    #[serde(skip)]
-    pub decisive_run: Option<RunSpec>,
+    /// The runs that decide the row, the most important first.
+    #[serde(default)]
+    pub evidence: Vec<DrillEvidence>,
 }
 
 /// The effect of a drill on the application.
@@ -201,7 +201,7 @@ impl DrillOutcome {
             figures: None,
             sample: DrillSample::default(),
             notes: Vec::new(),
-            decisive_run: None,
+            evidence: Vec::new(),
         }
     }
 
@@ -220,6 +220,10 @@ impl DrillOutcome {
             runs.push((Self::of_run(drill, &measured, limits), measured));
             true
         })?;
+        let trials = runs
+            .iter()
+            .map(|(row, run)| (&row.evidence[..], run.figures.into()));
+        let evidence = DrillEvidence::decisive(&trials.collect_vec());
         let worst = runs.iter_mut().rev().max_by_key(|(row, run)| {
             (
                 row.result,
@@ -247,6 +251,7 @@ impl DrillOutcome {
             }
         }
         (row.notes, row.sample) = (sample.describe(), sample);
+        row.evidence = evidence;
         Ok(row)
     }
 
@@ -283,6 +288,7 @@ impl DrillOutcome {
             summary: result_cell(result, &checks, &judgement.harms(facts.figures)),
             reason: caveat.or(doubts(&judgement).next().map(TrialReason::why)),
             figures: Some(DrillFigures::new(measured, &judgement)),
+            evidence: DrillEvidence::of_trial(measured, &judgement),
             ..Self::not_run(drill, Some(result), "")
         }
     }

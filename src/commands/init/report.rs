@@ -14,14 +14,17 @@ use strum::VariantArray;
 
 use super::advice::DrillAdvice;
 use super::outcome::{COLUMNS, DrillOutcome, exit_code};
+use super::rows;
 use super::sensitivity::VariedAssumption;
+use crate::commands::replay_files;
 use crate::exit::Exit;
 use crate::output::Output;
-use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
+use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::html::{self, markup};
 use crate::render::report::{self, assets};
 use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
-use crate::render::text::trial::{self, TrialRow, TrialTable};
+use crate::render::text::row::SharedExplanation;
+use crate::render::text::trial::{self, TrialTable};
 
 const TITLE: &str = "Failover drills";
 const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
@@ -115,7 +118,7 @@ impl InitReport {
         )
     }
 
-    /// Returns whether it leaves out details, so that all drills fit one screen.
+    /// Returns whether it leaves out details, so that the table of all drills fits one screen.
     fn is_brief(&self, out: &Output) -> bool {
         self.drills.len() > 1 && !out.verbose()
     }
@@ -151,7 +154,7 @@ impl InitReport {
     fn headline(&self) -> String {
         let results = self.drills.iter().filter_map(|drill| drill.result);
         let findings = String::from_iter(self.is_only_flagged().then_some(", with findings"));
-        format!("{TITLE}: {}{findings}", trial::headline(results, "drill"))
+        format!("{}{findings}", trial::headline(results, "drill"))
     }
 
     /// Returns whether the exit code is 1 although no drill has failed.
@@ -168,29 +171,42 @@ impl InitReport {
         )
     }
 
+    /// Saves the scenarios that the rows' replay commands name.
+    pub(super) fn save_scenarios(&self) {
+        let evidence = self
+            .drills
+            .iter()
+            .flat_map(|drill| rows::explained_runs(drill, &self.advice));
+        let runs = evidence.filter_map(|evidence| evidence.run.as_ref());
+        replay_files::save_or_warn(runs.map(|run| (run.plan.path.as_str(), &*run.plan.written)));
+    }
+
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
+        let table = self.table(false);
+        let notes = chain!(
+            self.worst_harm(),
+            self.conclusion(),
+            self.caveats(),
+            self.legend()
+        );
         ci_report.heading = self.headline();
-        ci_report.table = self.table().cells();
-        for (label, texts) in [("fault", self.legend()), ("conclusion", self.conclusion())] {
-            (ci_report.figures).extend(texts.into_iter().map(|text| (label, text)));
-        }
-        for drill in &self.drills {
+        ci_report.table = table.cells();
+        ci_report.explanations = [
+            ci::trial::explanations(&table.rows),
+            ci::trial::list("Warnings", self.warnings.clone()),
+            ci::trial::list("Notes", notes),
+        ]
+        .concat();
+
+        for (drill, row) in self.drills.iter().zip(&table.rows) {
             let subject = CiAssertionKind::Survives(drill.failover.drill_name());
-            ci_report.cases.push(CiCase {
-                status: (drill.result).map_or(CiCaseStatus::NotJudged, |it| it.verdict().into()),
-                details: Vec::from_iter(
-                    drill
-                        .reason
-                        .iter()
-                        .chain(&drill.notes)
-                        .map(|it| ("why", it.clone())),
-                ),
-                ..CiCase::broken(
-                    subject,
-                    ci_report.default_location.clone(),
-                    drill.summary.clone(),
-                )
-            });
+            let case = CiCase {
+                status: drill
+                    .result
+                    .map_or(CiCaseStatus::NotJudged, |result| result.verdict().into()),
+                ..CiCase::broken(subject, ci_report.default_location.clone(), String::new())
+            };
+            ci_report.cases.push(case.with_row(row));
         }
         if self.is_only_flagged() {
             let (place, why) = (ci_report.default_location.clone(), ONLY_FLAGGED.to_owned());
@@ -287,26 +303,16 @@ impl InitReport {
         doubt
             .into_iter()
             .chain(exceeded)
-            .chain(DrillAdvice::describe_all(&self.advice))
+            .chain(DrillAdvice::request_inputs(&self.advice))
             .chain(exit.map(str::to_owned))
             .collect()
     }
 
-    fn table(&self) -> TrialTable {
-        let rows = self.drills.iter().map(|drill| {
-            let [name, figures @ .., result] = drill.cells();
-            let outage = drill
-                .figures
-                .as_ref()
-                .map(|it| it.harm.measured.outages()[0]);
-            TrialRow {
-                name,
-                figures: figures.into(),
-                result,
-                tone: drill.result.map(trial::tone),
-                outage,
-            }
-        });
+    fn table(&self, verbose: bool) -> TrialTable {
+        let rows = self
+            .drills
+            .iter()
+            .map(|drill| rows::row(drill, &self.advice, verbose));
         TrialTable {
             columns: &COLUMNS,
             main_figures: &[0, 1, 2],
@@ -317,7 +323,7 @@ impl InitReport {
     }
 
     fn tone(&self) -> Verdict {
-        let tone = self.table().tone().filter(|_| !self.is_only_flagged());
+        let tone = self.table(false).tone().filter(|_| !self.is_only_flagged());
         tone.unwrap_or(Verdict::Inconclusive)
     }
 
@@ -330,12 +336,12 @@ impl InitReport {
         trial::worst_harm(&rows.collect_vec(), fitting.count()).filter(|_| self.drills.len() > 1)
     }
 
-    /// Returns the worst harm, the table, the conclusion and its caveats, if any drill was run.
+    /// Returns the worst harm, the table, its explanations and the caveats, if any drill was run.
     fn results(&self, out: &Output) -> String {
         if self.drills.is_empty() {
             return String::new();
         }
-        let mut table = self.table();
+        let mut table = self.table(out.verbose());
         for (row, drill) in table
             .rows
             .iter_mut()
@@ -350,38 +356,38 @@ impl InitReport {
             .conclusion()
             .into_iter()
             .map(|it| labelled("*", 2, &it));
-        format!(
-            "{harm}\n{}{legend}\n{}{}\n",
-            table.text(out),
-            String::from_iter(conclusion),
-            bullets(&self.caveats())
-        )
+        let mut remarks = conclusion.collect::<String>() + &bullets(&self.caveats());
+        if !remarks.is_empty() {
+            remarks.push('\n');
+        }
+
+        let cells = table.text(out);
+        if out.quiet() {
+            table
+                .rows
+                .retain(|row| self.advice.iter().any(|advice| advice.drill == row.name));
+        }
+        let explanations = SharedExplanation::text_of(&table.rows, out);
+        format!("{harm}\n{cells}{legend}{explanations}\n{remarks}")
     }
 
     fn page(&self) -> String {
-        use report::trial::{chart, folded, paragraphs, table, verdict};
+        use report::trial::{chart, folded, paragraphs, section, table, verdict};
         let details = self.drills.iter().map(|drill| {
-            let facts = chain!(&drill.description, &drill.reason, &drill.notes);
-            markup!(
-                "{}{}",
-                paragraphs(facts),
-                chart(drill.decisive_run.as_ref())
-            )
+            let run = drill
+                .evidence
+                .first()
+                .and_then(|evidence| evidence.run.as_ref());
+            markup!("{}{}", paragraphs(&drill.description), chart(run))
         });
-        let lists = [
-            ("Conclusion", &self.conclusion()),
-            ("Warnings", &self.warnings),
-            ("Caveats", &self.caveats()),
-        ];
-        let sections = lists.into_iter().filter(|(_, texts)| !texts.is_empty());
         let parts = [
             html::heading(TITLE, &markup!("{}", self.summary())),
             verdict(Some(self.tone()), &self.headline()),
             paragraphs(self.worst_harm()),
-            table(&self.table(), details),
-            sections
-                .map(|(heading, texts)| html::section(heading, &paragraphs(texts)))
-                .collect(),
+            table(&self.table(false), details),
+            section("Conclusion", &self.conclusion()),
+            section("Warnings", &self.warnings),
+            section("Caveats", &self.caveats()),
             folded("Assumed", &self.open_assumptions(true)),
         ];
         assets::page(TITLE, parts, None)

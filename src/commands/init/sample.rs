@@ -1,7 +1,6 @@
 //! Runs a drill in each of its positions and with several seeds, to find its worst case.
 
 use itertools::Itertools;
-use rebound_batch::verify::RunSpec;
 use rebound_batch::{Error, trials};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -103,17 +102,6 @@ impl DrillSample {
         figures
             .reduce(|worst, next| worst.worst(next))
             .map(Into::into)
-    }
-
-    /// Returns the run with the worst loss, or else with the longest outage.
-    pub fn worst_run(&self, positions: &[(usize, Trial)]) -> Option<RunSpec> {
-        let run = self
-            .runs
-            .iter()
-            .rev()
-            .max_by_key(|it| (it.harm.loss(), it.harm.outage().severity()))?;
-        let (_, trial) = positions.iter().find(|it| it.0 == run.position)?;
-        Some(RunSpec::new(trial.plan.clone(), trial.behaviour, run.seed))
     }
 
     /// Says how often the worst figures occur, unless all runs agree, and whether seeds are missing.

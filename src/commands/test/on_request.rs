@@ -1,15 +1,14 @@
 //! `rebound test --on-request`: runs a test suite that asks for its own failovers.
 
-use std::path::Path;
-
 use clap::Args;
 use rebound_batch::suite::{OnRequestReport, TestOptions, test_on_request};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 
+use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_message};
-use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation};
+use crate::output::Output;
+use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation, markdown, trial};
 use crate::render::report::on_request::page;
 use crate::render::text::on_request as words;
 use crate::writer;
@@ -29,9 +28,7 @@ pub fn run(
     let report = test_on_request(options)?;
     add_cases(ci_report, &report);
     out.report(&report, |out| words::text(out, &report))?;
-    if let Err(error) = writer::write_scenario(Path::new(&report.file), &report.scenario) {
-        print_message(&format!("warning: {}", error.message));
-    }
+    replay_files::save_or_warn([(report.file.as_str(), &report.scenario)]);
     let exit = report.verdict.into();
     ci_report.page = Some(Box::new(move || page(&report)));
     Ok(exit)
@@ -39,36 +36,42 @@ pub fn run(
 
 fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
     ci_report.series = format!("rebound test --on-request {}", report.mode.name());
-    (ci_report.heading, ci_report.table) = (words::headline(report), words::table(report).cells());
-    let case = |subject, test: Option<&str>, verdict: Verdict, found| CiCase {
+    ci_report.heading = words::headline(report);
+
+    let table = words::table(report, false);
+    let notes = words::notes(report);
+    ci_report.table = table.cells();
+    ci_report.explanations = trial::explanations(&table.rows);
+    if !notes.is_empty() {
+        let replay = markdown::code_block(std::slice::from_ref(&report.replay));
+        ci_report.explanations +=
+            &format!("{}\n{replay}", trial::list("The whole run", notes.clone()));
+    }
+
+    let case = |failover, test: Option<&str>, verdict: Verdict| CiCase {
         scenario: escape(test.unwrap_or(&report.program.command)),
         status: verdict.into(),
-        found,
-        details: vec![("replay", report.replay.clone())],
         ..CiCase::pending(
-            subject,
+            CiAssertionKind::Survives(failover),
             SourceLocation::of(&report.file),
             report.behaviour,
             format!("seed {}", report.seed),
         )
     };
-    for row in &report.failovers {
-        let mut case = case(
-            CiAssertionKind::Survives(row.failover),
-            row.test.as_deref(),
-            row.result.verdict(),
-            words::outcome(row),
+    for (result, row) in report.failovers.iter().zip(&table.rows) {
+        let case = case(
+            result.failover,
+            result.test.as_deref(),
+            result.result.verdict(),
         );
-        case.details
-            .splice(..0, words::diagnosis(row).map(|it| ("why", it)));
-        ci_report.cases.push(case);
+        ci_report.cases.push(case.with_row(row));
     }
-    let own = report.remarks.iter().map(|it| it.result).max();
-    let verdict = own.map_or(Verdict::Clean, |it| it.verdict());
-    ci_report.cases.push(case(
-        CiAssertionKind::Survives("the whole run"),
-        None,
-        verdict,
-        words::notes(report).join(" "),
-    ));
+
+    let own = report.remarks.iter().map(|remark| remark.result).max();
+    let verdict = own.map_or(Verdict::Clean, |result| result.verdict());
+    ci_report.cases.push(CiCase {
+        found: notes.join(" "),
+        details: vec![(CiCase::REPLAY, report.replay.clone())],
+        ..case("the whole run", None, verdict)
+    });
 }

@@ -1,17 +1,16 @@
 //! The output of a finished test, shared by `test` and `merge`.
 
-use std::path::Path;
-
-use rebound_batch::suite::TestReport;
+use itertools::chain;
+use rebound_batch::suite::{FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 
 use super::KnownFailures;
+use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
-use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
+use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation, trial};
 use crate::render::report::{ReportDocument, page};
-use crate::render::text::{failed_run::FailedRun, suite};
-use crate::writer;
+use crate::render::text::suite;
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
@@ -29,51 +28,66 @@ pub fn print(
     let document = ReportDocument::Test(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(report, |out| suite::text(out, report))?;
-    for finding in report.results().flat_map(|(_, result)| result.findings()) {
-        let file = Path::new(&finding.file);
-        // The name has a hash of the contents, so an existing file has this scenario.
-        if file.exists() {
-            continue;
-        }
-        match writer::write_scenario(file, &finding.scenario) {
-            // A test that passes needs no writable folder.
-            Err(error) if exit == Exit::Clean => {
-                print_message(&format!("warning: {}", error.message))
-            }
-            saved => saved?,
-        }
-    }
+    save_scenarios(report, exit)?;
     Ok(exit)
+}
+
+fn save_scenarios(report: &TestReport, exit: Exit) -> Result<(), Failure> {
+    for (program, result) in report.results() {
+        let file = program.file_without_finding(result);
+        replay_files::save_or_warn(file.as_deref().zip(result.scenario.as_ref()));
+    }
+
+    let findings = report.results().flat_map(|(_, result)| result.findings());
+    let mut scenarios = findings.map(|finding| (finding.file.as_str(), &finding.scenario));
+    // A test that passes needs no writable folder.
+    if exit == Exit::Clean {
+        replay_files::save_or_warn(scenarios);
+        return Ok(());
+    }
+    scenarios.try_for_each(|(file, scenario)| replay_files::save(file, scenario))
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.series = format!("rebound test {}", report.mode.name());
-    ci_report.heading = format!("{}: {}", suite::title(report), suite::headline(report));
+    ci_report.heading = format!("{}, {}", suite::title(report), suite::headline(report));
     ci_report.table = suite::table(report);
-    ci_report.figures = vec![("coverage", suite::notes(report).join(" "))];
-    (ci_report.figures).extend(suite::legend(report).map(|line| ("note", line)));
-    for (program, result) in report.results() {
-        let finding = result.findings().next();
-        let place = finding.map_or(ci_report.default_location.clone(), |finding| {
-            SourceLocation::of(&finding.file)
-        });
-        let mut case = CiCase::pending(
+
+    for program in &report.programs {
+        let rows = suite::program_table(report, program, false).rows;
+        ci_report.explanations += &trial::explanations(&rows);
+        for (result, row) in program.failovers.iter().zip(&rows) {
+            let case = case(report, program, result, &ci_report.default_location);
+            ci_report.cases.push(case.with_row(row));
+        }
+    }
+
+    let notes = chain!(suite::legend(report), suite::notes(report));
+    ci_report.explanations += &trial::list("Notes", notes);
+}
+
+fn case(
+    report: &TestReport,
+    program: &TestedProgram,
+    result: &FailoverResult,
+    default_location: &SourceLocation,
+) -> CiCase {
+    let place = match result.findings().next() {
+        Some(finding) => SourceLocation::of(&finding.file),
+        None => default_location.clone(),
+    };
+    CiCase {
+        scenario: format!("{} ({})", program.name, report.mode.name()),
+        status: match (result.verdict, report.verdict) {
+            (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
+            (verdict, _) => verdict.into(),
+        },
+        course: result.changes.iter().map(|change| change.status).min(),
+        ..CiCase::pending(
             CiAssertionKind::Survives(result.failover.name()),
             place,
             &report.behaviour,
             format!("seed {}", report.seed),
-        );
-        case.scenario = format!("{} ({})", program.name, report.mode.name());
-        case.status = match (result.verdict, report.verdict) {
-            (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
-            (verdict, _) => verdict.into(),
-        };
-        case.found = suite::outcome(result);
-        case.course = result.changes.iter().map(|it| it.status).min();
-        case.details = FailedRun::all(result)
-            .iter()
-            .flat_map(|run| run.facts(false))
-            .collect();
-        ci_report.cases.push(case);
+        )
     }
 }

@@ -39,7 +39,8 @@ fn test_case(case: &CiCase) -> TestCase {
         test.extra
             .insert("file".into(), escape(&case.place.file).into());
     }
-    if case.status == CiCaseStatus::Passed && !case.details.is_empty() {
+    let lacks_description = matches!(case.status, CiCaseStatus::Passed | CiCaseStatus::NotJudged);
+    if lacks_description && !case.details.is_empty() {
         test.set_system_out(case.detail_lines().join("\n"));
     }
     test

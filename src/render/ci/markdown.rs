@@ -6,11 +6,17 @@ use rebound_sim::scenario::{self, truncate};
 use crate::render::text::format::split_at_code;
 
 const MAX_CELL_CHARS: usize = 500;
+/// Enough for a remedy with all of its costs.
+const MAX_PARAGRAPH_CHARS: usize = 4_000;
 
 /// Escapes `text` to one line without markup, which is also safe in a table cell.
 pub fn escape(text: &str) -> String {
+    escape_markup(&truncate(&scenario::escape(text), MAX_CELL_CHARS))
+}
+
+fn escape_markup(text: &str) -> String {
     let mut escaped = String::new();
-    for char in truncate(&scenario::escape(text), MAX_CELL_CHARS).chars() {
+    for char in text.chars() {
         match char {
             // Entities also work where a backslash does not: before a letter, and inside HTML.
             '<' => escaped.push_str("&lt;"),
@@ -30,17 +36,26 @@ pub fn escape(text: &str) -> String {
     escaped
 }
 
-/// Like [`escape`], but a name in backticks stays code.
+/// Like [`escape`], but a name or a setting in backticks stays code.
 pub fn prose(text: &str) -> String {
-    let text = truncate(text, MAX_CELL_CHARS);
-    let (mut markdown, mut rest) = (String::new(), text.as_str());
+    paragraph(&truncate(text, MAX_CELL_CHARS))
+}
+
+/// Like [`prose`], for a longer text outside a table.
+pub fn paragraph(text: &str) -> String {
+    let text = truncate(&scenario::escape(text), MAX_PARAGRAPH_CHARS);
+    let mut markdown = String::new();
+    let mut rest = text.as_str();
     while let Some([plain, code, more]) = split_at_code(rest) {
-        let is_name = (code.chars()).all(|it| it.is_alphanumeric() || "-_.".contains(it));
+        let is_inert = code
+            .chars()
+            .all(|char| char.is_alphanumeric() || "-_. =:,/%+".contains(char));
         let span = format!("`{code}`");
-        markdown.extend([escape(plain), if is_name { span } else { escape(&span) }]);
+        markdown += &escape_markup(plain);
+        markdown += &if is_inert { span } else { escape_markup(&span) };
         rest = more;
     }
-    markdown + &escape(rest)
+    markdown + &escape_markup(rest)
 }
 
 /// Returns a code block whose fence is longer than any run of backticks in `lines`.

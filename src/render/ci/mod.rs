@@ -12,6 +12,7 @@ mod report;
 mod rule;
 pub mod sarif;
 pub mod summary;
+pub mod trial;
 
 pub use explanation::Reproducer;
 pub use location::SourceLocation;

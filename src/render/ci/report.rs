@@ -27,6 +27,8 @@ pub struct CiReport {
     pub heading: String,
     /// A header and rows of plain text, with which the summary begins. It may be empty.
     pub table: Vec<Vec<String>>,
+    /// Markdown that explains the table's failovers, in place of a list of their cases.
+    pub explanations: String,
     /// Labelled overall figures.
     pub figures: Vec<(&'static str, String)>,
     /// The cases, in the command's order.
@@ -55,6 +57,7 @@ impl CiReport {
             series: command.to_owned(),
             heading: "stopped".to_owned(),
             table: Vec::new(),
+            explanations: String::new(),
             figures: Vec::new(),
             cases: Vec::new(),
             warnings: Vec::new(),
@@ -200,6 +203,9 @@ impl CiCaseStatus {
 }
 
 impl CiCase {
+    /// The label of a detail that is a replay command.
+    pub const REPLAY: &str = "replay";
+
     /// Returns a case about the runs of `seeds` under `behaviour`, without a result yet.
     pub fn pending(
         subject: CiAssertionKind,

@@ -2,7 +2,8 @@
 
 use strum::VariantArray;
 
-use super::markdown::{code_block, escape, prose, table};
+use super::explanation::Reproducer;
+use super::markdown::{code_block, escape, paragraph, prose, table};
 use super::report::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::text::format::{count, grouped};
 
@@ -18,6 +19,7 @@ pub fn render(ci_report: &CiReport) -> String {
             table(&Vec::from_iter(head.iter().map(String::as_str)), rows)
         );
     }
+    text.push_str(&ci_report.explanations);
     text.push_str(&render_problems(ci_report));
     if !ci_report.figures.is_empty() {
         let rows: Vec<_> = (ci_report.figures.iter())
@@ -28,15 +30,25 @@ pub fn render(ci_report: &CiReport) -> String {
     for warning in &ci_report.warnings {
         text.push_str(&format!("\n**Warning:** {}\n", prose(warning)));
     }
-    text.push_str(&render_totals(ci_report));
+    // The heading counts failovers by result, whereas the totals would count harm as passed.
+    if !ci_report.cases.iter().any(is_failover) {
+        text.push_str(&render_totals(ci_report));
+    }
     text.push_str(&skipped_files_table(ci_report));
     text.push('\n');
     text
 }
 
+fn is_failover(case: &CiCase) -> bool {
+    matches!(case.subject, CiAssertionKind::Survives(_))
+}
+
 /// Lists the problems, each with its replay command.
 fn render_problems(ci_report: &CiReport) -> String {
-    let mut cases = ci_report.problems().map(|(_, case)| case);
+    let mut cases = ci_report
+        .problems()
+        .map(|(_, case)| case)
+        .filter(|case| !is_failover(case));
     let mut text: String = cases
         .by_ref()
         .take(CiReport::MAX_EXPLAINED)
@@ -55,8 +67,6 @@ fn render_problem(case: &CiCase) -> String {
     // The name of such a case is the assertion, which would read as the result.
     let what = if case.subject == CiAssertionKind::Baseline {
         format!("worse than the baseline, {seeds}")
-    } else if let CiAssertionKind::Survives(failover) = case.subject {
-        format!("{}, {failover}", case.scenario)
     } else if seeds.is_empty() || matches!(case.subject, CiAssertionKind::Regression(_)) {
         case.name()
     } else {
@@ -64,7 +74,7 @@ fn render_problem(case: &CiCase) -> String {
     };
     let place = case.place.file_and_line();
     let status = case.status.name();
-    let expected_and_found = prose(&case.expected_and_found());
+    let expected_and_found = paragraph(&case.expected_and_found());
     let mut lines = match &case.explanation {
         Some(explanation) => vec![
             format!(
@@ -80,11 +90,18 @@ fn render_problem(case: &CiCase) -> String {
             escape(&format!("{status}: {place}")),
         ],
     };
-    let details = case.details.iter();
-    lines.extend(details.map(|(name, value)| format!("{name}: {}", prose(value))));
+    let mut replay = case.reproducer.as_ref().map(Reproducer::replay);
+    for (name, value) in &case.details {
+        if *name == CiCase::REPLAY {
+            replay = Some(value.clone());
+        } else {
+            lines.push(format!("{name}: {}", prose(value)));
+        }
+    }
+
     let mut text = format!("\n1. {}\n", lines.join("<br>\n   "));
-    if let Some(reproducer) = &case.reproducer {
-        let command = code_block(&[reproducer.replay()]);
+    if let Some(replay) = replay {
+        let command = code_block(&[replay]);
         let command = command.lines().map(|line| format!("   {line}\n"));
         text.push_str(&format!("\n{}", command.collect::<String>()));
     }

@@ -5,6 +5,7 @@ use rebound_batch::benchmark::{BenchmarkReport, BenchmarkRow, BuildComparison};
 
 use super::{assets, trial};
 use crate::render::ci::markdown::{self, escape};
+use crate::render::ci::trial::explanations;
 use crate::render::html::chart::outage_strips;
 use crate::render::html::{self, Markup, markup};
 use crate::render::text::benchmark as words;
@@ -17,14 +18,13 @@ pub fn markdown(report: &BenchmarkReport) -> String {
         let rows = table.cells().into_iter().skip(1);
         let rows = Vec::from_iter(rows.map(|row| row.iter().map(|it| escape(it)).collect()));
         format!(
-            "## {TITLE}: {}\n\n**{}**\n\n{}\n{}\n\n{}",
+            "## {TITLE}: {}\n\n**{}** {}\n\n{}\n{}\n{}",
             escape(&words::title(comparison)),
             escape(&words::headline(comparison)),
+            words::totals(&table),
             markdown::table(table.columns, &rows),
             escape(&words::legend(report, comparison)),
-            words::notable_details(comparison)
-                .map(|it| format!("- {}\n", escape(&it)))
-                .join("")
+            explanations(&table.rows)
         )
     });
     parts.join("\n")
@@ -38,19 +38,16 @@ fn distributions(comparison: &BuildComparison, row: &BenchmarkRow) -> Markup {
     );
     let chart =
         (!seeds.is_empty()).then(|| outage_strips(row.case, &row.description, labels, &seeds));
-    markup!(
-        "{}<p>{}</p>\n",
-        chart,
-        html::prose(&words::details(comparison, row).join(" "))
-    )
+    chart.unwrap_or_default()
 }
 
 pub fn page(report: &BenchmarkReport) -> String {
     let sections = report.comparisons.iter().map(|comparison| {
         let table = words::table(comparison);
         let body = markup!(
-            "{}{}<p class=\"note\">{}</p>\n",
+            "{}{}{}<p class=\"note\">{} Bars show the median outage of the second build.</p>\n",
             trial::verdict(table.tone(), &words::headline(comparison)),
+            trial::paragraphs([words::totals(&table)]),
             trial::table(
                 &table,
                 comparison

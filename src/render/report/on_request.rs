@@ -5,20 +5,17 @@ use rebound_batch::suite::OnRequestReport;
 use rebound_sim::scenario::escape;
 
 use super::{assets, trial};
-use crate::render::html::{self, command, markup};
+use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::on_request as words;
 
 pub fn page(report: &OnRequestReport) -> String {
     const TITLE: &str = "Failovers on request";
-    let details = report
-        .failovers
-        .iter()
-        .map(|it| trial::paragraphs(words::diagnosis(it)));
+    let details = std::iter::repeat_with(Markup::default);
     let output = report.output.iter().map(|it| escape(it)).join("\n");
     let parts = [
         html::heading(TITLE, &markup!("{}", words::headline(report))),
         trial::paragraphs(words::notes(report)),
-        trial::table(&words::table(report), details),
+        trial::table(&words::table(report, false), details),
         html::facts(&[("replay", command(&report.replay))]),
         html::section("Output", &markup!("<pre>{}</pre>\n", output)),
     ];

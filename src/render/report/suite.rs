@@ -3,30 +3,15 @@
 use rebound_batch::suite::{FailoverResult, TestReport};
 
 use super::{assets, trial};
-use crate::render::html::{self, Markup, command, markup};
-use crate::render::text::{failed_run::FailedRun, suite};
+use crate::render::html::{self, Markup, markup};
+use crate::render::text::suite;
 
 const TITLE: &str = "Failover test";
 
 fn details(result: &FailoverResult) -> Markup {
-    let runs = FailedRun::all(result).into_iter().map(|run| {
-        let facts = run.facts(false).into_iter().map(|(label, fact)| {
-            let is_command = FailedRun::is_command(label);
-            (
-                label,
-                if is_command {
-                    command(&fact)
-                } else {
-                    html::prose(&fact)
-                },
-            )
-        });
-        html::facts(&Vec::from_iter(facts))
-    });
     markup!(
-        "<p>{}</p>\n{}{}",
+        "<p>{}</p>\n{}",
         result.description,
-        Markup::from_iter(runs),
         trial::chart(result.decisive_run.as_ref())
     )
 }
@@ -38,18 +23,21 @@ pub fn page(report: &TestReport) -> String {
             "{}{}",
             name,
             trial::table(
-                &suite::program_table(program),
+                &suite::program_table(report, program, false),
                 program.failovers.iter().map(details)
             )
         )
     });
+    let notes: Vec<_> = suite::legend(report)
+        .chain([suite::notes(report).join(" ")])
+        .collect();
     let parts = [
         html::heading(TITLE, &markup!("{}", suite::title(report))),
         trial::verdict(Some(suite::tone(report)), &suite::headline(report)),
         trial::paragraphs(suite::worst_harm(report)),
         tables.collect(),
         trial::paragraphs(suite::best_change(report)),
-        trial::paragraphs(suite::legend(report).chain([suite::notes(report).join(" ")])),
+        trial::section("Notes", &notes),
     ];
     assets::page(TITLE, parts, None)
 }

@@ -1,11 +1,16 @@
 //! The parts that the pages of `test`, `init` and the benchmark share.
 
+use std::cmp::Reverse;
+
+use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
+use rebound_sim::scenario::escape;
 
 use super::run;
 use crate::interrupts::interrupted;
 use crate::render::html::{self, Markup, markup};
+use crate::render::text::row::TrialRow;
 use crate::render::text::trial::TrialTable;
 
 pub fn verdict(tone: Option<Verdict>, text: &str) -> Markup {
@@ -20,6 +25,14 @@ pub fn verdict(tone: Option<Verdict>, text: &str) -> Markup {
 pub fn paragraphs(texts: impl IntoIterator<Item: AsRef<str>>) -> Markup {
     let texts = texts.into_iter().map(|text| html::prose(text.as_ref()));
     Markup::from_iter(texts.map(|text| markup!("<p class=\"prose\">{}</p>\n", text)))
+}
+
+/// Renders sentences under a heading, unless there are none.
+pub fn section(title: &str, texts: &[String]) -> Markup {
+    if texts.is_empty() {
+        return Markup::default();
+    }
+    html::section(title, &paragraphs(texts))
 }
 
 pub fn folded(title: &str, texts: &[String]) -> Markup {
@@ -40,11 +53,52 @@ pub fn chart(case: Option<&RunSpec>) -> Markup {
     }))
 }
 
-/// Renders rows that open to show their `details`. An outage without an end has a full, hatched bar.
+fn facts(row: &TrialRow) -> Markup {
+    let facts = row.facts().into_iter().map(|fact| {
+        let render = if fact.is_command {
+            html::command
+        } else {
+            html::prose
+        };
+        (fact.label, render(&fact.text))
+    });
+    match &facts.collect_vec()[..] {
+        [] => Markup::default(),
+        facts => html::facts(facts),
+    }
+}
+
+/// Renders the reason that a closed row shows, or names the row above it that has the same cause.
+fn preview<'a>(row: &TrialRow, mut above: impl Iterator<Item = &'a TrialRow>) -> Option<Markup> {
+    if row.tone == Some(Verdict::Clean) {
+        return None;
+    }
+    let own = row.explanations.first()?;
+    let reason = own.reasons.first()?;
+
+    let is_shareable = own.cause.is_some() && reason.kind.is_some();
+    let same = above.find(|other| {
+        other
+            .explanations
+            .first()
+            .is_some_and(|first| first.cause == own.cause)
+    });
+    let text = match same {
+        Some(other) if is_shareable => markup!("The same cause as in {}.", other.name),
+        Some(_) | None => html::prose(&escape(&reason.why)),
+    };
+    Some(markup!("<span class=\"reason\">{}</span>\n", text))
+}
+
+/// Renders rows, the worst first, that open to show their facts and `details`.
+/// An outage without an end has a full, hatched bar.
 pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Markup {
     let lengths = table.rows.iter().filter_map(|it| it.outage?.known_ns());
     let longest = lengths.fold(1, u64::max) as f64;
-    let rows = table.rows.iter().zip(details).map(|(row, details)| {
+    let mut sorted = table.rows.iter().zip(details).collect_vec();
+    sorted.sort_by_key(|(row, _)| Reverse(row.severity));
+
+    let rows = sorted.iter().enumerate().map(|(place, (row, details))| {
         let bar = row.outage.map(|outage| match outage.known_ns() {
             Some(nanos) => markup!(
                 "<span class=\"bar\" style=\"width:{:.1}%\"></span>",
@@ -63,11 +117,13 @@ pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Marku
         });
         markup!(
             "<details class=\"trial is-{0}\"><summary>\n<span class=\"subject\"><b>{1}</b> \
-             <span class=\"verdict {0}\">{2}</span></span>\n{3}</summary>\n{4}</details>\n",
+             <span class=\"verdict {0}\">{2}</span></span>\n{3}{4}</summary>\n{5}{6}</details>\n",
             row.tone.map_or("neutral", Verdict::name),
             row.name,
             row.result,
             Markup::from_iter(figures),
+            preview(row, sorted[..place].iter().map(|(above, _)| *above)),
+            facts(row),
             details
         )
     });

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use itertools::Itertools;
 use rebound_batch::benchmark::{BenchmarkReport, BenchmarkRow, BuildComparison};
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::benchmark::BenchmarkMeasure::{
@@ -11,9 +12,11 @@ use rebound_trial::benchmark::BenchmarkMeasure::{
 };
 use rebound_trial::benchmark::{BenchmarkRun, BuildDifference, BuildSummary, LONG_DELAY};
 use rebound_trial::figures::OutageLength;
+use rebound_trial::judge::TrialResult;
 
-use super::format::{count, grouped, in_verdict_colour, labelled, short_span, wrap};
-use super::trial::{self, TrialRow, TrialTable};
+use super::format::{count, grouped, in_verdict_colour, short_span, wrap};
+use super::row::{RowExplanation, RowFact, RowReason, RowSeverity, SharedExplanation, TrialRow};
+use super::trial::{self, TrialTable};
 use crate::output::Output;
 
 const COLUMNS: [&str; 8] = [
@@ -134,7 +137,13 @@ fn figures(row: &BenchmarkRow) -> [String; 6] {
     ]
 }
 
-fn table_row(row: &BenchmarkRow) -> TrialRow {
+/// Returns whether a row has a difference or a doubt, and so gets an explanation.
+pub fn is_notable(row: &BenchmarkRow) -> bool {
+    let result = &row.result;
+    !result.runs.is_empty() && (!result.differences.is_empty() || !result.is_conclusive())
+}
+
+fn table_row(comparison: &BuildComparison, row: &BenchmarkRow) -> TrialRow {
     let (result, differences) = (&row.result, &row.result.differences);
     let mut phrases = Vec::from_iter((!result.is_conclusive()).then(|| "inconclusive".to_owned()));
     phrases.extend(differences.iter().map(|it| {
@@ -155,24 +164,100 @@ fn table_row(row: &BenchmarkRow) -> TrialRow {
             |it| format!("within {}", short_span(it)),
         ));
     }
-    let tone = if differences.iter().any(BuildDifference::is_worse) {
-        Some(Verdict::Flagged)
+    // An unchanged row has no rank, so it comes after the gains.
+    let rank = if differences.iter().any(BuildDifference::is_worse) {
+        Some(TrialResult::Failed)
     } else if !result.is_conclusive() {
-        Some(Verdict::Inconclusive)
+        Some(TrialResult::Inconclusive)
     } else {
-        differences.first().map(|_| Verdict::Clean)
+        differences.first().map(|_| TrialResult::Ok)
     };
     let outage = (result.builds.as_ref()).map(|[_, new]| {
         new.median_ns
             .map_or(OutageLength::NeverEnds, OutageLength::Ns)
     });
+
+    let mut explanations = Vec::new();
+    let mut notes = Vec::new();
+    if is_notable(row) {
+        explanations.push(explain(comparison, row, phrases.join("; ")));
+    } else if !result.runs.is_empty() {
+        notes.push(details(comparison, row).join(" "));
+    }
+
     TrialRow {
         name: row.case.to_owned(),
         figures: figures(row).into(),
         result: phrases.join("; "),
-        tone,
+        tone: rank.map(trial::tone),
         outage,
+        severity: RowSeverity::new(rank, None),
+        explanations,
+        notes,
     }
+}
+
+/// A benchmark measures builds, and so has no remedy.
+fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> RowExplanation {
+    let result = &row.result;
+    let mut reasons = result
+        .differences
+        .iter()
+        .map(|difference| sentence(row, difference))
+        .collect_vec();
+    if let Some(suspicion) = &result.suspicion {
+        reasons.push(format!("{} That may be chance.", sentence(row, suspicion)));
+    }
+
+    let mut evidence = Vec::new();
+    let details = details(comparison, row).join(" ");
+    if reasons.is_empty() {
+        reasons.push(details);
+    } else {
+        evidence.push(RowFact::prose("seeds", &details));
+    }
+
+    let seed = decisive_seed(row);
+    let replay = row
+        .first_runs
+        .iter()
+        .map(|run| RunSpec::new(run.plan.clone(), run.behaviour, seed).replay());
+    RowExplanation {
+        title,
+        reasons: reasons.into_iter().map(RowReason::unique).collect(),
+        evidence,
+        replay: replay.collect(),
+        ..RowExplanation::default()
+    }
+}
+
+/// Returns a seed that was not measured, or else the one that shows the worst difference best.
+fn decisive_seed(row: &BenchmarkRow) -> u64 {
+    let result = &row.result;
+    let differences = result.differences.iter().chain(&result.suspicion);
+    let worst = differences.max_by_key(|difference| (difference.is_worse(), difference.size()));
+
+    let figure = |run: &BenchmarkRun| {
+        let sample = run.sample()?;
+        Some(i128::from(
+            match worst.map_or(NoRecovery, |difference| difference.measure) {
+                NoRecovery => u64::from(!sample.recovered),
+                Outage | LongDelay => sample.outage_ns,
+                LostWrites => sample.lost_writes.unwrap_or(0),
+                Bounces => sample.bounces,
+            },
+        ))
+    };
+    let contrast = |[old, new]: &[BenchmarkRun; 2]| match figure(old).zip(figure(new)) {
+        None => i128::MAX,
+        Some((old, new)) if worst.is_none_or(BuildDifference::is_worse) => new - old,
+        Some((old, new)) => old - new,
+    };
+    let index = result
+        .runs
+        .iter()
+        .position_min_by_key(|pair| Reverse(contrast(pair)));
+    row.first_seed + index.unwrap_or(0) as u64
 }
 
 pub fn table(comparison: &BuildComparison) -> TrialTable {
@@ -181,12 +266,16 @@ pub fn table(comparison: &BuildComparison) -> TrialTable {
         main_figures: &[1, 2],
         counts: &[3, 4, 5],
         bar: 1,
-        rows: comparison.cases.iter().map(table_row).collect(),
+        rows: comparison
+            .cases
+            .iter()
+            .map(|row| table_row(comparison, row))
+            .collect(),
     }
 }
 
 /// Returns the worst seed of each build, and the confidence interval.
-pub fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> {
+fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> {
     let (result, mut facts) = (&row.result, Vec::new());
     for (index, build) in comparison.builds.iter().enumerate() {
         let runs = result
@@ -227,22 +316,38 @@ pub fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> 
     facts.iter().map(|it| escape(it)).collect()
 }
 
-/// Returns the details of each row that has a difference or a failure.
-pub fn notable_details(comparison: &BuildComparison) -> impl Iterator<Item = String> {
-    let rows = comparison
-        .cases
-        .iter()
-        .filter(|it| !it.result.runs.is_empty() && table_row(it).tone.is_some());
-    rows.map(|row| format!("{}: {}", row.case, details(comparison, row).join(" ")))
+/// Counts the cases by their results, as in "16 cases: 1 worse, 6 better".
+pub fn totals(table: &TrialTable) -> String {
+    let words = [
+        (Some(Verdict::Flagged), "worse"),
+        (Some(Verdict::Inconclusive), "inconclusive"),
+        (Some(Verdict::Clean), "better"),
+        (None, "without a confirmed difference"),
+    ];
+    let mut counts = words.into_iter().filter_map(|(tone, word)| {
+        let number = table.rows.iter().filter(|row| row.tone == tone).count();
+        (number > 0).then(|| format!("{number} {word}"))
+    });
+    format!(
+        "{}: {}.",
+        count(table.rows.len() as u64, "case"),
+        counts.join(", ")
+    )
 }
 
 /// Explains the table.
 pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String {
-    let [old, new] = comparison.builds.each_ref().map(|it| {
-        if it.label == it.behaviour {
-            it.label.clone()
+    let [old, new] = [0, 1].map(|index| {
+        let build = &comparison.builds[index];
+        let is_model = comparison
+            .cases
+            .iter()
+            .all(|row| row.first_runs[index].behaviour.binaries().is_none());
+        let model = if is_model { "the model of " } else { "" };
+        if build.label == build.behaviour {
+            format!("{model}{}", build.label)
         } else {
-            format!("{} ({})", it.label, it.behaviour)
+            format!("{} ({model}{})", build.label, build.behaviour)
         }
     });
     let mut text = String::from_iter(
@@ -274,10 +379,10 @@ pub fn text(out: &Output, report: &BenchmarkReport) -> String {
         let verdict = table.tone().map_or(verdict.trim_end().to_owned(), |it| {
             in_verdict_colour(out, it, verdict.trim_end())
         });
-        let mut body = format!("\n{}", table.text(out));
+        let mut body = format!("{}\n{}", wrap(&totals(&table), ""), table.text(out));
         if !out.quiet() || !report.is_conclusive() {
             body += &format!("\n{}", wrap(&legend(report, comparison), ""));
-            body.extend(notable_details(comparison).map(|it| labelled("  -", 4, &it)));
+            body += &SharedExplanation::text_of(&table.rows, out);
         }
         trial::between_verdicts(&verdict, &body)
     });

@@ -4,23 +4,17 @@ use itertools::Itertools;
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::suite::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
-use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::requests::RequestStage;
 
 use super::executions;
-use super::format::{labelled, short_span};
+use super::format::short_span;
+use super::row::{NO_REMEDY, ReasonKind, RowCause, RowExplanation, RowFact, RowReason};
 use super::summary::{outages, traffic};
-
-/// The column at which the text after a label begins.
-const COLUMN: usize = 10;
-
-/// The most phases of an outage without `--verbose`.
-const BRIEF_PHASES: usize = 4;
 
 /// The findings of one placement.
 pub struct FailedRun<'a> {
     row: &'a FailoverResult,
-    pub findings: Vec<&'a TestFinding>,
+    findings: Vec<&'a TestFinding>,
 }
 
 impl<'a> FailedRun<'a> {
@@ -43,7 +37,7 @@ impl<'a> FailedRun<'a> {
     }
 
     /// Returns false for an accepted failure, and for a run that only repeats the checks of others.
-    pub fn needs_attention(&self) -> bool {
+    fn needs_attention(&self) -> bool {
         let is_first = |own: &&TestFinding| {
             self.row
                 .findings()
@@ -65,39 +59,71 @@ impl<'a> FailedRun<'a> {
             .any(|it| std::ptr::eq(it, self.findings[0]))
     }
 
-    /// Returns whether the fact with this label is for a shell.
-    pub fn is_command(label: &str) -> bool {
-        ["accept", "replay", "keep"].contains(&label)
-    }
+    pub fn explain(&self, verbose: bool) -> RowExplanation {
+        let first = self.findings[0];
+        let diagnosis = first.diagnosis.as_ref();
+        let outage = diagnosis.and_then(|facts| {
+            facts
+                .outages
+                .iter()
+                .find(|outage| outages::is_notable(outage))
+        });
+        let execution = diagnosis.and_then(|facts| facts.execution.as_ref());
 
-    /// Returns its labelled facts, which every format shows.
-    pub fn facts(&self, verbose: bool) -> Vec<(&'static str, String)> {
-        let (first, is_open) = (self.findings[0], self.row.verdict != Verdict::Clean);
-        let mut facts = vec![("why", explanation(first))];
-        facts.extend(self.findings[1..].iter().map(|it| ("also", it.why.clone())));
-        if let Some(diagnosis) = first.diagnosis.as_ref().filter(|_| is_open || verbose) {
-            facts.extend(outage_facts(diagnosis, verbose));
-            facts.extend(
-                self.program_facts(diagnosis, verbose)
-                    .map(|it| ("output", it)),
-            );
-        }
-        let remedies = self.findings.iter().flat_map(|it| &it.remedies).unique();
-        facts.extend(remedies.map(|it| ("remedy", it.clone())));
-        let values = self
+        let reasons = self.findings.iter().map(|finding| RowReason {
+            kind: Some(kind(finding)),
+            why: finding.why.clone(),
+        });
+        let mut reasons = reasons.collect_vec();
+        reasons[0].why = explanation(first);
+
+        let mut remedies = self
             .findings
             .iter()
-            .filter_map(|it| self.row.acceptance_of(it));
-        let options = values.map(|it| format!("--accept {it}")).unique().join(" ");
-        facts.extend((is_open && !options.is_empty()).then_some(("accept", options)));
-        facts.extend([
-            ("replay", first.replay.clone()),
-            ("keep", first.keep.clone()),
-        ]);
-        facts
-            .into_iter()
-            .map(|(label, text)| (label, escape(&text)))
-            .collect()
+            .flat_map(|finding| &finding.remedies)
+            .cloned()
+            .collect_vec();
+        if remedies.is_empty() {
+            remedies.push(NO_REMEDY.to_owned());
+        }
+
+        let is_open = self.row.verdict != Verdict::Clean;
+        let mut accept = Vec::new();
+        if is_open {
+            let values = self
+                .findings
+                .iter()
+                .filter_map(|finding| self.row.acceptance_of(finding));
+            accept.extend(values.map(|value| format!("--accept {value}")));
+        }
+
+        let mut evidence = Vec::new();
+        if let Some(diagnosis) = diagnosis
+            && (is_open || verbose)
+        {
+            evidence = outage_facts(diagnosis, verbose);
+            let output = self.program_facts(diagnosis, verbose);
+            evidence.extend(output.map(|text| RowFact::prose("output", &text)));
+        }
+
+        RowExplanation {
+            title: format!("{}, {}", first.check, first.request),
+            cause: RowCause::new(
+                self.row.result(),
+                self.findings.iter().copied().map(kind),
+                outage,
+            ),
+            reasons,
+            evidence,
+            remedies,
+            accept,
+            replay: vec![first.replay.clone()],
+            keep: Some(first.keep.clone()),
+            output: execution
+                .map(|execution| executions::output_tail("this run", execution, true))
+                .unwrap_or_default(),
+            is_minor: !self.needs_attention(),
+        }
     }
 
     /// Returns the failed children and the program's error, unless a finding quotes that.
@@ -129,25 +155,13 @@ impl<'a> FailedRun<'a> {
         }
         facts.into_iter()
     }
+}
 
-    pub fn text(&self, verbose: bool) -> String {
-        let mut text = String::from_iter(self.facts(verbose).iter().map(|(label, fact)| {
-            if Self::is_command(label) {
-                format!("  {label:0$}{fact}\n", COLUMN - 2)
-            } else {
-                labelled(&format!("  {label}"), COLUMN, fact)
-            }
-        }));
-        let output = self.findings[0]
-            .diagnosis
-            .iter()
-            .flat_map(|it| &it.execution);
-        text.extend(
-            output
-                .filter(|_| verbose)
-                .map(|it| executions::output_tail("this run", it, true)),
-        );
-        text
+fn kind(finding: &TestFinding) -> ReasonKind {
+    ReasonKind {
+        check: finding.check.clone(),
+        cause: finding.cause.clone(),
+        subject: finding.subject.clone(),
     }
 }
 
@@ -162,7 +176,7 @@ fn explanation(finding: &TestFinding) -> String {
     format!("The fault began {moment}. {}", finding.why)
 }
 
-fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<(&'static str, String)> {
+fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<RowFact> {
     let notable = diagnosis
         .outages
         .iter()
@@ -179,20 +193,11 @@ fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<(&'static str, 
         }
         causes.push(cause);
 
-        facts.push(("outage", outages::headline(outage)));
-        let phases = outages::rows(outage, (!verbose).then_some(BRIEF_PHASES));
-        facts.extend(
-            phases
-                .iter()
-                .map(|(nanos, why)| ("phase", format!("{}: {why}", short_span(*nanos)))),
-        );
+        facts.extend(RowFact::of_outage(outage, verbose));
     }
-    let followed = diagnosis.followed_ns.map(short_span);
-    facts.extend(followed.map(|time| {
-        (
-            "rerun",
-            format!("In a longer run, the program had not recovered after {time} either."),
-        )
-    }));
+    if let Some(time) = diagnosis.followed_ns.map(short_span) {
+        let text = format!("In a longer run, the program had not recovered after {time} either.");
+        facts.push(RowFact::prose("rerun", &text));
+    }
     facts
 }

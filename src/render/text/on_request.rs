@@ -1,13 +1,18 @@
 //! The table and the sentences of `rebound test --on-request`, which all of its formats share.
 
+use std::cmp::Reverse;
+
 use itertools::Itertools;
 use rebound_batch::suite::OnRequestReport;
 use rebound_sim::scenario::escape;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::on_request::RequestResult;
 
-use super::format::{short_span, wrap};
-use super::summary::outages;
+use super::format::wrap;
+use super::row::{
+    NO_REMEDY, ReasonKind, RowCause, RowExplanation, RowFact, RowReason, SharedExplanation,
+    TrialRow,
+};
 use super::trial::{self, TrialTable};
 use super::{programs, suite};
 use crate::output::{Output, Style};
@@ -16,8 +21,8 @@ use crate::output::{Output, Style};
 pub fn headline(report: &OnRequestReport) -> String {
     let results = report.failovers.iter().map(|it| it.result);
     let result = match report.remarks.iter().map(|it| it.result).max() {
-        Some(own) if Some(own) > results.clone().max() => own.word().to_owned(),
-        Some(_) | None => trial::headline(results, "failover"),
+        Some(own) if Some(own) > results.clone().max() => format!(": {}", own.word()),
+        Some(_) | None => format!(", {}", trial::headline(results, "failover")),
     };
     let model = if report.real_servers {
         ""
@@ -26,12 +31,12 @@ pub fn headline(report: &OnRequestReport) -> String {
     };
     let (command, mode) = (&report.program.command, report.mode.name());
     escape(&format!(
-        "{command} in {mode} mode, on {model}{}: {result}",
+        "{command} in {mode} mode, on {model}{}{result}",
         report.behaviour
     ))
 }
 
-pub fn label(row: &RequestResult) -> String {
+fn label(row: &RequestResult) -> String {
     escape(
         &row.test
             .as_deref()
@@ -41,31 +46,71 @@ pub fn label(row: &RequestResult) -> String {
     )
 }
 
-pub fn outcome(row: &RequestResult) -> String {
-    match row.figures.map(|it| it.harms()).unwrap_or_default() {
-        harms if harms.is_empty() => row.result.word().to_owned(),
-        harms => trial::result_cell(row.result, "", &harms),
+fn outcome(row: &RequestResult) -> String {
+    if row.result == TrialResult::Harm && row.harms.is_empty() {
+        return row.result.word().to_owned();
     }
+    escape(&trial::result_cell(
+        row.result,
+        &row.checks.join(", "),
+        &row.harms,
+    ))
 }
 
-pub fn table(report: &OnRequestReport) -> TrialTable {
-    suite::table_of(
-        report
-            .failovers
-            .iter()
-            .map(|it| suite::row(label(it), it.figures, it.result, outcome(it))),
-    )
+pub fn table(report: &OnRequestReport, verbose: bool) -> TrialTable {
+    suite::table_of(report.failovers.iter().map(|row| {
+        TrialRow {
+            explanations: vec![explain(report, row, verbose)],
+            notes: report
+                .blind_spot_note
+                .as_deref()
+                .map(escape)
+                .into_iter()
+                .collect(),
+            ..suite::row(label(row), row.figures, row.result, outcome(row))
+        }
+    }))
 }
 
-/// Returns the remarks, and then the phases of the outage.
-pub fn diagnosis(row: &RequestResult) -> impl Iterator<Item = String> {
-    let phases = row.outage.iter().flat_map(|it| outages::rows(it, Some(6)));
-    let phases = phases.map(|(nanos, why)| format!("For {}, {why}.", short_span(nanos)));
-    row.remarks
+fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowExplanation {
+    let kind = ReasonKind {
+        check: row.checks.join(", "),
+        ..ReasonKind::default()
+    };
+
+    // A remark has no typed cause, and may quote an assertion, so only a neutral one is left out
+    // of a shared explanation.
+    let remarks = row
+        .remarks
         .iter()
-        .map(|it| it.why.clone())
-        .chain(phases)
-        .map(|it| escape(&it))
+        .sorted_by_key(|remark| Reverse(remark.result));
+    let reasons = remarks.map(|remark| RowReason {
+        kind: (remark.result == TrialResult::Ok).then(|| kind.clone()),
+        why: remark.why.clone(),
+    });
+
+    let mut remedies = row.remedies.clone();
+    if remedies.is_empty() && matches!(row.result, TrialResult::Harm | TrialResult::Failed) {
+        remedies.push(NO_REMEDY.to_owned());
+    }
+
+    RowExplanation {
+        title: if row.checks.is_empty() {
+            row.result.word().to_owned()
+        } else {
+            kind.check.clone()
+        },
+        reasons: reasons.collect(),
+        cause: RowCause::new(row.result, [kind], row.outage.as_ref()),
+        evidence: row
+            .outage
+            .iter()
+            .flat_map(|outage| RowFact::of_phases(outage, verbose))
+            .collect(),
+        remedies,
+        replay: vec![report.replay.clone()],
+        ..RowExplanation::default()
+    }
 }
 
 pub fn notes(report: &OnRequestReport) -> Vec<String> {
@@ -75,6 +120,7 @@ pub fn notes(report: &OnRequestReport) -> Vec<String> {
         .iter()
         .map(|it| escape(&it.why))
         .unique()
+        .chain(report.blind_spot_note.as_deref().map(escape))
         .chain(warnings)
         .collect()
 }
@@ -85,15 +131,18 @@ pub fn text(out: &Output, report: &OnRequestReport) -> String {
     let mut text =
         String::from_iter(output.map(|it| format!("| {}\n", escape(&it.replace('\t', "    ")))));
     text += &format!("{}\n\n", out.paint(Style::Bold, &headline(report)));
-    text += &table(report).text(out);
-    for row in report
-        .failovers
-        .iter()
-        .filter(|it| !out.quiet() || it.result > TrialResult::Harm)
-    {
-        text += &format!("\n{}\n", out.paint(Style::Bold, &label(row)));
-        text.extend(diagnosis(row).map(|it| wrap(&it, "  ")));
+
+    let mut table = table(report, out.verbose());
+    text += &table.text(out);
+    if out.quiet() {
+        for (row, failover) in table.rows.iter_mut().zip(&report.failovers) {
+            if failover.result <= TrialResult::Harm {
+                row.explanations.clear();
+            }
+        }
     }
+    text += &SharedExplanation::text_of(&table.rows, out);
+
     text.push('\n');
     text.extend(notes(report).iter().map(|it| wrap(it, "")));
     text + "To replay the run:\n" + &escape(&report.replay) + "\n"

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::suite::{FailoverResult, TestFinding, TestReport, TestedProgram};
+use rebound_batch::suite::{BlindSpot, FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::figures::FailoverFigures;
@@ -11,10 +11,11 @@ use rebound_trial::judge::TrialResult;
 
 use super::failed_run::FailedRun;
 use super::format::{count, grouped, in_verdict_colour, wrap};
+use super::row::{RowExplanation, RowReason, RowSeverity, SharedExplanation, TrialRow};
 use super::table::{AlignedTable, TextAlign};
-use super::trial::{TrialRow, TrialTable};
+use super::trial::TrialTable;
 use super::{executions, programs, trial, width};
-use crate::output::{Output, Style};
+use crate::output::Output;
 
 /// Returns a table whose rows come from [`row`].
 pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
@@ -48,18 +49,64 @@ pub(super) fn row(
         result: words,
         tone: Some(trial::tone(result)),
         outage: figures.map(FailoverFigures::outage),
+        severity: RowSeverity::new(Some(result), figures),
+        ..TrialRow::default()
     }
 }
 
-pub fn program_table(program: &TestedProgram) -> TrialTable {
-    table_of(program.failovers.iter().map(|it| {
-        row(
-            it.failover.name().to_owned(),
-            it.worst,
-            it.result(),
-            outcome(it),
-        )
+pub fn program_table(report: &TestReport, program: &TestedProgram, verbose: bool) -> TrialTable {
+    table_of(program.failovers.iter().map(|result| {
+        let runs = FailedRun::all(result);
+        let mut explanations = runs.iter().map(|run| run.explain(verbose)).collect_vec();
+        if let Some(miss) = explain_miss(report, program, result) {
+            explanations.insert(0, miss);
+        }
+
+        let name = escape(&row_name(report, program, result));
+        TrialRow {
+            explanations,
+            notes: blind_spot_note(program).into_iter().collect(),
+            ..row(name, result.worst, result.result(), outcome(result))
+        }
     }))
+}
+
+/// Explains a row whose runs have all missed the program, which no finding states.
+fn explain_miss(
+    report: &TestReport,
+    program: &TestedProgram,
+    result: &FailoverResult,
+) -> Option<RowExplanation> {
+    if result.result() != TrialResult::NotTested || !result.doubts.is_empty() {
+        return None;
+    }
+
+    let mut reasons = result
+        .not_judged
+        .iter()
+        .map(|(reason, runs)| describe_miss(reason, *runs))
+        .collect_vec();
+    if reasons.is_empty() {
+        reasons.push("None of its combinations was run.".to_owned());
+    }
+    Some(RowExplanation {
+        title: TrialResult::NotTested.word().to_owned(),
+        reasons: reasons.into_iter().map(RowReason::unique).collect(),
+        replay: program
+            .replay_without_finding(result, &report.seed)
+            .into_iter()
+            .collect(),
+        is_minor: result.runs == 0,
+        ..RowExplanation::default()
+    })
+}
+
+fn describe_miss(reason: &str, runs: u64) -> String {
+    format!("{} proved nothing, because {reason}.", count(runs, "run"))
+}
+
+fn blind_spot_note(program: &TestedProgram) -> Option<String> {
+    BlindSpot::describe_all(&program.blind_spots())
 }
 
 pub fn worst_harm(report: &TestReport) -> Option<String> {
@@ -121,7 +168,7 @@ pub fn title(report: &TestReport) -> String {
 }
 
 /// Returns the result, with its first finding and that finding's request, or with the harm.
-pub fn outcome(result: &FailoverResult) -> String {
+fn outcome(result: &FailoverResult) -> String {
     let first = result
         .failures
         .iter()
@@ -198,7 +245,7 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
 /// Returns a header, and a row for each failover. Several programs get one column each.
 pub fn table(report: &TestReport) -> Vec<Vec<String>> {
     if let [only] = &report.programs[..] {
-        return program_table(only).cells();
+        return program_table(report, only, false).cells();
     }
     let mut rows = vec![vec!["failover".to_owned()]];
     let failovers = report
@@ -237,24 +284,17 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
 
 /// Describes the rows whose names could stand for other faults, and what a pass does not show.
 pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
-    let passed = report
-        .results()
-        .filter(|(_, it)| it.verdict == Verdict::Clean);
-    let pops = passed
-        .flat_map(|(program, _)| &program.pops)
-        .unique()
-        .take(3)
-        .join(", ");
-    let pops = (!pops.is_empty()).then(|| {
-        format!(
-            "Any element that was popped before a fault ({pops}) was not judged. Only the program's \
-             own assertion can show a lost job."
-        )
+    let not_judged = report.programs.iter().filter_map(|program| {
+        let note = blind_spot_note(program)?;
+        Some(match report.programs.len() {
+            1 => note,
+            _ => format!("{}: {note}", program.name),
+        })
     });
     let rows = report.programs.iter().take(1).flat_map(|it| &it.failovers);
     rows.filter(|it| it.failover.is_ambiguous() && !it.description.is_empty())
         .map(|it| format!("{}: {}", it.failover.name(), it.description))
-        .chain(pops)
+        .chain(not_judged)
         .map(|line| escape(&line))
 }
 
@@ -288,9 +328,11 @@ pub fn notes(report: &TestReport) -> Vec<String> {
         let total = not_judged.entry(reason).or_default();
         *total = total.saturating_add(*runs);
     }
-    notes.extend(not_judged.iter().map(|(reason, runs)| {
-        format!("{} proved nothing, because {reason}.", count(*runs, "run"))
-    }));
+    notes.extend(
+        not_judged
+            .iter()
+            .map(|(reason, runs)| describe_miss(reason, *runs)),
+    );
     let late = report
         .programs
         .iter()
@@ -349,31 +391,15 @@ fn row_name(report: &TestReport, program: &TestedProgram, result: &FailoverResul
     name.into_iter().chain([result.failover.name()]).join(", ")
 }
 
-/// Returns each run that has decided a result, with a heading.
-fn failed_runs(report: &TestReport) -> impl Iterator<Item = (String, FailedRun<'_>)> {
-    report.results().flat_map(move |(program, result)| {
-        FailedRun::all(result).into_iter().map(move |run| {
-            let TestFinding { check, request, .. } = run.findings[0];
-            (
-                escape(&format!(
-                    "{}: {check}, {request}",
-                    row_name(report, program, result)
-                )),
-                run,
-            )
-        })
-    })
-}
-
 pub fn text(out: &Output, report: &TestReport) -> String {
     let verdict = format!(
-        "{}: {}",
+        "{}, {}",
         title(report),
         in_verdict_colour(out, tone(report), &headline(report))
     );
     let mut text = String::from_iter(worst_harm(report).map(|it| wrap(&it, ""))) + "\n";
     if let [only] = &report.programs[..] {
-        text += &program_table(only).text(out);
+        text += &program_table(report, only, false).text(out);
     } else {
         let mut aligned = AlignedTable::new(0, vec![TextAlign::Left; report.programs.len() + 1]);
         table(report).into_iter().for_each(|row| aligned.push(row));
@@ -385,14 +411,9 @@ pub fn text(out: &Output, report: &TestReport) -> String {
     }
     text.extend(best_change(report).map(|it| format!("\n{}", wrap(&it, ""))));
     text += &format!("\n{}", wrap(&notes(report).join(" "), ""));
-    for (heading, run) in
-        failed_runs(report).filter(|(_, run)| out.verbose() || run.needs_attention())
-    {
-        text += &format!(
-            "\n{}\n{}",
-            out.paint(Style::Bold, &heading),
-            run.text(out.verbose())
-        );
+    for program in &report.programs {
+        let table = program_table(report, program, out.verbose());
+        text += &SharedExplanation::text_of(&table.rows, out);
     }
     for (program, result) in report
         .results()

@@ -2,11 +2,12 @@
 
 use itertools::{Itertools, chain};
 use rebound_sim::results::Verdict;
-use rebound_trial::figures::{FailoverFigures, OutageLength};
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 use textwrap::core::display_width;
 
 use super::format::{count, in_verdict_colour, wrap_to};
+use super::row::TrialRow;
 use super::table::AlignedTable;
 use super::table::TextAlign::{Left, Right};
 use super::width;
@@ -16,21 +17,34 @@ use crate::output::{Output, Style};
 const SCREEN_COLUMNS: usize = 80;
 const SCREEN_LINES: usize = 24;
 
-/// Returns "ok", or counts the other results, as in "FAILED in 1, harm in 2 of 9 drills".
+/// Counts the rows and the results other than "ok", as in "8 drills: 1 failed, 2 caused harm".
 pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> String {
-    let results = results.sorted().rev().collect_vec();
-    let counts = results
-        .iter()
-        .filter(|it| **it != TrialResult::Ok)
-        .dedup_with_count();
-    match counts
-        .map(|(number, it)| format!("{} in {number}", it.word()))
-        .join(", ")
-    {
-        _ if results.is_empty() => TrialResult::NotTested.word().to_owned(),
-        text if text.is_empty() => TrialResult::Ok.word().to_owned(),
-        text => format!("{text} of {}", count(results.len() as u64, noun)),
+    let mut results = results.sorted().rev().collect_vec();
+    let total = count(results.len() as u64, noun);
+    if results.is_empty() {
+        return format!("{total}: {}", TrialResult::NotTested.word());
     }
+
+    results.retain(|result| *result != TrialResult::Ok);
+    if results.is_empty() {
+        return format!("{total}: {}", TrialResult::Ok.word());
+    }
+
+    let mut counts = results
+        .into_iter()
+        .dedup_with_count()
+        .map(|(number, result)| {
+            let predicate = match result {
+                TrialResult::Failed => "failed",
+                TrialResult::Harm => "caused harm",
+                TrialResult::Ok
+                | TrialResult::Accepted
+                | TrialResult::NotTested
+                | TrialResult::Inconclusive => result.word(),
+            };
+            format!("{number} {predicate}")
+        });
+    format!("{total}: {}", counts.join(", "))
 }
 
 /// Returns the last cell of a row: the result with its `reason`, and then the harm itself.
@@ -62,7 +76,14 @@ pub fn tone(result: TrialResult) -> Verdict {
 pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<String> {
     let losses = rows.iter().rev().filter(|(_, it)| it.lost_writes > Some(0));
     let loss = losses.max_by_key(|(_, it)| (it.loses_old_data, it.lost_writes));
-    let loss = loss.map(|(name, it)| format!("Worst loss: {name} {}.", it.harms()[0]));
+    let loss = loss.map(|(name, figures)| {
+        // The count would not show why this is worse than a larger loss of recent writes.
+        if figures.loses_old_data {
+            format!("Worst loss: {name} loses old data, and not only the latest writes.")
+        } else {
+            format!("Worst loss: {name} {}.", figures.harms()[0])
+        }
+    });
     let outages = rows.iter().rev().filter(|(_, it)| it.outage_ns > 0);
     let outage = outages.max_by_key(|(_, it)| it.outage().severity());
     let outage = outage.map(|(name, it)| format!("Longest outage: {}, in {name}.", it.outage()));
@@ -95,16 +116,6 @@ pub struct TrialTable {
     /// The index of the figure that has a bar on a page.
     pub bar: usize,
     pub rows: Vec<TrialRow>,
-}
-
-pub struct TrialRow {
-    pub name: String,
-    pub figures: Vec<String>,
-    pub result: String,
-    /// The verdict whose colour the result has, if any.
-    pub tone: Option<Verdict>,
-    /// The length of its bar.
-    pub outage: Option<OutageLength>,
 }
 
 impl TrialTable {

@@ -56,7 +56,7 @@ fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
     let first = init("--max-outage 30s -j 2 --junit j.xml --summary s.md");
     assert_eq!(first.code, 1, "{}", first.stderr);
     assert!(
-        first.stdout.starts_with("Failover drills: FAILED in 2"),
+        first.stdout.contains(" drills: 2 failed"),
         "{}",
         first.stdout
     );

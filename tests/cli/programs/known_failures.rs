@@ -73,7 +73,7 @@ fn a_failure_has_its_phases_a_tested_setting_and_an_option_that_accepts_it() {
         &lab,
         "--failover silent-host --accept silent-host",
         0,
-        &["accepted in 1", "accepted: stuck-client"],
+        &["1 accepted", "accepted: stuck-client"],
     );
     assert_test(
         &lab,
@@ -153,7 +153,7 @@ fn a_pass_names_its_unjudged_pops_and_shows_its_output() {
         &lab("pops"),
         "--failover crash -v",
         0,
-        &["LPOP jobs", "own assertion", "| finished"],
+        &["LPOP jobs", "Only an assertion", "| finished"],
     );
 }
 

@@ -15,6 +15,7 @@ pub mod on_request;
 pub mod one_judge;
 mod owners;
 pub mod resends;
+mod rows;
 pub mod secrets;
 mod suite;
 mod test_suites;

@@ -70,6 +70,14 @@ impl fmt::Display for KeptTestResult {
     }
 }
 
+fn describe_remedies(finding: &TestFinding) -> String {
+    if finding.remedies.is_empty() {
+        " No remedy is known.".to_owned()
+    } else {
+        format!(" Remedy: {}", finding.remedies.join(" "))
+    }
+}
+
 impl RegressionTask {
     pub(super) fn judge_kept_test(
         &self,
@@ -117,6 +125,9 @@ impl RegressionTask {
                 .or(row.not_judged.keys().next().filter(|_| !is_decided))
                 .map(|why| format!(": {why}")),
         );
+        if let Some(finding) = row.findings().find(is_news) {
+            text += &describe_remedies(finding);
+        }
         let mut judged = judged(outcome, text);
         // A failure is the client's, harm is another owner's, and a limit holds for all.
         let exceeds_limit = row

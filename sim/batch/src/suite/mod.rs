@@ -4,6 +4,7 @@
 //! ordinary scenario, so every other command can replay, shrink or keep it.
 
 mod acceptance;
+mod blind_spots;
 mod deployment;
 mod kept;
 mod on_request;
@@ -36,11 +37,13 @@ use crate::trials::TrialProgress;
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
+pub use blind_spots::{BlindSpot, BlindSpotKind};
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
 pub use on_request::{OnRequestReport, test_on_request};
 use opened_files::OpenedFiles;
 use placement::{ControlRequests, Placement};
+use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub(crate) use state::TestCheckpointState;
 
@@ -188,6 +191,12 @@ impl TestOptions {
                 final_requests,
                 failovers: results.collect(),
                 pops: pops.map(|it| it.pattern.clone()).collect(),
+                blind_spots: Some(blind_spots::find(&case.plan)),
+                replay_options: Some(TestReplayOptions {
+                    folder: self.folder.to_string_lossy().into_owned(),
+                    program: case.plan.override_texts(),
+                    servers: case.behaviour.options(),
+                }),
                 files: files.unwrap_or_default(),
             },
             kinds,

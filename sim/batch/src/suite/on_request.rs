@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{DiscoveryMode, TestOptions, remedies};
+use super::{BlindSpot, DiscoveryMode, TestOptions, blind_spots, remedies};
 use crate::Error;
 
 /// With one second to settle, this is the longest run that a scenario can have.
@@ -49,6 +49,10 @@ pub struct OnRequestReport {
     /// The file in which `replay` expects the scenario.
     pub file: String,
     pub replay: String,
+    /// The effects that the program's traffic cannot show.
+    pub blind_spots: Vec<BlindSpot>,
+    /// The same as a sentence, for test runners.
+    pub blind_spot_note: Option<String>,
 }
 
 /// A sink that has every finding kept, and notes the times of bounces and of the program's dials.
@@ -133,6 +137,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         .iter()
         .map(|it| it.result)
         .chain(remarks.iter().map(|it| it.result));
+    let blind_spots = blind_spots::find(&case.plan);
     Ok(OnRequestReport {
         schema: "rebound.on-request/1",
         model: MODEL,
@@ -150,5 +155,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         scenario,
         file,
         replay: case.replay(),
+        blind_spot_note: BlindSpot::describe_all(&blind_spots),
+        blind_spots,
     })
 }

@@ -24,6 +24,9 @@ pub(super) const WIND_DOWN: Duration = Duration::secs(3);
 /// The most patterns of keys for one command. More are merged by their prefixes.
 const MAX_PATTERNS: usize = 8;
 
+/// The most segments of a key that a pattern keeps.
+const MAX_DEPTH: usize = 7;
+
 /// The requests with one command and one pattern of keys.
 pub(super) struct RequestKind {
     pub pattern: String,
@@ -117,6 +120,11 @@ fn key_pattern(key: &str, depth: usize) -> String {
     pattern
 }
 
+/// Returns the finest pattern that matches a request.
+pub(super) fn request_pattern(request: &ProgramRequest) -> String {
+    request.label(&key_pattern(&request.key, MAX_DEPTH))
+}
+
 fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> {
     let (mut by_command, mut by_pattern) =
         (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
@@ -136,7 +144,7 @@ fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> 
             .len()
                 <= MAX_PATTERNS
         };
-        let depth = (1..8).rev().find(is_coarse).unwrap_or(0);
+        let depth = (1..=MAX_DEPTH).rev().find(is_coarse).unwrap_or(0);
         for request in alike {
             by_pattern
                 .entry(request.label(&key_pattern(&request.key, depth)))

@@ -1,11 +1,13 @@
 //! The result of `rebound test`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_sim::results::{ClientTraffic, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
+use rebound_sim::scenario::scenario_arguments;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialResult};
@@ -13,8 +15,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::DiscoveryMode;
 use super::opened_files::OpenedFiles;
+use super::trial::file_name;
+use super::{BlindSpot, BlindSpotKind, DiscoveryMode};
 use crate::baseline::FindingBaselineStatus;
 use crate::verify::RunSpec;
 
@@ -63,8 +66,63 @@ pub struct TestedProgram {
     /// does not show whether the program handled an element that it received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pops: Vec<String>,
+    /// The effects that its traffic cannot show. Releases up to `cbbd54e` wrote only `pops`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) blind_spots: Option<Vec<BlindSpot>>,
+    /// The parts of the replay command of a row without findings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) replay_options: Option<TestReplayOptions>,
     #[serde(skip)]
     pub(super) files: OpenedFiles,
+}
+
+/// The options that all runs of a program share.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct TestReplayOptions {
+    /// The folder of the saved scenarios.
+    pub folder: String,
+    /// The options that select the program, each with its value.
+    pub program: Vec<String>,
+    /// The shell words that select the servers.
+    pub servers: String,
+}
+
+impl TestedProgram {
+    /// Returns the effects that its traffic cannot show.
+    pub fn blind_spots(&self) -> Vec<BlindSpot> {
+        if let Some(spots) = &self.blind_spots {
+            return spots.clone();
+        }
+
+        let pops = self.pops.iter().take(1).cloned();
+        pops.map(|request| BlindSpot {
+            kind: BlindSpotKind::PoppedElement,
+            request,
+        })
+        .collect()
+    }
+
+    /// Returns the file for the scenario of a row that is not ok, if no finding explains that row.
+    pub fn file_without_finding(&self, row: &FailoverResult) -> Option<String> {
+        if row.result() == TrialResult::Ok || row.findings().next().is_some() {
+            return None;
+        }
+
+        let folder = Path::new(&self.replay_options.as_ref()?.folder);
+        let file = folder.join(file_name(row.failover, row.scenario.as_ref()?));
+        Some(file.to_string_lossy().into_owned())
+    }
+
+    /// Returns the command that replays the scenario in [that file](Self::file_without_finding).
+    pub fn replay_without_finding(&self, row: &FailoverResult, seed: &str) -> Option<String> {
+        let options = self.replay_options.as_ref()?;
+        let scenario = scenario_arguments(&self.file_without_finding(row)?, &options.program);
+        Some(format!(
+            "rebound replay {scenario} --seed {seed} {}",
+            options.servers
+        ))
+    }
 }
 
 /// The results of one program in all combinations of one failover.

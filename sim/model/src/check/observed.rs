@@ -91,6 +91,9 @@ pub trait ObservedCommands: Debug + Send + Sync {
     /// Returns the client that sent a request, and the number of the command that it belongs to.
     fn origin(&self, request: ExternalRequestId) -> (ClientId, Option<u32>);
 
+    /// Returns the connection on which a request was sent.
+    fn connection(&self, request: ExternalRequestId) -> ConnSlot;
+
     /// Returns the trace records of the commands, in order of time.
     fn records(&self) -> Box<dyn Iterator<Item = Record> + '_>;
 

@@ -382,6 +382,10 @@ impl ObservedCommands for ClientCommands {
         self.client_id(self.clients.owners[connection.0 as usize])
     }
 
+    fn connection(&self, request: ExternalRequestId) -> ConnSlot {
+        ConnSlot(self.facts.texts.connection_of(request))
+    }
+
     fn origin(&self, request: ExternalRequestId) -> (ClientId, Option<u32>) {
         let texts = &self.facts.texts;
         let command = texts.attempt_of(request).and_then(|id| self.command_of(id));

@@ -82,12 +82,7 @@ pub fn excerpt(case: &RunSpec) -> Result<Markup, Failure> {
     let caption = markup!("Seed {}. Faults are shaded.", case.seed);
     let chart = (!details.chart.is_empty())
         .then(|| run_figure(&details.chart, &run.report.scenario, caption));
-    // The row of a program already lists the phases of its outage.
-    let explanation = match case.plan.programs() {
-        Some(_) => summary::story(&details.story),
-        None => summary::outages(&run),
-    };
-    Ok(markup!("{}{}", chart, explanation))
+    Ok(markup!("{}{}", chart, summary::story(&details.story)))
 }
 
 /// Renders the note that says how to see the nodes that have no lane.

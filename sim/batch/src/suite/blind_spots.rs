@@ -1,0 +1,176 @@
+//! The effects of a failover that a program's traffic cannot show.
+//!
+//! They change no result. A report names those that apply, so that "ok" does not claim too much.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::observed::ObservedRun;
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk};
+use rebound_sim::valkey::ExternalRequestId;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::placement::request_pattern;
+
+/// An effect that only an assertion in the program can show.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BlindSpot {
+    /// The effect.
+    pub kind: BlindSpotKind,
+    /// The first kind of request to which it applies.
+    pub request: String,
+}
+
+/// A kind of effect that the traffic does not show.
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum BlindSpotKind {
+    /// The program may drop an element that it has taken from a queue.
+    PoppedElement,
+    /// It may repeat an executed transaction with values that it has read again.
+    RecomputedTransaction,
+    /// Several connections send one kind of request, which goes on if some of their workers die.
+    DeadWorker,
+    /// No client publishes keyspace notifications, so no missing one can be counted.
+    KeyspaceNotification,
+    /// A setting that the program changes is not replicated.
+    ChangedSetting,
+    /// A resend of a write looks like the next call.
+    IdenticalRequests,
+}
+
+impl BlindSpot {
+    /// Returns one line that names all `spots`, unless there are none.
+    pub fn describe_all(spots: &[BlindSpot]) -> Option<String> {
+        if spots.is_empty() {
+            return None;
+        }
+
+        let effects: Vec<String> = spots
+            .iter()
+            .map(|spot| format!("{} ({})", spot.kind.effect(), spot.request))
+            .collect();
+        Some(format!(
+            "Not judged: {}. Only an assertion in the program can show that.",
+            effects.join("; ")
+        ))
+    }
+}
+
+impl BlindSpotKind {
+    fn effect(self) -> &'static str {
+        match self {
+            Self::PoppedElement => "a job that is lost after it was popped",
+            Self::RecomputedTransaction => "a transaction that is recomputed and applied twice",
+            Self::DeadWorker => "a dead worker among several",
+            Self::KeyspaceNotification => "a missed keyspace notification",
+            Self::ChangedSetting => "a setting that the new primary lacks",
+            Self::IdenticalRequests => "a resend that looks like the next identical request",
+        }
+    }
+}
+
+/// Returns the blind spots that the requests of a recorded run give rise to.
+pub(super) fn find(plan: &Plan) -> Vec<BlindSpot> {
+    let (Some(clients), Some(observed)) = (&plan.visit, ObservedRun::of(plan)) else {
+        return Vec::new();
+    };
+
+    let mut finder = BlindSpotFinder::default();
+    let mut seen_commands = BTreeSet::new();
+    for id in (0..u32::MAX).map(ExternalRequestId) {
+        let Some(words) = clients.request(id) else {
+            break;
+        };
+        finder.add_words(words);
+
+        // A resend is neither a further call nor a further worker.
+        if let (client, Some(command)) = observed.commands.origin(id)
+            && seen_commands.insert((client, command))
+            && let Some(request) = clients.command_request(client, command)
+        {
+            finder.add_command(&request, words, observed.commands.connection(id).0);
+        }
+    }
+
+    let found = finder.found.into_iter();
+    found
+        .map(|(kind, request)| BlindSpot { kind, request })
+        .collect()
+}
+
+#[derive(Default)]
+struct BlindSpotFinder<'a> {
+    found: BTreeMap<BlindSpotKind, String>,
+    /// The writes whose repetition changes the data.
+    accumulating_writes: BTreeSet<&'a str>,
+    /// By kind of request and node, because a cluster's client has a connection for each node.
+    senders: BTreeMap<(String, Option<u16>), SendingConnections>,
+}
+
+#[derive(Default)]
+struct SendingConnections {
+    all: BTreeSet<u32>,
+    latest: u32,
+}
+
+impl<'a> BlindSpotFinder<'a> {
+    fn note(&mut self, kind: BlindSpotKind, request: &str) {
+        self.found.entry(kind).or_insert_with(|| request.to_owned());
+    }
+
+    /// Examines the first words of any request, including one that touches no data.
+    fn add_words(&mut self, words: &str) {
+        let mut words = words.split(' ');
+        let command = words.next().unwrap_or_default().to_ascii_uppercase();
+        match command.as_str() {
+            "WATCH" => self.note(BlindSpotKind::RecomputedTransaction, "WATCH"),
+            "CONFIG"
+                if words
+                    .next()
+                    .is_some_and(|word| word.eq_ignore_ascii_case("SET")) =>
+            {
+                self.note(BlindSpotKind::ChangedSetting, "CONFIG SET");
+            }
+            "SUBSCRIBE" | "PSUBSCRIBE" => {
+                if let Some(channel) = words.find(|channel| channel.starts_with("__key")) {
+                    self.note(
+                        BlindSpotKind::KeyspaceNotification,
+                        &format!("{command} {channel}"),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Examines a data command, whose first request had these `words`.
+    fn add_command(&mut self, request: &ProgramRequest, words: &'a str, connection: u32) {
+        let pattern = request_pattern(request);
+        if request.risk == RequestRisk::Consumes {
+            self.note(BlindSpotKind::PoppedElement, &pattern);
+        }
+
+        // A transaction or a shortened request may differ in the words that were not recorded.
+        let is_whole = !words.eq_ignore_ascii_case("MULTI") && !words.contains('…');
+        if request.risk == RequestRisk::Accumulates
+            && is_whole
+            && !self.accumulating_writes.insert(words)
+        {
+            self.note(BlindSpotKind::IdenticalRequests, &pattern);
+        }
+
+        // A client that only reconnects never returns to an earlier connection.
+        let node = request.node.map(|node| node.0);
+        let senders = self.senders.entry((pattern.clone(), node)).or_default();
+        let has_returned = !senders.all.insert(connection) && senders.latest != connection;
+        senders.latest = connection;
+        if has_returned {
+            self.note(BlindSpotKind::DeadWorker, &pattern);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! The rows of failovers as test cases and as Markdown.
+
+use itertools::Itertools;
+
+use super::markdown::{code_block, escape, paragraph};
+use super::report::{CiCase, CiCaseStatus, CiReport};
+use crate::render::text::format::count;
+use crate::render::text::row::{SharedExplanation, TrialRow};
+
+impl CiCase {
+    /// Gives a case that has its status the result and the facts of `row`.
+    pub fn with_row(mut self, row: &TrialRow) -> CiCase {
+        self.found.clone_from(&row.result);
+
+        // Only a failure has a message, and harm must not pass in silence.
+        if self.status == CiCaseStatus::Passed {
+            self.details.push(("result", row.result.clone()));
+        }
+        let facts = row.facts().into_iter();
+        self.details
+            .extend(facts.map(|fact| (fact.label, fact.text)));
+        self
+    }
+}
+
+/// Returns a Markdown section for each cause.
+pub fn explanations(rows: &[TrialRow]) -> String {
+    let groups = SharedExplanation::group(rows, |_| true);
+    let mut text: String = groups
+        .iter()
+        .take(CiReport::MAX_EXPLAINED)
+        .map(section)
+        .collect();
+
+    let omitted = groups.len().saturating_sub(CiReport::MAX_EXPLAINED);
+    if omitted > 0 {
+        text += &format!("\n… and {}.\n", count(omitted as u64, "more explanation"));
+    }
+    text
+}
+
+fn section(explanation: &SharedExplanation<'_>) -> String {
+    let mut text = format!("\n### {}\n\n", escape(&explanation.heading()));
+    for fact in explanation.facts() {
+        text += &format!("- **{}:**", fact.label);
+        if fact.is_command {
+            text += &format!("\n  {}\n", code_block(&[fact.text]).lines().join("\n  "));
+        } else {
+            text += &format!(" {}\n", paragraph(&fact.text));
+        }
+    }
+    text
+}
+
+/// Returns a Markdown section of sentences, unless there are none.
+pub fn list(heading: &str, items: impl IntoIterator<Item = String>) -> String {
+    let items = items
+        .into_iter()
+        .map(|item| format!("- {}\n", paragraph(&item)))
+        .join("");
+    if items.is_empty() {
+        return items;
+    }
+    format!("\n### {heading}\n\n{items}")
+}

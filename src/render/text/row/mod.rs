@@ -1,0 +1,149 @@
+//! The row of one failover, with its result, reasons, remedies and commands.
+//!
+//! `test`, `init` and the benchmark each build [`TrialRow`]s, and every format renders those.
+
+mod cause;
+mod shared;
+
+use rebound_batch::explain::ExplainedOutage;
+use rebound_sim::results::Verdict;
+use rebound_sim::scenario::escape;
+use rebound_trial::figures::{FailoverFigures, OutageLength};
+use rebound_trial::judge::TrialResult;
+
+use super::format::short_span;
+use super::summary::outages;
+pub use cause::{ReasonKind, RowCause};
+pub use shared::SharedExplanation;
+
+/// The remedy of a row that has none.
+pub const NO_REMEDY: &str = "None is known.";
+
+/// The most phases of an outage without `--verbose`.
+const BRIEF_PHASES: usize = 4;
+
+#[derive(Default)]
+pub struct TrialRow {
+    pub name: String,
+    pub figures: Vec<String>,
+    pub result: String,
+    /// The verdict whose colour the result has, if any.
+    pub tone: Option<Verdict>,
+    /// The length of its bar.
+    pub outage: Option<OutageLength>,
+    pub severity: RowSeverity,
+    /// One for each run that decides the result, the most important first.
+    pub explanations: Vec<RowExplanation>,
+    /// Sentences for the formats in which a row stands alone. The others have them below the table.
+    pub notes: Vec<String>,
+}
+
+impl TrialRow {
+    /// Returns all that is known about this row, without reference to others.
+    pub fn facts(&self) -> Vec<RowFact> {
+        let explanations = self.explanations.iter();
+        explanations
+            .flat_map(|explanation| SharedExplanation::of_one(&self.name, explanation).facts())
+            .chain(self.notes.iter().map(|note| RowFact::prose("note", note)))
+            .collect()
+    }
+}
+
+/// A key by which a worse row is greater. Earlier fields take precedence.
+#[derive(Copy, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RowSeverity {
+    /// Nothing is worse than that, even if no client is at fault.
+    loses_old_data: bool,
+    result: Option<TrialResult>,
+    lost_writes: u64,
+    outage: (u64, u8),
+}
+
+impl RowSeverity {
+    pub fn new(result: Option<TrialResult>, figures: Option<FailoverFigures>) -> RowSeverity {
+        let figures = figures.unwrap_or_default();
+        RowSeverity {
+            loses_old_data: figures.loses_old_data,
+            result,
+            lost_writes: figures.lost_writes.unwrap_or(0),
+            outage: figures.outage().severity(),
+        }
+    }
+}
+
+/// The account of one run.
+#[derive(Default)]
+pub struct RowExplanation {
+    /// The words that follow the row's name in a heading.
+    pub title: String,
+    /// `None` if the cause is too vague to share with another row.
+    pub cause: Option<RowCause>,
+    /// The decisive one is first.
+    pub reasons: Vec<RowReason>,
+    /// The phases of the outage, and the program's errors.
+    pub evidence: Vec<RowFact>,
+    /// Empty only if the run shows nothing to cure. See [`NO_REMEDY`].
+    pub remedies: Vec<String>,
+    /// The options that accept its failures.
+    pub accept: Vec<String>,
+    pub replay: Vec<String>,
+    /// The command that keeps the run as a regression seed.
+    pub keep: Option<String>,
+    /// The program's last lines, formatted for a terminal.
+    pub output: String,
+    /// True if the terminal shows it only with `--verbose`.
+    pub is_minor: bool,
+}
+
+pub struct RowReason {
+    /// `None` if no other reason can stand for this one.
+    pub kind: Option<ReasonKind>,
+    pub why: String,
+}
+
+impl RowReason {
+    pub fn unique(why: String) -> RowReason {
+        RowReason { kind: None, why }
+    }
+}
+
+/// A labelled line of an explanation, without control characters.
+#[derive(Clone)]
+pub struct RowFact {
+    pub label: &'static str,
+    pub text: String,
+    /// True if it is for a shell, so that no format may wrap or shorten it.
+    pub is_command: bool,
+}
+
+impl RowFact {
+    pub fn prose(label: &'static str, text: &str) -> RowFact {
+        RowFact {
+            label,
+            text: escape(text),
+            is_command: false,
+        }
+    }
+
+    pub fn command(label: &'static str, text: &str) -> RowFact {
+        RowFact {
+            is_command: true,
+            ..RowFact::prose(label, text)
+        }
+    }
+
+    pub fn of_phases(outage: &ExplainedOutage, verbose: bool) -> Vec<RowFact> {
+        let phases = outages::rows(outage, (!verbose).then_some(BRIEF_PHASES));
+        phases
+            .iter()
+            .map(|(nanos, why)| RowFact::prose("phase", &format!("{}: {why}", short_span(*nanos))))
+            .collect()
+    }
+
+    /// Returns the outage's length, and then its phases.
+    pub fn of_outage(outage: &ExplainedOutage, verbose: bool) -> Vec<RowFact> {
+        let mut facts = vec![RowFact::prose("outage", &outages::headline(outage))];
+        facts.extend(RowFact::of_phases(outage, verbose));
+        facts
+    }
+}

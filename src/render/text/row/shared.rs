@@ -1,0 +1,222 @@
+//! One explanation for all rows that have the same cause.
+
+use std::cmp::Reverse;
+
+use itertools::Itertools;
+use rebound_sim::scenario::escape;
+
+use super::{RowExplanation, RowFact, RowReason, TrialRow};
+use crate::output::{Output, Style};
+use crate::render::text::format::labelled;
+
+/// The column at which the text after a label begins.
+const COLUMN: usize = 10;
+
+/// The explanations of one cause, with the names of their rows. The first stands for all.
+pub struct SharedExplanation<'a>(Vec<(&'a str, &'a RowExplanation)>);
+
+impl<'a> SharedExplanation<'a> {
+    pub(super) fn of_one(name: &'a str, explanation: &'a RowExplanation) -> Self {
+        SharedExplanation(vec![(name, explanation)])
+    }
+
+    /// Groups the wanted explanations of `rows` by cause, the worst first.
+    pub fn group(rows: &'a [TrialRow], is_wanted: impl Fn(&RowExplanation) -> bool) -> Vec<Self> {
+        let mut groups: Vec<Self> = Vec::new();
+        for row in rows.iter().sorted_by_key(|row| Reverse(row.severity)) {
+            for own in row.explanations.iter().filter(|own| is_wanted(own)) {
+                match groups
+                    .iter_mut()
+                    .find(|group| own.cause.is_some() && own.cause == group.first().cause)
+                {
+                    Some(group) => group.0.push((&row.name, own)),
+                    None => groups.push(Self::of_one(&row.name, own)),
+                }
+            }
+        }
+        groups
+    }
+
+    /// Explains `rows` for a terminal. With `--verbose`, each run has its own explanation.
+    pub fn text_of(rows: &'a [TrialRow], out: &Output) -> String {
+        if !out.verbose() {
+            let groups = Self::group(rows, |explanation| !explanation.is_minor);
+            return groups.iter().map(|group| group.text(out)).collect();
+        }
+
+        let mut text = String::new();
+        for row in rows {
+            for explanation in &row.explanations {
+                text += &Self::of_one(&row.name, explanation).text(out);
+                text += &explanation.output;
+            }
+        }
+        text
+    }
+
+    fn first(&self) -> &'a RowExplanation {
+        self.0[0].1
+    }
+
+    fn explanations(&self) -> impl Iterator<Item = &'a RowExplanation> {
+        self.0.iter().map(|(_, explanation)| *explanation)
+    }
+
+    /// Returns the names of the rows that have a matching explanation.
+    fn names(&self, matches: impl Fn(&RowExplanation) -> bool) -> Vec<&'a str> {
+        let matching = self
+            .0
+            .iter()
+            .filter(|(_, explanation)| matches(explanation));
+        matching.map(|(name, _)| *name).unique().collect()
+    }
+
+    pub fn heading(&self) -> String {
+        escape(&format!(
+            "{}: {}",
+            self.names(|_| true).join(", "),
+            self.first().title
+        ))
+    }
+
+    /// Returns the first row's account, what the others add to it, and the commands of all.
+    pub fn facts(&self) -> Vec<RowFact> {
+        let mut facts = self.reasons();
+        facts.extend(self.remedies());
+
+        let accept = self
+            .explanations()
+            .flat_map(|own| &own.accept)
+            .unique()
+            .join(" ");
+        if !accept.is_empty() {
+            facts.push(RowFact::command("accept", &accept));
+        }
+        for replay in self.explanations().flat_map(|own| &own.replay).unique() {
+            facts.push(RowFact::command("replay", replay));
+        }
+        if let Some(keep) = &self.first().keep {
+            facts.push(RowFact::command("keep", keep));
+        }
+        facts
+    }
+
+    /// The figures in a reason are those of one run, so a shared reason names its row.
+    fn reasons(&self) -> Vec<RowFact> {
+        let (first_name, first) = self.0[0];
+        let is_shared = self.names(|_| true).len() > 1;
+
+        let mut facts = Vec::new();
+        for (index, RowReason { why, .. }) in first.reasons.iter().enumerate() {
+            facts.push(match index {
+                0 if is_shared => RowFact::prose("why", &format!("In {first_name}: {why}")),
+                0 => RowFact::prose("why", why),
+                _ => RowFact::prose("also", why),
+            });
+        }
+        facts.extend(first.evidence.iter().cloned());
+
+        let mut shown = first
+            .reasons
+            .iter()
+            .map(|reason| &reason.kind)
+            .collect_vec();
+        for (name, explanation) in &self.0[1..] {
+            for (index, RowReason { kind, why }) in explanation.reasons.iter().enumerate() {
+                let is_explained = kind.is_some() && (index == 0 || shown.contains(&kind));
+                if !is_explained {
+                    facts.push(RowFact::prose("also", &format!("In {name}: {why}")));
+                    shown.push(kind);
+                }
+            }
+        }
+        facts
+    }
+
+    /// A remedy was found for particular rows, so it names them unless it applies to all.
+    fn remedies(&self) -> Vec<RowFact> {
+        let total = self.names(|_| true).len();
+        let remedies = self.explanations().flat_map(|own| &own.remedies).unique();
+        let facts = remedies.map(|remedy| {
+            let names = self.names(|own| own.remedies.contains(remedy));
+            if names.len() == total {
+                RowFact::prose("remedy", remedy)
+            } else {
+                RowFact::prose("remedy", &format!("For {}: {remedy}", names.join(", ")))
+            }
+        });
+        facts.collect()
+    }
+
+    fn text(&self, out: &Output) -> String {
+        let mut text = format!("\n{}\n", out.paint(Style::Bold, &self.heading()));
+        for fact in self.facts() {
+            let label = format!("  {}", fact.label);
+            if fact.is_command {
+                text += &format!("{label:COLUMN$}{}\n", fact.text);
+            } else {
+                text += &labelled(&label, COLUMN, &fact.text);
+            }
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_trial::judge::TrialResult;
+
+    use super::*;
+    use crate::render::text::row::{ReasonKind, RowCause};
+
+    fn row(name: &str, causes: &[&str], remedy: &str) -> TrialRow {
+        let kind = |cause: &str| ReasonKind {
+            cause: cause.to_owned(),
+            ..ReasonKind::default()
+        };
+        let reasons = causes.iter().map(|cause| RowReason {
+            kind: Some(kind(cause)),
+            why: format!("{cause} of {name}"),
+        });
+        let explanation = RowExplanation {
+            cause: RowCause::new(TrialResult::Failed, [kind(causes[0])], None),
+            reasons: reasons.collect(),
+            remedies: vec![remedy.to_owned()],
+            replay: vec![format!("replay {name}")],
+            ..RowExplanation::default()
+        };
+        TrialRow {
+            name: name.to_owned(),
+            explanations: vec![explanation],
+            ..TrialRow::default()
+        }
+    }
+
+    #[test]
+    fn sharing_hides_no_further_finding_and_extends_no_remedy() {
+        let rows = [
+            row("a", &["hang"], "time out"),
+            row("b", &["loss"], "wait"),
+            row("c", &["hang", "repeat"], "reconnect"),
+        ];
+        let groups = SharedExplanation::group(&rows, |_| true);
+        assert_eq!(groups.len(), 2);
+
+        let texts = groups[0]
+            .facts()
+            .into_iter()
+            .map(|fact| fact.text)
+            .collect_vec();
+        assert_eq!(
+            texts,
+            [
+                "In a: hang of a",
+                "In c: repeat of c",
+                "For a: time out",
+                "For c: reconnect",
+                "replay a",
+                "replay c"
+            ]
+        );
+    }
+}

@@ -1,0 +1,134 @@
+//! Every format gives a failover's row its reason, its remedy and a replay command that works.
+
+use itertools::Itertools;
+use serde_json::Value;
+
+use crate::program::Lab;
+
+pub const FORMATS: &str = "--junit j.xml --summary s.md --html p.html";
+
+const INIT: &str = "rebound init --client lettuce --clients 1 --set pace.closed.think=200ms --no-variations --no-advice";
+
+/// Returns the terminal's text with single spaces, and the files of [`FORMATS`].
+pub fn all_formats(lab: &Lab, terminal: &str) -> [String; 4] {
+    [
+        terminal.split_whitespace().join(" "),
+        lab.read("j.xml"),
+        lab.read("s.md"),
+        lab.read("p.html"),
+    ]
+}
+
+pub fn replay_commands(text: &str) -> Vec<&str> {
+    text.lines()
+        .filter_map(|line| Some(&line[line.find("rebound replay ")?..]))
+        .collect()
+}
+
+/// Pastes a replay command into a shell, and returns the report of the same run.
+#[track_caller]
+pub fn replayed(lab: &Lab, command: &str) -> Value {
+    let story = lab.shell(command);
+    assert!(
+        story.stderr.is_empty() && !story.stdout.is_empty(),
+        "{command}: {}",
+        story.stderr
+    );
+
+    let run = lab.shell(&command.replacen("rebound replay", "rebound run --format json", 1));
+    serde_json::from_str(&run.stdout).expect(&run.stderr)
+}
+
+#[test]
+fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() {
+    let lab = Lab::empty();
+    // No command can read this input again.
+    let ended = lab.shell(&format!(
+        "printf 'sentinel monitor db 10.1.1.1 6379 2\\nsentinel down-after-milliseconds db 5000\\n' | {INIT} - --drill all --seeds 1 {FORMATS}"
+    ));
+    assert!(ended.stdout.starts_with("8 drills: "), "{}", ended.stderr);
+
+    let command = replay_commands(&ended.stdout)[0];
+    assert!(command.contains("quick-restart"), "{command}");
+    assert!(replayed(&lab, command)["writes"]["lost"].as_u64() > Some(100));
+    for report in all_formats(&lab, &ended.stdout) {
+        assert!(
+            report.contains(command) && report.contains("None is known."),
+            "{report}"
+        );
+    }
+
+    let junit = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
+    let case = junit.suites[0].cases.last().unwrap();
+    let text = case.system_out.as_ref().unwrap();
+    for part in ["including old data", "why: ", "remedy: ", command] {
+        assert!(text.contains(part), "{text}");
+    }
+
+    let page = lab.read("p.html");
+    let (_, rows) = page.split_once("<span class=\"subject\"><b>").unwrap();
+    assert!(rows.starts_with("quick-restart"));
+}
+
+#[test]
+fn a_resumed_drill_replays_its_worst_seed() {
+    let lab = Lab::empty();
+    let init = format!(
+        "{INIT} --mode sentinel --set down-after-milliseconds=1000 --drill primary-crash --seeds 3 --max-outage 1s --resume state.json"
+    );
+    let first = lab.shell(&init);
+    std::fs::remove_dir_all(lab.path("rebound-init")).unwrap();
+    assert_eq!(lab.shell(&init).stdout, first.stdout);
+
+    let report: Value =
+        serde_json::from_str(&lab.shell(&format!("{init} --format json")).stdout).unwrap();
+    let runs = report["drills"][0]["sample"]["runs"].as_array().unwrap();
+    let outage = |run: &Value| run["harm"]["measured"]["outage_ns"].as_u64();
+    let worst = runs.iter().max_by_key(|run| outage(run)).unwrap();
+    assert_ne!(worst["seed"], 1, "the default seed would prove nothing");
+
+    let run = replayed(&lab, replay_commands(&first.stdout)[0]);
+    let time = |field| run["outages"][0][field].as_u64().unwrap();
+    assert_eq!(Some(time("until_ns") - time("since_ns")), outage(worst));
+}
+
+#[test]
+fn the_folder_of_scenarios_never_stops_a_drill() {
+    let lab = Lab::empty();
+    lab.write("valkey.conf", "port 6379\n");
+    let init = |files| {
+        lab.shell(&format!(
+            "{INIT} {files} --drill primary-crash --seeds 1 --max-outage 1s"
+        ))
+    };
+    assert_eq!(init("*").stdout, init("*").stdout);
+
+    std::fs::remove_dir_all(lab.path("rebound-init")).unwrap();
+    lab.write("rebound-init", "a file");
+    let blocked = init("valkey.conf");
+    assert_eq!(blocked.code, 1);
+    assert!(
+        blocked
+            .stderr
+            .contains("warning: cannot create rebound-init"),
+        "{}",
+        blocked.stderr
+    );
+}
+
+#[test]
+fn the_benchmark_replays_a_difference_on_both_builds() {
+    let lab = Lab::empty();
+    let ended = lab.shell("rebound compare --behaviours 9.1,8.0.1 --case standalone/planned,frozen-primary --seeds 20 --summary s.md --html p.html");
+    let commands = replay_commands(&ended.stdout);
+    assert_eq!(commands, replay_commands(&lab.read("s.md")));
+
+    let outage =
+        |command| replayed(&lab, command)["groups"][0]["writes"]["longest_outage_ns"].as_u64();
+    assert!(outage(commands[0]) < outage(commands[1]));
+
+    let page = lab.read("p.html");
+    let (_, rows) = page.split_once("<details class=\"trial ").unwrap();
+    assert!(rows.starts_with("is-flagged") && rows.contains(commands[1]));
+    assert!(page.contains("the model of 9.1"));
+}
