@@ -10,7 +10,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::parse;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::judge::{MISSED, TrialRemark, TrialResult};
+use rebound_trial::judge::{MISSED, OUTAGE, TrialRemark, TrialResult};
 use rebound_trial::measure::MeasuredTrial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -97,8 +97,10 @@ impl DrillEvidence {
 
     /// Returns the runs of one trial that show its remarks, or else its first run.
     pub fn of_trial(measured: &MeasuredTrial, remarks: &[TrialRemark]) -> Vec<DrillEvidence> {
+        // Every run is shown with its outage, so that alone needs no further run.
         let distinct = remarks
             .iter()
+            .filter(|remark| remark.check != OUTAGE || remarks.len() == 1)
             .sorted_by_key(|remark| Reverse(remark.result))
             .unique_by(|remark| remark.check)
             .map(|remark| best_example(remark, remarks, measured))
