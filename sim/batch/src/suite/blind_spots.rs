@@ -97,6 +97,14 @@ pub(super) fn find(plan: &Plan) -> Vec<BlindSpot> {
         }
     }
 
+    // The log of a program's calls tells a resend from the next call.
+    if seen_commands
+        .iter()
+        .all(|(client, _)| observed.commands.reports_calls(*client))
+    {
+        finder.found.remove(&BlindSpotKind::IdenticalRequests);
+    }
+
     let found = finder.found.into_iter();
     found
         .map(|(kind, request)| BlindSpot { kind, request })

@@ -3,7 +3,7 @@
 //! `test`, `init` and the benchmark each build [`TrialRow`]s, and every format renders those.
 
 mod cause;
-mod shared;
+mod grouping;
 
 use rebound_batch::explain::ExplainedOutage;
 use rebound_sim::results::Verdict;
@@ -14,7 +14,7 @@ use rebound_trial::judge::TrialResult;
 use super::format::short_span;
 use super::summary::outages;
 pub use cause::{ReasonKind, RowCause};
-pub use shared::SharedExplanation;
+pub use grouping::SharedExplanation;
 
 /// The remedy of a row that has none.
 pub const NO_REMEDY: &str = "None is known.";
