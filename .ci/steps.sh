@@ -205,14 +205,36 @@ if_available() { # CHECK COMMAND…
     esac
 }
 
-# Runs a Cargo subcommand of a toolchain component, which is installed if necessary.
+# Runs a Cargo subcommand of a toolchain component. With CI set, an absent component is installed or
+# fails the step. Otherwise the last line names it.
 cargo_component() { # COMPONENT SUBCOMMAND [ARGUMENT…]
-    if cargo "$2" --version || { [ -n "${CI:-}" ] && rustup component add "$1"; }; then
+    local toolchain=$target/tools/rust
+    if cargo "$2" --version; then
         cargo "${@:2}"
-    else
+    elif [ -z "${CI:-}" ]; then
         echo "!! cargo $2 is absent (rustup component add $1)"
         skipped+=("cargo $2")
+    elif rustup component add "$1"; then
+        cargo "${@:2}"
+    elif [ -x "$toolchain/bin/cargo-$2" ] || install_toolchain "$toolchain"; then
+        # Cargo could prefer rustup's proxy of the absent component to the program in PATH.
+        PATH=$toolchain/bin:$PATH "cargo-$2" "${@:2}"
+    else
+        echo "!! cargo $2 is absent, and neither rustup nor conda could install it"
+        return 1
     fi
+}
+
+# Installs conda-forge's Rust, which has Clippy and rustfmt. Lints differ between versions, so it
+# prefers the version of the compiler in PATH.
+install_toolchain() { # FOLDER
+    local conda version package
+    conda=$(command -v micromamba || command -v mamba || command -v conda) || return
+    read -r _ version _ < <(rustc --version)
+    for package in "rust=$version" rust; do
+        "$conda" create --yes --quiet --prefix "$1" --channel conda-forge "$package" && return
+    done
+    return 1
 }
 
 # Repeats a failed test that runs in real time: a busy machine can delay a real server.
@@ -236,10 +258,9 @@ get_servers() { # --all|--newest
     [ "${#servers[@]}" -gt 0 ]
 }
 
-# Builds the program as the tests do, which costs nothing after `cargo test --workspace`.
-# `cargo build` would select other features and compile the dependencies again.
+# Builds the program, which costs nothing after `cargo test --workspace`.
 build_debug() {
-    cargo test --quiet --workspace --test cli --no-run
+    cargo build --quiet
 }
 
 # Prints the tests that are marked `#[ignore = "slow: …"]`. The test harness cannot select by reason.

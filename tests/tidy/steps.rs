@@ -65,6 +65,64 @@ fn a_pass_names_the_checks_that_were_skipped() {
     assert_eq!(run(&["unknown"]).0, Some(2));
 }
 
+/// A machine without Clippy, on which only `$INSTALLER` works.
+const COMPONENT_SCRIPT: &str = r#"
+    set -euo pipefail
+    . .ci/steps.sh
+    target=$scratch
+    cargo() { [ "$1" = fetch ] || { [ -e "$target/added" ] && echo "$@"; }; }
+    rustc() { echo rustc 1.91.0; }
+    rustup() { [ "$INSTALLER" = rustup ] && touch "$target/added"; }
+    micromamba() {
+        [ "$INSTALLER" = conda ] || return
+        mkdir -p "$5/bin"
+        printf '#!/bin/sh\necho "$@"\n' > "$5/bin/cargo-clippy"
+        chmod +x "$5/bin/cargo-clippy"
+    }
+    lanes=(lints)
+    step_lints() { cargo_component clippy clippy --workspace; }
+    run_steps
+"#;
+
+#[test]
+fn in_ci_an_absent_component_is_installed_or_fails_the_run() {
+    for (variables, expected_code, expected_text) in [
+        ("CI=1 INSTALLER=rustup", 0, "clippy --workspace"),
+        ("CI=1 INSTALLER=conda", 0, "clippy --workspace"),
+        ("CI=1 INSTALLER=none", 1, "FAILED after in: lints"),
+        ("INSTALLER=rustup", 0, "they are absent: cargo clippy"),
+    ] {
+        let (code, text) = run_script(root(), &format!("{variables}{COMPONENT_SCRIPT}"), &[]);
+        assert_eq!(code, Some(expected_code), "{variables}: {text}");
+        assert!(text.contains(expected_text), "{variables}: {text}");
+    }
+}
+
+/// Runs the text of `.ci/lint` in a new repository, without any linter or installer in `PATH`.
+const LINT_SCRIPT: &str = r#"
+    set -e
+    git init --quiet
+    mkdir .ci bin
+    echo "$1" > .ci/lint
+    echo .ci/lint > .ci/lint-exempt
+    echo /bin > .gitignore
+    for tool in bash dirname git grep head realpath sed tr; do
+        ln -s "$(command -v $tool)" bin
+    done
+    CI=$2 PATH=$PWD/bin bash .ci/lint
+"#;
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs GNU `realpath`")]
+fn an_absent_script_linter_is_skipped_only_outside_ci() {
+    for (ci, expected) in [("true", 1), ("", 3)] {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let (code, text) = run_script(&folder, LINT_SCRIPT, &[&read(".ci/lint"), ci]);
+        assert_eq!(code, Some(expected), "{text}");
+        assert!(text.contains("lychee could not be installed"), "{text}");
+    }
+}
+
 const LANES_SCRIPT: &str = r#"
     set -euo pipefail
     . .ci/steps.sh
