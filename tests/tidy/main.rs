@@ -8,6 +8,7 @@
 mod api;
 mod complaint;
 mod cycles;
+mod features;
 mod fragments;
 mod manifests;
 mod modules;
