@@ -121,6 +121,8 @@ pub struct ImportNotes {
     bystanders: Vec<(String, String)>,
     /// The first proxy that was read.
     pub(crate) proxy: Option<ProxySignature>,
+    /// The first Kubernetes cluster domain that was accepted.
+    pub(crate) cluster_domain: Option<String>,
     /// The assumptions that can be varied.
     pub ranges: Vec<AssumedRange>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.

@@ -3,10 +3,11 @@
 use itertools::Itertools;
 
 use super::ImportedNode;
+use super::domain::{DEFAULT_DOMAIN, check_cluster_domain};
 use super::replicated::invent_replica_name;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
-use crate::network::{cluster_domain, is_host_name, is_loopback, resolves_in_cluster};
+use crate::network::{is_host_name, is_loopback, resolves_in_cluster};
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, SecondStart};
 use crate::source::node_name;
@@ -81,20 +82,6 @@ fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
     }
 }
 
-/// Reports a name of `pod` outside the default cluster domain. No manifest shows the kubelet's
-/// `clusterDomain`, so a custom domain looks the same as a misspelt one.
-pub fn check_cluster_domain(pod: &ContainerFacts, host: &str, notes: &mut ImportNotes) {
-    if let Some(domain) = cluster_domain(pod, host).filter(|_| pod.is_pod && is_host_name(host))
-        && !["", "cluster.local"].contains(&domain.as_str())
-        && !notes.is_ignored(&domain)
-    {
-        notes.unknown(format!(
-            "{host} resolves only if the cluster's domain is {domain}, not cluster.local. Correct \
-             the name, or pass --ignore {domain}."
-        ));
-    }
-}
-
 /// Notes the reason why `host` may not lead to the server at `index`, whose name it resembles.
 fn check_name(servers: &[&ImportedSettings], index: usize, host: &str, notes: &mut ImportNotes) {
     let Some(facts) = servers[index]
@@ -104,7 +91,12 @@ fn check_name(servers: &[&ImportedSettings], index: usize, host: &str, notes: &m
     else {
         return;
     };
-    check_cluster_domain(facts, host, notes);
+
+    // `init` answers a script's `hostname -f` with the default domain, so that one proves nothing.
+    if !host.ends_with(&format!(".svc.{DEFAULT_DOMAIN}")) {
+        check_cluster_domain(facts, host, notes);
+    }
+
     let named = servers
         .iter()
         .filter(|server| find_by_name(&[server], host).is_some());

@@ -3,6 +3,7 @@
 mod cluster;
 mod consistency;
 mod containers;
+mod domain;
 mod replicated;
 
 use rebound_sim::scenario::MAX_NODES;
@@ -12,7 +13,8 @@ use crate::deployment::settings::ImportedSettings;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 pub use cluster::leaves_slots_uncovered;
-pub use containers::{check_cluster_domain, find_by_name};
+pub use containers::find_by_name;
+pub use domain::check_cluster_domain;
 
 /// A node of the scenario.
 pub struct ImportedNode {

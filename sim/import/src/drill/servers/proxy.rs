@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_line_names_one_pod_in_the_default_domain() {
+    fn a_server_line_names_one_pod_in_a_plausible_domain() {
         let pods = ["db-0", "db-1"].map(|host| {
             let facts = ContainerFacts {
                 host: host.to_owned(),
@@ -302,6 +302,7 @@ mod tests {
             ("server a db-1.db.shop.svc.", 1),
             ("server a db-1.db.shop.svc.cluster", 1),
             ("server a db-1.db.shop.svc.cluster.locl", 1),
+            ("server a db-1.db.shop.svc.corp.example", 0),
             ("server a db", 1),
             ("server-template a 2 db", 0),
         ] {
