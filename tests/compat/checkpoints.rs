@@ -197,3 +197,17 @@ fn released_audit_shards_merge_into_the_whole_released_report() {
         release.expect("report shard-audit-1.json --out page.html", &[0]);
     }
 }
+
+#[test]
+fn a_checkpoint_of_drills_resumes_in_its_model_version() {
+    let line = "init --clients 1 --drill all --no-variations --seeds 1 --resume init-state.json";
+    for release in Release::with("init-state.json") {
+        if release.model() == rebound_sim::results::MODEL {
+            let table = release.expect(line, &[1]).stdout;
+            assert!(table.contains("quick-restart"), "{table}");
+        } else {
+            let refusal = release.expect(line, &[2]).stderr;
+            assert!(refusal.contains("model version"), "{refusal}");
+        }
+    }
+}

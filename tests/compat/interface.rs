@@ -13,6 +13,9 @@ use crate::schema::SearchSchema;
 /// Fields of a sweep's report that now need `--timing`.
 const TIMING_FIELDS: [&str; 3] = [".wall_ns", ".events_per_s", ".seeds_per_s"];
 
+/// Whether this platform runs programs in virtual time.
+const CAN_RUN_PROGRAMS: bool = cfg!(all(target_os = "linux", target_arch = "x86_64"));
+
 /// The key of positional arguments among a command's flags.
 const POSITIONAL: &str = "(argument)";
 
@@ -134,6 +137,10 @@ fn outputs_keep_their_exit_codes_fields_and_types() {
     assert_no_breaks(|release| {
         let mut breaks = Vec::new();
         for (line, old) in offered(release).outputs {
+            if line.contains(" -- ") && !CAN_RUN_PROGRAMS {
+                continue;
+            }
+
             let mut new = observe(release, &line);
             if old.paths.contains_key(TIMING_FIELDS[0]) {
                 let mut timed = observe(release, &format!("{line} --timing")).paths;

@@ -13,14 +13,15 @@ use crate::interface::Offered;
 use crate::release::{Release, copy_tree, fixtures};
 
 /// The release whose inputs every later release uses too.
-const TEMPLATE: &str = "4180439";
+const TEMPLATE: &str = "cbbd54e";
 
 /// The files that people or real servers wrote. The commands below write all others.
-const INPUTS: [&str; 6] = [
+const INPUTS: [&str; 7] = [
     "scenarios",
     "failing",
     "pinned",
     "pinned.py",
+    "asks.py",
     "typed.yaml",
     "recording.jsonl",
 ];
@@ -41,7 +42,7 @@ sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --format json > swe
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 1/2 --resume shard-server-1.json
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 2/2 --resume shard-server-2.json
 compare scenarios/small.json --seeds 0..4 -j 1 --behaviours 8.0.0-rc1,7.2.7 --format json > compare.json
-init --clients 1 --drill quick-restart --no-variations --resume init-state.json
+init --clients 1 --drill all --no-variations --seeds 1 -j 1 --resume init-state.json
 compare scenarios/small.json --seeds 0..6 -j 1 --behaviours 8.0.0-rc1,8.0.1 --resume compare-state.json
 compare scenarios/small.json --seeds 0..4 -j 1 --vary repl-timeout=30s,60s --format json > vary.json
 audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --format json > audit.json

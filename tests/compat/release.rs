@@ -86,9 +86,15 @@ impl Release {
 
     /// Runs the current binary with the space-separated arguments of `line`.
     pub fn run(&self, line: &str) -> Outcome {
-        let output = Command::new(env!("CARGO_BIN_EXE_rebound"))
+        let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        command.env_clear();
+        // Other commands get no `PATH`, in which they could find a real server.
+        if line.contains(" -- python3 ") {
+            command.env("PATH", std::env::var_os("PATH").unwrap_or_default());
+        }
+
+        let output = command
             .current_dir(self.directory.path())
-            .env_clear()
             .args(line.split(' '))
             .timeout(Duration::from_secs(300))
             .output()
