@@ -31,7 +31,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     format!("{} (model {MODEL}{commit})", env!("CARGO_PKG_VERSION"))
 });
 
-/// A deterministic simulator of Valkey failovers
+/// A deterministic simulator of Valkey failovers that finds redirect loops
 #[derive(Parser)]
 #[command(
     name = "rebound",

@@ -26,10 +26,18 @@ const COMMON_OPTIONS: [&str; 8] = [
 ];
 
 /// The users' main tasks, each with the command that starts it.
-const TASKS: [(&str, &str); 4] = [
+const TASKS: [(&str, &str); 6] = [
     (
-        "Run a scenario on the built-in model, or add --server PATH for real servers",
-        "run handover-slow",
+        "Find the seeds in which a failover bounces clients between servers",
+        "sweep handover-slow --seeds 0..10",
+    ),
+    (
+        "Reproduce and explain one seed",
+        "run handover-slow --seed 5",
+    ),
+    (
+        "Keep that seed, so that `rebound check` tests it in CI",
+        "check handover-slow --bless --seed 5",
     ),
     (
         "Judge a patch to the server",
@@ -51,6 +59,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         &[
             "run",
             "sweep",
+            "check",
             "test",
             "audit",
             "init",
@@ -62,7 +71,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Investigate a finding",
         &["replay", "report", "tui", "shrink", "cause", "bisect"],
     ),
-    ("Verify at scale", &["check", "explore", "mutate", "merge"]),
+    ("Verify at scale", &["explore", "mutate", "merge"]),
     ("Test in other ways", &["serve", "conform", "check-history"]),
     (
         "Look things up",

@@ -63,6 +63,20 @@ fn help_names_every_command_and_exit_code() {
 }
 
 #[test]
+fn the_first_examples_of_the_help_find_explain_and_keep_a_bounce() {
+    let lab = Lab::empty();
+    let help = lab.run(&["--help"]).stdout;
+    let mut examples = help.lines().filter(|line| line.starts_with("  rebound "));
+
+    for (code, text) in [(1, "bounce"), (1, "bounced"), (0, "1 passed")] {
+        let example = examples.next().expect("an example");
+        let ended = lab.shell(example);
+        assert_eq!(ended.code, code, "{example}: {}", ended.stderr);
+        assert!(ended.stdout.contains(text), "{example}: {}", ended.stdout);
+    }
+}
+
+#[test]
 fn a_clean_run_is_clean() {
     let lab = Lab::new();
     for arguments in [
