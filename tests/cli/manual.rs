@@ -7,6 +7,10 @@
 //! - In a `console` block, a line that starts with `$ ` is a command, and the lines after it are
 //!   its output. `…` stands for omitted lines if it is alone, and otherwise for any text.
 //! - A command that starts with `cd` or `source` also applies to the later ones.
+//! - An `sh` or `bash` block runs as a script, and its output is not compared. It takes only a few
+//!   of its `--seeds`, unless all cases are wanted.
+//! - Each command must succeed. `rebound` may also exit with 1, except in a script marked `exit=0`.
+//! - A block that cannot run is marked `skip="REASON"`.
 //! - A command of the README must not print a warning, even in its omitted lines.
 //! - A block with `--server` runs only in the tests of `real_servers::manual`.
 //!
@@ -14,19 +18,30 @@
 //! `--nocapture` prints the whole output of each command.
 
 use std::path::Path;
+use std::str::Lines;
 
+use itertools::Itertools;
+
+use crate::cases::few_or_all;
 use crate::program::Lab;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const GAP: &str = "…";
 
+/// A shell function that turns the exit code of a finding into success.
+const ALLOW_FINDINGS: &str = r#"rebound() { command rebound "$@" || [ $? -eq 1 ]; }"#;
+
 macro_rules! pages {
-    ($($name:ident: $path:literal,)*) => {$(
-        #[test]
-        fn $name() {
-            Reader::new(Lab::empty(), None).check_page($path);
-        }
-    )*};
+    ($($name:ident: $path:literal,)*) => {
+        const PAGES: &[&str] = &[$($path),*];
+
+        $(
+            #[test]
+            fn $name() {
+                Reader::new(Lab::empty(), None).check_page($path);
+            }
+        )*
+    };
 }
 
 pages! {
@@ -38,6 +53,7 @@ pages! {
     investigate_a_finding: "docs/how-to/investigate-a-finding.md",
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
     run_in_ci: "docs/how-to/run-in-ci.md",
+    run_on_many_machines: "docs/how-to/run-on-many-machines.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
     checks: "docs/checks/README.md",
@@ -48,6 +64,92 @@ pages! {
 fn fail_over_in_a_test() {
     let page = read("docs/how-to/fail-over-in-a-test.md");
     assert_eq!(Reader::new(Lab::empty(), None).run_page(&page), page);
+}
+
+#[test]
+fn a_test_runs_each_guide_that_has_commands() {
+    let server_tests = include_str!("real_servers/manual.rs");
+    let guides = Path::new(ROOT).join("docs/how-to").read_dir();
+
+    for guide in guides.expect("the guides") {
+        let name = guide.expect("a guide").file_name();
+        let path = format!("docs/how-to/{}", name.display());
+        let runs_on_servers = server_tests.contains(&format!("check_page({path:?})"));
+
+        for block in CodeBlock::runnable(&read(&path)) {
+            let runs_on_model = PAGES.contains(&path.as_str()) && !block.needs_server();
+            assert!(
+                runs_on_model || runs_on_servers,
+                "no test runs this block of {path}:\n{}",
+                block.text()
+            );
+        }
+    }
+}
+
+/// A fenced block of a page.
+struct CodeBlock<'page> {
+    /// The language and the marks after the opening fence.
+    info: &'page str,
+    body: Vec<&'page str>,
+}
+
+impl<'page> CodeBlock<'page> {
+    /// Takes the rest of a block from `lines`, if `line` opens one.
+    fn read(line: &'page str, lines: &mut Lines<'page>) -> Option<Self> {
+        let info = line.strip_prefix("```")?;
+        let body = lines.take_while(|line| *line != "```").collect();
+        Some(CodeBlock { info, body })
+    }
+
+    /// Returns the blocks of `page` that a test has to run.
+    fn runnable(page: &'page str) -> Vec<Self> {
+        let mut blocks = Vec::new();
+        let mut lines = page.lines();
+        while let Some(line) = lines.next() {
+            if let Some(block) = Self::read(line, &mut lines)
+                && block.is_runnable()
+            {
+                blocks.push(block);
+            }
+        }
+        blocks
+    }
+
+    fn text(&self) -> String {
+        self.body.join("\n") + "\n"
+    }
+
+    fn language(&self) -> &str {
+        self.info.split(' ').next().unwrap_or_default()
+    }
+
+    /// Returns the value of the mark `name=VALUE`.
+    fn mark(&self, name: &str) -> Option<String> {
+        let marks = shell_words::split(self.info).expect("balanced quotes");
+        let prefix = format!("{name}=");
+        let value = marks.iter().find_map(|mark| mark.strip_prefix(&prefix))?;
+
+        assert!(!value.is_empty(), "```{}: {name} is empty", self.info);
+        Some(value.to_owned())
+    }
+
+    fn is_script(&self) -> bool {
+        matches!(self.language(), "sh" | "bash" | "shell")
+    }
+
+    fn is_runnable(&self) -> bool {
+        let has_commands = self.is_script() || self.language() == "console";
+        let is_file = self.mark("file").is_some() || self.mark("from").is_some();
+        has_commands && !is_file && self.mark("skip").is_none()
+    }
+
+    fn needs_server(&self) -> bool {
+        self.body
+            .iter()
+            .filter(|line| self.is_script() || line.starts_with("$ "))
+            .any(|command| command.contains("--server"))
+    }
 }
 
 /// A reader who types the commands of one page into a shell.
@@ -74,10 +176,12 @@ impl Reader {
     /// Asserts that the page shows what its commands print, or rewrites it.
     pub fn check_page(mut self, page: &str) {
         let shown = read(page);
-        assert!(shown.contains("```console\n$ "), "{page} shows no command");
+        assert!(
+            !CodeBlock::runnable(&shown).is_empty(),
+            "{page} shows no command"
+        );
         let actual = self.run_page(&shown);
-        // With real servers, a warning can concern the machine instead of the example.
-        if page == "README.md" && !self.has_server {
+        if page == "README.md" {
             assert!(self.warnings.is_empty(), "{page}: {:#?}", self.warnings);
         }
         if std::env::var_os("REBOUND_BLESS").is_some() {
@@ -99,29 +203,57 @@ impl Reader {
         let mut lines = page.lines();
         while let Some(line) = lines.next() {
             result.push(line.to_owned());
-            let Some(info) = line.strip_prefix("```") else {
-                continue;
-            };
-            let body: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
-            let text = body.join("\n") + "\n";
-            if let Some((_, file)) = info.split_once("file=") {
-                self.lab.write(file, &text);
+            if let Some(block) = CodeBlock::read(line, &mut lines) {
+                result.extend(self.run_block(&block));
+                result.push("```".to_owned());
             }
-            if let Some((_, file)) = info.split_once("from=") {
-                assert!(read(file).contains(&text), "{file} lacks:\n{text}");
-            }
-            let needs_server = |line: &&str| line.starts_with("$ ") && line.contains("--server");
-            if info == "console" && (self.has_server || !body.iter().any(needs_server)) {
-                for example in body.chunk_by(|_, next| !next.starts_with("$ ")) {
-                    result.push(example[0].to_owned());
-                    result.extend(self.run_example(example[0], &example[1..]));
-                }
-            } else {
-                result.extend(body.into_iter().map(str::to_owned));
-            }
-            result.push("```".to_owned());
         }
         result.join("\n") + "\n"
+    }
+
+    /// Saves, compares or runs a block, and returns the lines that it should have.
+    fn run_block(&mut self, block: &CodeBlock<'_>) -> Vec<String> {
+        let text = block.text();
+        if let Some(file) = block.mark("file") {
+            self.lab.write(&file, &text);
+        }
+        if let Some(file) = block.mark("from") {
+            assert!(read(&file).contains(&text), "{file} lacks:\n{text}");
+        }
+
+        let unchanged = text.lines().map(str::to_owned).collect();
+        let lacks_server = block.needs_server() && !self.has_server;
+        if !block.is_runnable() || lacks_server {
+            return unchanged;
+        }
+        if block.is_script() {
+            self.run_script(block);
+            return unchanged;
+        }
+
+        let mut result = Vec::new();
+        for example in block.body.chunk_by(|_, next| !next.starts_with("$ ")) {
+            result.push(example[0].to_owned());
+            result.extend(self.run_example(example[0], &example[1..]));
+        }
+        result
+    }
+
+    /// Asserts that each command of a script succeeds.
+    fn run_script(&self, block: &CodeBlock<'_>) {
+        let text = block.text();
+        let sample = text.lines().map(with_few_seeds).join("\n");
+        let commands = few_or_all(sample, text);
+        let wrapper = match block.mark("exit").as_deref() {
+            None => ALLOW_FINDINGS,
+            Some("0") => "",
+            Some(code) => panic!("found exit={code}; expected exit=0"),
+        };
+
+        let script = format!("{}set -eo pipefail\n{wrapper}\n{commands}", self.prelude);
+        let ended = self.lab.shell(&script);
+        println!("{commands}\n{}{}", ended.stdout, ended.stderr);
+        assert_eq!(ended.code, 0, "a command failed in:\n{commands}");
     }
 
     /// Runs a command, and returns the lines that the page should show for it.
@@ -157,6 +289,15 @@ impl Reader {
 fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(ROOT).join(path))
         .unwrap_or_else(|error| panic!("{path}: {error}"))
+}
+
+/// Replaces the value of `--seeds` in a command with a short range.
+fn with_few_seeds(command: &str) -> String {
+    let Some((before, after)) = command.split_once("--seeds ") else {
+        return command.to_owned();
+    };
+    let rest = after.trim_start_matches(|character| character != ' ');
+    format!("{before}--seeds 0..3{rest}")
 }
 
 /// Replaces the hashes of servers and programs, which differ between installations.
@@ -237,4 +378,21 @@ fn a_gap_within_a_line_excuses_only_its_own_text() {
     assert!(!fits("1.3…s old crashes", "1.459s old crashes"));
     assert!(!fits("1.3…s old crashes", "1.359s old crashes again"));
     assert_eq!(omit_hashes("a@bus on 9.1.0@2f5d9e43,"), "a@bus on 9.1.0@…,");
+}
+
+#[test]
+fn a_script_fails_at_any_command_that_is_not_excused() {
+    let flagged = "rebound run clean-failover --behaviour 8.0.0-rc1 --seed 25";
+    for (info, command, passes) in [
+        ("sh", flagged, true),
+        ("sh exit=0", flagged, false),
+        ("sh", "rebound run missing.json", false),
+        ("bash", "false | cat", false),
+        ("sh skip=\"needs a terminal\"", "false", true),
+        ("sh skip=\"\"", "true", false),
+    ] {
+        let page = format!("```{info}\n{command}\ntrue\n```\n");
+        let result = std::panic::catch_unwind(|| Reader::new(Lab::empty(), None).run_page(&page));
+        assert_eq!(result.is_ok(), passes, "{page}");
+    }
 }

@@ -51,12 +51,6 @@ fn page_rehearse_a_failover() {
 }
 
 #[test]
-#[ignore = "slow: installs valkey-py, and needs REBOUND_SERVERS"]
-fn page_readme() {
-    check_page("README.md");
-}
-
-#[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn page_check_against_real_servers() {
     check_page("docs/appendix/conformance.md");
@@ -72,4 +66,16 @@ fn page_test_your_own_build() {
 #[ignore = "slow: installs valkey-py, and needs REBOUND_SERVERS"]
 fn page_test_your_application() {
     check_page("docs/how-to/test-your-application.md");
+}
+
+#[test]
+#[ignore = "slow: installs valkey-py, and needs REBOUND_SERVERS"]
+fn page_test_a_client() {
+    check_page("docs/how-to/test-a-client.md");
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn page_investigate_a_finding() {
+    check_page("docs/how-to/investigate-a-finding.md");
 }
