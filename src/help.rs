@@ -29,15 +29,15 @@ const COMMON_OPTIONS: [&str; 8] = [
 const TASKS: [(&str, &str); 6] = [
     (
         "Find the seeds in which a failover bounces clients between servers",
-        "sweep handover-slow --seeds 0..10",
+        "sweep clean-failover --behaviour 8.0.0-rc1 --seeds 0..30",
     ),
     (
         "Reproduce and explain one seed",
-        "run handover-slow --seed 5",
+        "run clean-failover --behaviour 8.0.0-rc1 --seed 25",
     ),
     (
         "Keep that seed, so that `rebound check` tests it in CI",
-        "check handover-slow --bless --seed 5",
+        "check clean-failover --behaviour 8.0.0-rc1 --seed 25 --bless",
     ),
     (
         "Judge a patch to the server",
