@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use rebound_batch::files;
 use serde_json::Value;
 
 use crate::exit::Failure;
 use crate::output::print_message;
+use crate::writer;
 
 /// Saves a scenario under a name that has a hash of its contents, so an existing file stays.
 pub fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
@@ -15,10 +15,7 @@ pub fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
         return Ok(());
     }
 
-    if let Some(folder) = file.parent() {
-        files::prepare_folder(folder)?;
-    }
-    Ok(files::write_json(file, scenario)?)
+    writer::write_scenario(file, scenario)
 }
 
 /// Saves each file with its scenario, for a command whose result needs no writable folder.

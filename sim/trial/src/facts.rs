@@ -55,8 +55,6 @@ pub struct FindingFact {
     pub request: Option<String>,
     /// Present if the finding is the failure of a program.
     pub exit: Option<FailedExit>,
-    /// True for a script that recognized its repetition, but still wrote.
-    pub is_unjudged_repetition: bool,
 }
 
 /// The circumstances of a program's failure.
@@ -188,7 +186,6 @@ impl FindingFact {
             run: 0,
             request: None,
             exit: None,
-            is_unjudged_repetition: false,
         }
     }
 

@@ -108,7 +108,12 @@ pub struct FailoverFigures {
     /// Published messages that a subscriber did not receive. Missing if none was seen to be lost.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub lost_messages: u64,
-    /// Commands that changed the data twice. Null if the traffic does not show it.
+    /// Requests that never got a reply, although their client was served again on another
+    /// connection. Missing if there were none.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unanswered_requests: u64,
+    /// Resends that changed the data again or misled their caller. Null if the traffic does not
+    /// show it.
     pub duplicates: Option<u64>,
     /// Redirects back to a node that had already redirected the command.
     pub bounces: u64,
@@ -158,6 +163,7 @@ impl FailoverFigures {
             failed_calls: larger(self.failed_calls, other.failed_calls),
             lost_writes: larger(self.lost_writes, other.lost_writes),
             lost_messages: self.lost_messages.max(other.lost_messages),
+            unanswered_requests: self.unanswered_requests.max(other.unanswered_requests),
             duplicates: larger(self.duplicates, other.duplicates),
             bounces: self.bounces.max(other.bounces),
             write_outage: longer(self.write_outage, other.write_outage),

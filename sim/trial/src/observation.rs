@@ -10,7 +10,9 @@ use rebound_diagnosis::state::DeploymentState;
 use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, Finding, RunExtensions, RunReport, StepReport};
+use rebound_scenario::results::{
+    Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
+};
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role};
@@ -67,8 +69,8 @@ impl TrialRun {
 
     /// Returns the number of messages that subscribers missed, in order of their publication time.
     /// A message counts once for each subscriber. Popped elements are not included.
-    pub fn lost_messages(&self) -> Vec<(Time, u64)> {
-        self.extensions.lost_messages.clone()
+    pub fn lost_messages(&self) -> &[(Time, u64)] {
+        &self.extensions.lost_messages
     }
 
     /// Returns, for each request of a program that never got a reply, the time at which its client
@@ -81,6 +83,12 @@ impl TrialRun {
             .filter(|command| !command.is_answered)
             .map(|command| command.overtaken_at)
             .collect()
+    }
+
+    /// Returns the possible duplicates whose harm only the program can know.
+    pub fn unjudged_repeats(&self) -> impl Iterator<Item = &UnjudgedRepeat> {
+        let programs = self.extensions.traffic.iter();
+        programs.flat_map(|traffic| &traffic.unjudged_repeats)
     }
 
     /// Returns the start of the failover. A drill first stops the Sentinels that are already down.

@@ -79,12 +79,13 @@ pub(crate) struct ObservedCount {
 impl ObservedCount {
     /// Counts the resends that had an effect. `count` returns the number of findings with a cause.
     pub(crate) fn of_duplicates(report: &RunReport, count: impl Fn(Cause) -> u64) -> ObservedCount {
+        let undecided = count(Cause::IdenticalRequests) + count(Cause::UnseenEffect);
         let is_unchecked =
             report.writes.duplicated > 0 && report.checks_off.contains(&CheckId::DuplicateWrite);
 
         ObservedCount {
-            seen: count(Cause::EffectAgain),
-            is_exact: !is_unchecked && count(Cause::IdenticalRequests) == 0,
+            seen: count(Cause::EffectAgain) + count(Cause::MisleadingReply),
+            is_exact: !is_unchecked && undecided == 0,
         }
     }
 
@@ -107,6 +108,9 @@ pub(crate) struct HarmTally {
     pub oldest_loss: Option<Time>,
     pub lost_messages: u64,
     pub duplicates: ObservedCount,
+    /// True if only the program can know whether a resend did harm.
+    pub has_unjudged_repeats: bool,
+    pub unanswered_requests: u64,
     pub failed_calls: Option<u64>,
     pub bounces: u64,
 }
@@ -131,6 +135,8 @@ impl HarmTally {
             oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
             lost_messages: 0,
             duplicates: ObservedCount::of_duplicates(report, |cause| count_findings(report, cause)),
+            has_unjudged_repeats: false,
+            unanswered_requests: 0,
             failed_calls: None,
             bounces: report.bounces.total,
         }
@@ -146,6 +152,10 @@ impl HarmTally {
             seen: self.lost_writes.seen.saturating_sub(self.lost_by_probes),
             ..self.lost_writes
         };
+        let duplicates = ObservedCount {
+            is_exact: self.duplicates.is_exact && !self.has_unjudged_repeats,
+            ..self.duplicates
+        };
         let is_old = |acknowledged_at: Time| acknowledged_at + OLD_DATA < self.began_at;
 
         let no_outage = Some(OutageLength::observed(0, self.is_complete));
@@ -156,7 +166,8 @@ impl HarmTally {
             failed_calls: self.failed_calls,
             lost_writes: lost_by_users.figure(),
             lost_messages: self.lost_messages,
-            duplicates: self.duplicates.figure(),
+            duplicates: duplicates.figure(),
+            unanswered_requests: self.unanswered_requests,
             bounces: self.bounces,
             write_outage: no_outage,
             read_outage: no_outage,

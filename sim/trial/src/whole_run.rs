@@ -4,7 +4,6 @@ use rebound_diagnosis::report::ExplainedOutage;
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome};
-use rebound_scenario::scenario::programs::requests::RequestRisk;
 
 use crate::facts::{
     ExitExcuse, FailedExit, FindingFact, HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts,
@@ -39,8 +38,9 @@ impl MeasuredTrial {
             first.miss()
         };
 
+        // A lost message shows the subscriber's outage, so the figures then have it.
         let mut hidden_outages = Vec::new();
-        if first.is_subscribed_at_dead_host() {
+        if self.figures.lost_messages == 0 && first.is_subscribed_at_dead_host() {
             hidden_outages.push(HiddenOutage::SubscribedAtDeadHost);
         }
 
@@ -154,17 +154,11 @@ impl TrialRun {
             is_complete: self.is_complete() && !self.exits_during_outage(),
             lost_by_probes: self.lost_by_probes,
             lost_messages: self.lost_messages().iter().map(|(_, count)| count).sum(),
+            unanswered_requests: self.unanswered_requests().len() as u64,
+            has_unjudged_repeats: self.unjudged_repeats().next().is_some(),
             failed_calls: self.extensions.calls.as_ref().map(|calls| calls.failed),
             ..HarmTally::of_report(&self.report, outages.collect())
         }
-    }
-
-    // TEMPORARY
-    pub fn lost_messages(&self) -> Vec<(Time, u64)> {
-        self.finding(CheckId::LostMessage)
-            .map(|f| (Time(f.at_ns), 1))
-            .into_iter()
-            .collect()
     }
 
     fn length_of(&self, outage: &ExplainedOutage) -> OutageLength {
@@ -197,20 +191,8 @@ impl TrialRun {
     pub(crate) fn fact_of(&self, finding: &Finding) -> FindingFact {
         FindingFact {
             request: self.request_of(finding),
-            is_unjudged_repetition: self.is_unjudged_repetition(finding),
             ..FindingFact::new(finding)
         }
-    }
-
-    /// Returns whether a finding is about a script that recognized its repetition, but still wrote.
-    fn is_unjudged_repetition(&self, finding: &Finding) -> bool {
-        let data = finding
-            .data
-            .as_ref()
-            .filter(|it| it.cause == Cause::NoEffect);
-        data.zip(self.plan.visit.as_ref())
-            .and_then(|(it, clients)| clients.command_request(it.client?, it.command?.0))
-            .is_some_and(|it| matches!(it.risk, RequestRisk::Accumulates | RequestRisk::Consumes))
     }
 
     fn miss(&self) -> Option<TrialMiss> {

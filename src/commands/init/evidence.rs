@@ -10,7 +10,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::parse;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::judge::{MISSED, OUTAGE, TrialRemark, TrialResult};
+use rebound_trial::judge::{ReasonKind, TrialJudgement, TrialRemark, TrialResult};
 use rebound_trial::measure::MeasuredTrial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -54,16 +54,11 @@ pub struct DrillReason {
 
 impl DrillReason {
     fn new(remark: &TrialRemark) -> DrillReason {
-        let why = if remark.check == MISSED {
-            format!("The run proved nothing, because {}.", remark.why)
-        } else {
-            remark.why.clone()
-        };
         DrillReason {
             result: remark.result,
-            check: remark.check.to_owned(),
-            cause: remark.cause().to_owned(),
-            why,
+            check: remark.reason.kind().name().to_owned(),
+            cause: remark.reason.cause().to_owned(),
+            why: remark.reason.why(),
         }
     }
 }
@@ -74,15 +69,15 @@ fn best_example<'a>(
     all: &'a [TrialRemark],
     measured: &MeasuredTrial,
 ) -> &'a TrialRemark {
-    if first.check == CheckId::LostWrite.name() {
+    if first.reason.kind() == ReasonKind::Check(CheckId::LostWrite) {
         return first;
     }
 
     let mut alike = all
         .iter()
-        .filter(|other| other.check == first.check && other.result == first.result);
+        .filter(|other| other.reason.kind() == first.reason.kind() && other.result == first.result);
     let example = alike.find(|other| {
-        let mut outages = measured.runs[other.run].outages.iter();
+        let mut outages = measured.runs[other.reason.run()].outages.iter();
         outages.any(|outage| outage.length_ns() == measured.figures.outage_ns)
     });
     example.unwrap_or(first)
@@ -96,18 +91,20 @@ impl DrillEvidence {
     }
 
     /// Returns the runs of one trial that show its remarks, or else its first run.
-    pub fn of_trial(measured: &MeasuredTrial, remarks: &[TrialRemark]) -> Vec<DrillEvidence> {
+    pub fn of_trial(measured: &MeasuredTrial, judgement: &TrialJudgement) -> Vec<DrillEvidence> {
+        let remarks = &judgement.remarks;
+
         // Every run is shown with its outage, so that alone needs no further run.
         let distinct = remarks
             .iter()
-            .filter(|remark| remark.check != OUTAGE || remarks.len() == 1)
+            .filter(|remark| remark.reason.kind() != ReasonKind::Outage || remarks.len() == 1)
             .sorted_by_key(|remark| Reverse(remark.result))
-            .unique_by(|remark| remark.check)
+            .unique_by(|remark| remark.reason.kind().name())
             .map(|remark| best_example(remark, remarks, measured))
             .collect_vec();
         let mut indices = distinct
             .iter()
-            .map(|remark| remark.run)
+            .map(|remark| remark.reason.run())
             .unique()
             .collect_vec();
         if indices.is_empty() {
@@ -119,7 +116,7 @@ impl DrillEvidence {
             let own = distinct
                 .iter()
                 .copied()
-                .filter(|remark| remark.run == index);
+                .filter(|remark| remark.reason.run() == index);
             DrillEvidence {
                 reasons: own.map(DrillReason::new).collect(),
                 outage: run

@@ -3,13 +3,13 @@
 use itertools::{Itertools, chain};
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::verify::RunSpec;
-use rebound_trial::judge::{OUTAGE, TrialResult};
+use rebound_trial::judge::{ReasonKind, TrialResult};
 
 use super::advice::DrillAdvice;
 use super::evidence::{DrillEvidence, DrillReason};
 use super::outcome::DrillOutcome;
 use crate::render::text::row::{
-    NO_REMEDY, ReasonKind, RowCause, RowExplanation, RowFact, RowReason, RowSeverity, TrialRow,
+    NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, RowSeverity, TrialRow,
 };
 use crate::render::text::summary::outages;
 use crate::render::text::trial;
@@ -68,7 +68,7 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
 }
 
 fn explain(drill: &DrillOutcome, run: &DrillEvidence, verbose: bool) -> RowExplanation {
-    let kind = |reason: &DrillReason| ReasonKind {
+    let kind = |reason: &DrillReason| RowReasonKind {
         check: reason.check.clone(),
         cause: reason.cause.clone(),
         subject: String::new(),
@@ -81,7 +81,7 @@ fn explain(drill: &DrillOutcome, run: &DrillEvidence, verbose: bool) -> RowExpla
 
     // The phases say all that a remark about the outage's length does.
     let mut reasons = (run.reasons.iter())
-        .filter(|reason| reason.check != OUTAGE || outage.is_none())
+        .filter(|reason| reason.check != ReasonKind::Outage.name() || outage.is_none())
         .map(|reason| RowReason {
             kind: Some(kind(reason)),
             why: reason.why.clone(),
@@ -102,7 +102,9 @@ fn explain(drill: &DrillOutcome, run: &DrillEvidence, verbose: bool) -> RowExpla
     evidence.extend(replay_notes(drill, run));
 
     RowExplanation {
-        title: first.map_or(OUTAGE, |reason| &reason.check).to_owned(),
+        title: first
+            .map_or(ReasonKind::Outage.name(), |reason| &reason.check)
+            .to_owned(),
         cause: first
             .and_then(|reason| RowCause::new(reason.result, run.reasons.iter().map(kind), outage)),
         reasons,

@@ -11,7 +11,6 @@ use crate::output::Output;
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation, markdown, trial};
 use crate::render::report::on_request::page;
 use crate::render::text::on_request as words;
-use crate::writer;
 
 #[derive(Args)]
 pub struct OnRequestArguments {

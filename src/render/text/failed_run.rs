@@ -8,7 +8,7 @@ use rebound_sim::scenario::programs::requests::RequestStage;
 
 use super::executions;
 use super::format::short_span;
-use super::row::{NO_REMEDY, ReasonKind, RowCause, RowExplanation, RowFact, RowReason};
+use super::row::{NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
 use super::summary::{outages, traffic};
 
 /// The findings of one placement.
@@ -157,8 +157,8 @@ impl<'a> FailedRun<'a> {
     }
 }
 
-fn kind(finding: &TestFinding) -> ReasonKind {
-    ReasonKind {
+fn kind(finding: &TestFinding) -> RowReasonKind {
+    RowReasonKind {
         check: finding.check.clone(),
         cause: finding.cause.clone(),
         subject: finding.subject.clone(),

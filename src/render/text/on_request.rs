@@ -10,7 +10,7 @@ use rebound_trial::on_request::RequestResult;
 
 use super::format::wrap;
 use super::row::{
-    NO_REMEDY, ReasonKind, RowCause, RowExplanation, RowFact, RowReason, SharedExplanation,
+    NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, SharedExplanation,
     TrialRow,
 };
 use super::trial::{self, TrialTable};
@@ -47,9 +47,6 @@ fn label(row: &RequestResult) -> String {
 }
 
 fn outcome(row: &RequestResult) -> String {
-    if row.result == TrialResult::Harm && row.harms.is_empty() {
-        return row.result.word().to_owned();
-    }
     escape(&trial::result_cell(
         row.result,
         &row.checks.join(", "),
@@ -73,9 +70,9 @@ pub fn table(report: &OnRequestReport, verbose: bool) -> TrialTable {
 }
 
 fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowExplanation {
-    let kind = ReasonKind {
+    let kind = RowReasonKind {
         check: row.checks.join(", "),
-        ..ReasonKind::default()
+        ..RowReasonKind::default()
     };
 
     // A remark has no typed cause, and may quote an assertion, so only a neutral one is left out

@@ -41,8 +41,12 @@ pub(super) fn row(
     name: String,
     figures: Option<FailoverFigures>,
     result: TrialResult,
-    words: String,
+    mut words: String,
 ) -> TrialRow {
+    if let Some(unanswered @ 1..) = figures.map(|figures| figures.unanswered_requests) {
+        words += &format!("; {} never answered", count(unanswered, "request"));
+    }
+
     TrialRow {
         name,
         figures: figures.map(figure_cells).unwrap_or_default().into(),
@@ -62,10 +66,17 @@ pub fn program_table(report: &TestReport, program: &TestedProgram, verbose: bool
             explanations.insert(0, miss);
         }
 
+        let repeats = result
+            .unjudged_repeats
+            .iter()
+            .map(|repeat| escape(&repeat.why));
         let name = escape(&row_name(report, program, result));
         TrialRow {
             explanations,
-            notes: blind_spot_note(program).into_iter().collect(),
+            notes: blind_spot_note(program)
+                .into_iter()
+                .chain(repeats)
+                .collect(),
             ..row(name, result.worst, result.result(), outcome(result))
         }
     }))
@@ -295,7 +306,22 @@ pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
     rows.filter(|it| it.failover.is_ambiguous() && !it.description.is_empty())
         .map(|it| format!("{}: {}", it.failover.name(), it.description))
         .chain(not_judged)
+        .chain(unjudged_repeats(report))
         .map(|line| escape(&line))
+}
+
+/// Returns one example of each kind of resend that only its program can judge.
+fn unjudged_repeats(report: &TestReport) -> Vec<String> {
+    let mut examples = BTreeMap::new();
+
+    for (program, result) in report.results() {
+        for repeat in &result.unjudged_repeats {
+            let line = format!("{}: {}", row_name(report, program, result), repeat.why);
+            examples.entry((&program.name, repeat.kind)).or_insert(line);
+        }
+    }
+
+    examples.into_values().collect()
 }
 
 /// Returns the sentences that say what the test has covered, and what it has not.

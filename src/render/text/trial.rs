@@ -53,7 +53,7 @@ pub fn result_cell(result: TrialResult, reason: &str, harm: &[String]) -> String
         .into_iter()
         .filter(|it| !it.is_empty())
         .join(": ");
-    (result != TrialResult::Harm)
+    (result != TrialResult::Harm || harm.is_empty())
         .then_some(&head)
         .into_iter()
         .chain(harm)

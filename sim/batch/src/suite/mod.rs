@@ -170,6 +170,7 @@ impl TestOptions {
                 self.deployment.script(failover).map(|it| it.description),
             ),
             harms: Vec::new(),
+            unjudged_repeats: Vec::new(),
             accepted: Vec::new(),
             unused_accepts: Vec::new(),
             changes: Vec::new(),

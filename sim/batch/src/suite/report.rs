@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use rebound_diagnosis::report::ExplainedOutage;
-use rebound_sim::results::{ClientTraffic, Verdict};
+use rebound_sim::results::{ClientTraffic, UnjudgedRepeat, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
 use rebound_sim::scenario::scenario_arguments;
@@ -152,6 +152,9 @@ pub struct FailoverResult {
     /// The first harm of each kind that is not the program's fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harms: Vec<TestFinding>,
+    /// The first resend of each kind whose harm only the program can know.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unjudged_repeats: Vec<UnjudgedRepeat>,
     /// The failures and doubts that `--accept` names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepted: Vec<TestFinding>,
@@ -320,7 +323,7 @@ impl FailoverResult {
             TrialResult::NotTested
         } else if !self.accepted.is_empty() {
             TrialResult::Accepted
-        } else if self.harm().is_empty() {
+        } else if self.harms.is_empty() && !self.worst.is_some_and(FailoverFigures::shows_harm) {
             TrialResult::Ok
         } else {
             TrialResult::Harm

@@ -6,7 +6,7 @@ use rebound_trial::figures::FailoverFigures;
 
 use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
-use super::trial::{PlacementResult, file_name};
+use super::trial::{PlacementResult, add_new_repeats, file_name};
 use crate::checkpoint::CheckpointedJobState;
 use crate::trials::{TrialBatch, TrialOutline};
 
@@ -36,6 +36,7 @@ impl FailoverResult {
         add_new(&mut self.failures, &trial.failures);
         add_new(&mut self.doubts, &trial.doubts);
         add_new(&mut self.harms, &trial.harms);
+        add_new_repeats(&mut self.unjudged_repeats, &trial.unjudged_repeats);
         if let Some(reason) = &trial.not_judged {
             *self.not_judged.entry(reason.clone()).or_default() += 1;
         }

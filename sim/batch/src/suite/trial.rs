@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::results::{CheckId, FindingDetail, Owner};
+use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
@@ -46,6 +46,9 @@ pub struct PlacementResult {
     pub not_judged: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harms: Vec<TestFinding>,
+    /// The first resend of each kind whose harm only the program can know.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unjudged_repeats: Vec<UnjudgedRepeat>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -59,6 +62,18 @@ pub(super) fn arguments_without_hash(plan: &Plan) -> String {
     let mut options = plan.override_texts();
     options.retain(|it| !it.starts_with("--program-hash "));
     scenario_arguments(&plan.path, &options)
+}
+
+/// Adds the first resend of each kind that `known` lacks.
+pub(super) fn add_new_repeats<'a>(
+    known: &mut Vec<UnjudgedRepeat>,
+    more: impl IntoIterator<Item = &'a UnjudgedRepeat>,
+) {
+    for repeat in more {
+        if known.iter().all(|other| other.kind != repeat.kind) {
+            known.push(repeat.clone());
+        }
+    }
 }
 
 fn stored_execution(run: &TrialRun) -> Option<ProgramExecution> {
@@ -286,6 +301,7 @@ impl Placement<'_> {
             doubts: Vec::new(),
             not_judged: None,
             harms: Vec::new(),
+            unjudged_repeats: Vec::new(),
             scenario: Some(scenario.clone()),
             execution: None,
             files: self.opened_files(options, &[]),
@@ -322,6 +338,8 @@ impl Placement<'_> {
         result.scenario = Some(Value::clone(&first.plan.written));
         result.execution = stored_execution(first);
         result.files = self.opened_files(options, &measured.runs);
+        let repeats = measured.runs.iter().flat_map(TrialRun::unjudged_repeats);
+        add_new_repeats(&mut result.unjudged_repeats, repeats);
 
         let habits = self.habits(options, first, works_until)?;
         self.add_judgement(&mut result, options, &measured, habits)?;

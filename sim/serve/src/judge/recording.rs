@@ -80,7 +80,6 @@ impl JudgedRecording {
         let mut service = ServiceFindings::of(plan, &all);
         let missed = messages::find_missed(plan, &all, &service.stalls);
         service.add_subscribers(&all, &missed);
-        let traffic = coverage::count_traffic(plan, &all, &missed, &overtaken, resends.unjudged);
 
         all.unacknowledged = service.unacknowledged;
         all.programs_with_calls = service.programs_with_calls;
@@ -98,6 +97,7 @@ impl JudgedRecording {
         }
         let owned_by = |owner| move |found| (found, Attribution::To(owner));
         let mut findings = Vec::from_iter(unjudged.into_iter().map(owned_by(Owner::Unknown)));
+
         let writes = SurvivingWrites::new(plan, &all, &run);
         let resends = JudgedResends::of(plan, &all, &writes);
         findings.extend(resends.findings);
@@ -109,7 +109,9 @@ impl JudgedRecording {
         );
         let surviving_originals = writes.surviving_originals();
         all.add_records(resends.records);
+        let traffic = coverage::count_traffic(plan, &all, &missed, &overtaken, resends.unjudged);
         findings.extend(missed.findings);
+
         let commands = Arc::new(all);
         JudgedRecording {
             config: config.clone(),

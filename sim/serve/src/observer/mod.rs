@@ -20,7 +20,7 @@ pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
 pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
 pub(crate) use executions::{AttemptExecution, ExecutedReply, ReplyValueType};
 pub(crate) use key_writes::{KeyWrite, KeyWriteKind};
-pub(crate) use pubsub::{ObservedPublish, ObservedSubscription, SubscriptionKind};
+pub(crate) use pubsub::{ObservedSubscription, SubscriptionKind};
 pub(crate) use replies::is_usage_error;
 pub(crate) use requests::SentRequest;
 pub(crate) use servers::ServerHistory;

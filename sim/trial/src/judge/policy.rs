@@ -127,7 +127,6 @@ impl TrialPolicy {
 
             // Wrong data are harm even if nobody could have avoided them.
             (Owner::Scenario, LostWrite | LostMessage | StaleRead | Linearizability) => Harm,
-            (Owner::Scenario, _) if fact.is_unjudged_repetition => Harm,
 
             // Errors and waits during the fault are its outage, which the figures measure.
             (Owner::Scenario, _) => TrialResult::Ok,

@@ -103,10 +103,9 @@ fn summarize_finding(fact: &FindingFact) -> Option<String> {
             None => "the program fails".into(),
         });
     }
-    if fact.is_unjudged_repetition {
-        return Some("a repeated script's writes were not judged".into());
-    }
-    if fact.finding.cause == Cause::IdenticalRequests.name() {
+
+    let cause = fact.finding.data.as_ref().map(|data| data.cause);
+    if matches!(cause, Some(Cause::IdenticalRequests | Cause::UnseenEffect)) {
         return Some("may repeat a write".into());
     }
 

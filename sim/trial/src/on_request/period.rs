@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_diagnosis::report::{ExplainedOutage, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding};
+use rebound_scenario::results::{Cause, CheckId, Finding, UnjudgedRepeat};
 use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFailover};
 use rebound_server::valkey::NodeId;
 
@@ -91,6 +91,8 @@ impl FailoverPeriod<'_> {
             .iter()
             .filter(|time| self.is_latest_at(**time + Duration(1)));
 
+        let unanswered = session.run.unanswered_requests().into_iter();
+
         HarmTally {
             began_at: self.failover.began_at,
             is_complete: self.failover.recovery == Some(Ok(())),
@@ -101,11 +103,18 @@ impl FailoverPeriod<'_> {
             },
             lost_by_probes: 0,
             oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
-            lost_messages: self.share_of(&session.run.lost_messages()),
+            lost_messages: self.share_of(session.run.lost_messages()),
+            unanswered_requests: unanswered.filter(|time| self.owns(*time)).count() as u64,
+            has_unjudged_repeats: self.unjudged_repeats().next().is_some(),
             duplicates: ObservedCount::of_duplicates(&session.run.report, count),
             failed_calls: whole.failed_calls.and(Some(failed_calls.count() as u64)),
             bounces: self.share_of(&session.bounces),
         }
+    }
+
+    pub(super) fn unjudged_repeats(&self) -> impl Iterator<Item = &UnjudgedRepeat> {
+        let all = self.session.run.unjudged_repeats();
+        all.filter(|repeat| self.owns(Time(repeat.at_ns)))
     }
 
     /// Adds up the counts whose times belong to this failover.

@@ -47,6 +47,15 @@ impl RemarkSubject {
 }
 
 impl RequestRemark {
+    /// Returns a remark that changes no result.
+    fn note(why: String) -> RequestRemark {
+        RequestRemark {
+            result: TrialResult::Ok,
+            why,
+            subject: None,
+        }
+    }
+
     fn new(remark: &TrialRemark) -> RequestRemark {
         let mut why = remark.reason.why();
 
@@ -143,8 +152,13 @@ impl FailoverPeriod<'_> {
         let judgement = judge(facts, policy);
         let outages = self.outages();
 
-        let mut remarks = vec![self.describe_fault(facts.figures)];
+        let mut remarks = vec![RequestRemark::note(self.describe_fault())];
         remarks.extend(judgement.explained().map(RequestRemark::new));
+
+        let repeats = self.unjudged_repeats().sorted_by_key(|repeat| repeat.kind);
+        for example in repeats.dedup_by(|one, next| one.kind == next.kind) {
+            remarks.push(RequestRemark::note(example.why.clone()));
+        }
 
         let remedies = judgement
             .remarks
@@ -166,22 +180,12 @@ impl FailoverPeriod<'_> {
         }
     }
 
-    /// Returns the first remark of a row, whose result says whether the figures show harm.
-    fn describe_fault(&self, figures: FailoverFigures) -> RequestRemark {
-        let failover = self.failover;
-        let node = self.session.run.plan.quoted_node(failover.primary);
-
-        RequestRemark {
-            result: if figures.shows_harm() {
-                TrialResult::Harm
-            } else {
-                TrialResult::Ok
-            },
-            why: format!(
-                "It began at {}, on {node}. {}",
-                failover.began_at, failover.description
-            ),
-            subject: None,
-        }
+    fn describe_fault(&self) -> String {
+        let began_at = self.failover.began_at;
+        let node = self.session.run.plan.quoted_node(self.failover.primary);
+        format!(
+            "It began at {began_at}, on {node}. {}",
+            self.failover.description
+        )
     }
 }

@@ -6,7 +6,7 @@ use rebound_trial::judge::TrialResult;
 
 /// The fields that tell findings apart.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct ReasonKind {
+pub struct RowReasonKind {
     pub check: String,
     pub cause: String,
     pub subject: String,
@@ -15,7 +15,7 @@ pub struct ReasonKind {
 /// Rows whose causes are equal share an explanation.
 pub struct RowCause {
     result: TrialResult,
-    reason: ReasonKind,
+    reason: RowReasonKind,
     main_phase: Option<OutagePhase>,
     /// The code of the error that the client got, if the phase alone is too vague.
     error: Option<String>,
@@ -26,7 +26,7 @@ impl RowCause {
     /// for different causes.
     pub fn new(
         result: TrialResult,
-        reasons: impl IntoIterator<Item = ReasonKind>,
+        reasons: impl IntoIterator<Item = RowReasonKind>,
         outage: Option<&ExplainedOutage>,
     ) -> Option<RowCause> {
         let mut reasons = reasons.into_iter().peekable();
@@ -131,7 +131,7 @@ mod tests {
             "phases": [{"since_ns": 0, "length_ns": 9, "cause": "no-primary", "why": why, "setting": setting}],
         });
         let outage = serde_json::from_value(outage).unwrap();
-        let reason = ReasonKind {
+        let reason = RowReasonKind {
             check: check.to_owned(),
             cause: "any".to_owned(),
             subject: String::new(),

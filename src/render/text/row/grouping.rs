@@ -167,12 +167,12 @@ mod tests {
     use rebound_trial::judge::TrialResult;
 
     use super::*;
-    use crate::render::text::row::{ReasonKind, RowCause};
+    use crate::render::text::row::{RowCause, RowReasonKind};
 
     fn row(name: &str, causes: &[&str], remedy: &str) -> TrialRow {
-        let kind = |cause: &str| ReasonKind {
+        let kind = |cause: &str| RowReasonKind {
             cause: cause.to_owned(),
-            ..ReasonKind::default()
+            ..RowReasonKind::default()
         };
         let reasons = causes.iter().map(|cause| RowReason {
             kind: Some(kind(cause)),

@@ -13,7 +13,7 @@ use rebound_trial::judge::TrialResult;
 
 use super::format::short_span;
 use super::summary::outages;
-pub use cause::{ReasonKind, RowCause};
+pub use cause::{RowCause, RowReasonKind};
 pub use grouping::SharedExplanation;
 
 /// The remedy of a row that has none.
@@ -97,7 +97,7 @@ pub struct RowExplanation {
 
 pub struct RowReason {
     /// `None` if no other reason can stand for this one.
-    pub kind: Option<ReasonKind>,
+    pub kind: Option<RowReasonKind>,
     pub why: String,
 }
 
