@@ -101,7 +101,15 @@ fn a_kept_socket_passes_but_a_consumer_that_hangs_on_one_fails() {
     output(&lab(&[]), &test("writer keeps"), 0);
 
     let text = output(&lab(&[]), &test("writer keeps hung-consumer"), 1);
-    assert_in_order(&text, &["stuck-client", "BLPOP"]);
+    assert_in_order(
+        &text,
+        &[
+            "stuck-client",
+            "BLPOP",
+            "Consumers of app",
+            "waited for the unresponsive",
+        ],
+    );
 }
 
 #[test]

@@ -131,6 +131,10 @@ fn of_rule(
         Some(
             "The fault met a pop. If a job is missing, keep each job on the server until it is done, with LMOVE or a consumer group, and read the unfinished ones again after an error.",
         )
+    } else if reason.cause() == Cause::IdenticalRequests.name() {
+        Some(
+            "Make each request unique, or report the calls in REBOUND_CALLS, so that a resend differs from the next call.",
+        )
     } else if reason.kind() == ReasonKind::StoppedEarly {
         Some("Catch errors inside the loop that does this work, or restart it when it ends.")
     } else if (is_blameless_loss || is_excess_loss) && has_replica {

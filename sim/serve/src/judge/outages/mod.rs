@@ -163,7 +163,15 @@ fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool
             }
         }
     }
-    found.extend(shared.into_iter().map(|period| (period, false)));
+
+    for period in shared {
+        // A pop that still hangs after the other work has recovered is the consumer's outage alone.
+        let is_hung_wait = !period.has_ended
+            && period.failed_attempts == 1
+            && finder.all.facts.attempt(period.example).is_wait();
+        let of_consumer = is_hung_wait && recoveries.iter().any(|at| period.since < *at);
+        found.push((period, of_consumer));
+    }
     found
 }
 
