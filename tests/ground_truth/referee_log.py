@@ -72,7 +72,7 @@ class ProgramLog:
         repeated = {number: count - 1 for (_, number), count in copies.items() if count > 1}
         # A misled `SET NX` leaves no trace in the data.
         misled = sum(number not in repeated for (number,) in self.entries["misled"])
-        return Bounds(len(repeated), sum(repeated.values()) + misled)
+        return Bounds(len(repeated) + misled, sum(repeated.values()) + misled)
 
     def bound_lost_messages(self) -> Bounds:
         """A `PUBLISH` that got no reply may have been executed or not."""

@@ -1,6 +1,6 @@
 """Writes ten times a second in any mode, follows redirects, and moves on after any error.
 
-    follower.py [FAILOVER STAGE SECONDS]    asks for that failover after SECONDS
+    follower.py [FAILOVER STAGE AT END]     asks for that failover at second AT, and runs until END
     follower.py locks                       writes only while it holds a lock that lasts 30 s
     follower.py relapses                    uses the second node only from 40 to 45 s
 """
@@ -73,8 +73,8 @@ class Client:
 
 def main(arguments):
     client, start = Client(), time.monotonic()
-    request = arguments if len(arguments) == 3 else None
-    seconds = 36 if request else float(os.environ["REBOUND_SECONDS"])
+    request = arguments if len(arguments) == 4 else None
+    seconds = float(request[3] if request else os.environ["REBOUND_SECONDS"])
 
     for number in itertools.count():
         elapsed = time.monotonic() - start

@@ -25,12 +25,15 @@ fn rows(lab: &Lab, options: &str, failover: &str) -> (Value, Value) {
         _ => "BEFORE",
     };
 
-    let placed = format!("test {options} --max-time 0 --failover {failover} {FOLLOWER}");
-    let requested = format!("test {options} --on-request {FOLLOWER} {failover} {stage} 1");
-    (
-        report(lab, &placed)["programs"][0]["failovers"][0].take(),
-        report(lab, &requested)["failovers"][0].take(),
-    )
+    let command = format!("test {options} --max-time 0 --failover {failover} {FOLLOWER}");
+    let placed = report(lab, &command)["programs"][0]["failovers"][0].take();
+
+    // Some counts grow for as long as the program runs. It starts after one second.
+    let load_until = placed["scenario"]["phases"]["load_until"].as_str().unwrap();
+    let end = load_until.trim_end_matches('s').parse::<u64>().unwrap() - 1;
+
+    let command = format!("test {options} --on-request {FOLLOWER} {failover} {stage} 1 {end}");
+    (placed, report(lab, &command)["failovers"][0].take())
 }
 
 /// Asserts that both commands report the same harm, and returns the row of `--on-request`.
@@ -130,7 +133,7 @@ fn a_loss_of_old_data_is_named_on_request() {
 
     for (seconds, is_old) in [(1, false), (5, true)] {
         let command =
-            format!("test s.yaml --behaviour 9.1 --on-request {FOLLOWER} crash AFTER {seconds}");
+            format!("test s.yaml --behaviour 9.1 --on-request {FOLLOWER} crash AFTER {seconds} 15");
         let row = report(&lab, &command)["failovers"][0].take();
 
         assert_eq!(row["figures"]["lost_writes"], seconds * 10 + 1);

@@ -85,10 +85,7 @@ fn a_loss_excuses_only_a_failure_that_it_can_have_caused() {
         let command = format!(
             "{TEST} --mode sentinel --failover lagging-replica {limit} -- python3 -S app.py {style}"
         );
-        assert_in_order(
-            &output(&lab(), &command, code),
-            &["in 1 of 1 failover", result],
-        );
+        assert_in_order(&output(&lab(), &command, code), &["1 failover: 1", result]);
     }
 }
 

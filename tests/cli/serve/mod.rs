@@ -56,8 +56,10 @@ fn a_recorded_session_replays_only_as_recorded() {
     let (code, mut again) = lab.json(&["run", "r.json"]);
     // Only `run` explains outages.
     again.as_object_mut().expect("a report").remove("outages");
-    let traffic = again.as_object_mut().expect("a report").remove("traffic");
-    assert_eq!(traffic.as_ref(), Some(&report["traffic"]));
+    for field in ["traffic", "bounced_clients"] {
+        let value = again.as_object_mut().expect("a report").remove(field);
+        assert_eq!(value.as_ref(), Some(&report[field]), "{field}");
+    }
     assert_eq!((code, again), (1, report["run"].clone()));
     let replay = report["run"]["findings"][0]["replay"]
         .as_str()
