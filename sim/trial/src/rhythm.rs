@@ -132,8 +132,15 @@ impl RequestRhythm {
         if self.last + usual.tolerance() < usual.last {
             return Some(RequestSilence::Stopped(self.last));
         }
-        (self.longest_gap > usual.tolerance() + outage)
-            .then(|| RequestSilence::Paused(self.longest_gap - usual.longest_gap))
+
+        let allowed = usual.tolerance() + outage;
+        if self.longest_gap > allowed {
+            return Some(RequestSilence::Paused(self.longest_gap - usual.longest_gap));
+        }
+
+        // A pause before the first request leaves no gap between two of them.
+        let delay = self.first.since(usual.first);
+        (usual.count > 0 && delay > allowed).then_some(RequestSilence::Paused(delay))
     }
 }
 
@@ -155,5 +162,13 @@ mod tests {
         assert_eq!(silence(7, 20), None);
         assert_eq!(silence(8, 24), Some(RequestSilence::Paused(secs(7))));
         assert_eq!(silence(1, 19), Some(RequestSilence::Stopped(at(19))));
+
+        for (first, expected) in [(7, None), (8, Some(RequestSilence::Paused(secs(8))))] {
+            let late = RequestRhythm {
+                first: at(first),
+                ..rhythm(1, 24)
+            };
+            assert_eq!(late.silence(&rhythm(1, 24), secs(3)), expected);
+        }
     }
 }

@@ -379,11 +379,9 @@ pub fn notes(report: &TestReport) -> Vec<String> {
         .results()
         .flat_map(|(_, it)| it.worst)
         .any(|it| it.duplicates.is_none());
-    notes.extend(
-        may_repeat.then(|| {
-            "Duplicates are unknown where a resend looks like the next request.".to_owned()
-        }),
-    );
+    notes.extend(may_repeat.then(|| {
+        "Duplicates are unknown where the traffic does not show what a resend did.".to_owned()
+    }));
     notes.extend(
         (!report.real_servers)
             .then(|| "For real servers, install valkey-server or pass --server.".to_owned()),

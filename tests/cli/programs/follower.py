@@ -2,6 +2,7 @@
 
     follower.py [FAILOVER STAGE AT END]     asks for that failover at second AT, and runs until END
     follower.py locks                       writes only while it holds a lock that lasts 30 s
+    follower.py waits|skips                 resends its claim of a lock, and waits for it or not
     follower.py relapses                    uses the second node only from 40 to 45 s
 """
 
@@ -89,6 +90,14 @@ def main(arguments):
             nodes = PEERS.split(",")
             client.dial(nodes[40 < elapsed < 45])
             call(client.link, f"SET {{b}}:{number} paid")
+        elif arguments in (["waits"], ["skips"]):
+            claim = f"SET lock {number} NX EX 5"
+            reply = client.send(claim) or client.send(claim)
+            while reply != "+OK" and arguments == ["waits"]:
+                time.sleep(0.1)
+                reply = client.send(claim)
+            if reply == "+OK":
+                client.send("DEL lock")
         elif arguments != ["locks"]:
             client.send(f"SET {{b}}:{number} paid")
         elif client.send(f"SET lock {number} NX EX 30") == "+OK":

@@ -169,3 +169,13 @@ pub fn check_pause_for_a_lock(servers: &str) {
     let limited = format!("{command} --max-outage 10s {FOLLOWER} locks");
     assert_in_order(&output(&lab(), &limited, 3), &pause);
 }
+
+pub fn check_resent_lock(servers: &str) {
+    let command = format!("test {servers} --failover lost-reply {FOLLOWER}");
+
+    let waits = output(&lab(), &format!("{command} waits"), 0);
+    assert_in_order(&waits, &["sends no DEL lock for 5"]);
+
+    let skips = output(&lab(), &format!("{command} skips"), 1);
+    assert_in_order(&skips, &["FAILED: duplicate-write, SET lock"]);
+}

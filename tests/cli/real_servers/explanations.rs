@@ -74,7 +74,7 @@ fn both_legs_of_a_redirect_loop_are_explained() {
     assert_opens_with(
         &text,
         &[
-            "between `c` and `a` (up to",
+            "between `c` and `a` within",
             "answered ASK a; `a`, a replica since",
         ],
     );

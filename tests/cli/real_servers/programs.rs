@@ -187,6 +187,7 @@ fn every_failover_has_the_same_harm_on_request() {
 fn work_that_waits_for_a_lock_to_expire_has_only_paused() {
     let servers = format!("--server '{}'", super::server("9.1.0").display());
     crate::programs::one_judge::check_pause_for_a_lock(&servers);
+    crate::programs::one_judge::check_resent_lock(&servers);
 }
 
 #[test]

@@ -166,7 +166,7 @@ impl<'a> RepeatedCommand<'a> {
 
         let mut change =
             replies::compare(self.execution(self.executed[0])?, self.execution(answered)?)?;
-        if self.is_read_back() {
+        if self.is_read_back() || self.is_awaited() {
             change.is_misleading = false;
         }
         Some(change)
@@ -188,6 +188,27 @@ impl<'a> RepeatedCommand<'a> {
             .filter(|next| self.all.owner_of(next) == self.all.owner_of(answered))
             .find(|next| facts.texts.key(next.request) == facts.texts.key(answered.request))
             .is_some_and(|next| !next.kind.may_change_data())
+    }
+
+    /// Returns whether the write was declined, and the caller did nothing but repeat it until it was
+    /// granted, as a blocking lock does. The wrong reply then cost only time, like a failed release.
+    fn is_awaited(&self) -> bool {
+        let attempts = &self.all.facts.attempts;
+        let answered = self.all.facts.attempt(self.command.last);
+        let is_same = |other: &RequestAttempt| other.fingerprint == answered.fingerprint;
+        let is_grant = |other: &&RequestAttempt| is_same(other) && !other.writes.is_empty();
+
+        // Any further grant shows a periodic claim, whose caller has skipped one turn.
+        if !answered.writes.is_empty() || attempts.iter().filter(is_grant).count() != 2 {
+            return false;
+        }
+
+        attempts[self.command.last as usize + 1..]
+            .iter()
+            .filter(|next| next.thread == answered.thread)
+            .filter(|next| self.all.owner_of(next) == self.all.owner_of(answered))
+            .take_while(|next| is_same(next))
+            .any(|next| is_grant(&next))
     }
 
     /// Returns whether a script has recognized each repetition. It may still count or log that, as
