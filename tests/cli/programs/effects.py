@@ -104,6 +104,19 @@ def subscriber():
     report([started, *heard.values()], missed=len(served) - len(heard))
 
 
+def slow_consumer():
+    """A consumer that reconnects about a second later than the writer beside it."""
+    threading.Thread(target=send_all, args=["SET k {number}"], daemon=True).start()
+    served = []
+    while time.monotonic() < END:
+        with contextlib.suppress(OSError), connect() as link:
+            while time.monotonic() < END:
+                ask(link, "BLPOP jobs 0.1")
+                served.append(time.monotonic())
+        time.sleep(max(0, min(5, END - time.monotonic())))
+    report(served)
+
+
 def first_sentinel():
     """A consumer that knows only the first Sentinel."""
     while time.monotonic() < END:

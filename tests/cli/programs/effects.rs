@@ -113,6 +113,14 @@ fn a_kept_socket_passes_but_a_consumer_that_hangs_on_one_fails() {
 }
 
 #[test]
+fn a_recovered_writer_does_not_end_the_outage_of_a_consumer() {
+    let run = run(&[host_down("a")], "slow_consumer");
+
+    assert_outage_is_gap(&run, "slow_consumer");
+    assert_eq!(run["outages"][0]["of_consumer"], true);
+}
+
+#[test]
 fn a_subscriber_has_the_silence_and_the_losses_that_it_counted() {
     for (fault, habits, recovers) in [
         (host_down("a"), "subscriber", false),

@@ -18,7 +18,7 @@ use rebound_sim::valkey::{CommandKind, NodeId};
 use self::periods::{OutagePeriodFinder, UnservedPeriod};
 use super::commands::ClientCommands;
 use super::resends::MAX_RESEND_DELAY;
-use super::unanswered::{unserved_since, was_blocked};
+use super::unanswered::{REPLY_TIME, unserved_since, was_blocked};
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::step::ServeEndReason;
 
@@ -136,7 +136,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
 }
 
 /// Returns a client's outages, each with whether it is only its consumer's. A role has one of its own
-/// if it kept failing after another role had been served.
+/// if it stayed unserved after another role had been served.
 fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool)> {
     let (mut shared, mut found) = (finder.find(), Vec::new());
     let recoveries = Vec::from_iter(shared.iter().filter(|it| it.has_ended).map(|it| it.until));
@@ -150,8 +150,16 @@ fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool
             let is_missed =
                 |at: &Time| own.since < *at && *at + MAX_RESEND_DELAY < own.last_attempt_at;
             let is_known = |it: &UnservedPeriod| it.since <= own.since && own.until <= it.until;
-            if own.failed_attempts > 1
-                && recoveries.iter().any(is_missed)
+            let keeps_failing = own.failed_attempts > 1 && recoveries.iter().any(is_missed);
+
+            // A consumer always has demand, so its outage lasts until it waits at a node again.
+            let is_earlier = |at: &Time| own.since < *at && *at + REPLY_TIME < own.until;
+            let resumes_later = of_consumer
+                && own.has_ended
+                && own.failed_attempts > 0
+                && recoveries.iter().any(is_earlier);
+
+            if (keeps_failing || resumes_later)
                 && !shared.iter().any(is_known)
                 && (of_consumer || !found.iter().any(|(it, _)| is_known(it)))
             {
