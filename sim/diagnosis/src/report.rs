@@ -236,10 +236,17 @@ impl ClientRemedy {
             .map_or((at, at), |(since, until)| (since.0, until.0));
         let has_stopped = data.cause == Cause::NeverResumed;
         let of_consumer = has_stopped || finding.check == CheckId::LostMessage;
-        let outage = (outages.iter())
-            .filter(|it| finding.client.as_ref() == Some(&it.client))
-            .filter(|it| it.since_ns <= until && since <= it.until_ns)
-            .max_by_key(|it| (it.of_consumer == of_consumer, it.owned_ns(Owner::Client)));
+
+        // Prefer an outage of the finding's role, and then the longest delay of the client.
+        let outage = outages
+            .iter()
+            .filter(|outage| finding.client.as_ref() == Some(&outage.client))
+            .filter(|outage| outage.since_ns <= until && since <= outage.until_ns)
+            .max_by_key(|outage| {
+                let has_same_role = outage.of_consumer == of_consumer;
+                (has_same_role, outage.owned_ns(Owner::Client))
+            });
+
         match (proven, outage.map(ExplainedOutage::remedies)) {
             (Some(remedy), _) => vec![remedy],
             (None, Some(remedies)) if !remedies.is_empty() => remedies,

@@ -186,7 +186,7 @@ impl DrillAdvice {
         ask_for(open.flat_map(|advice| &advice.missing_inputs))
     }
 
-    /// Describes the remedy, or says that there is none.
+    /// Describes the recommended change, or reports that the search found none.
     pub fn describe(&self) -> String {
         if let Some(remedy) = self.change() {
             return format!("The drill {}. {}", self.harm.describe(), remedy.describe());

@@ -323,8 +323,11 @@ impl InitReport {
     }
 
     fn tone(&self) -> Verdict {
-        let tone = self.table(false).tone().filter(|_| !self.is_only_flagged());
-        tone.unwrap_or(Verdict::Inconclusive)
+        if self.is_only_flagged() {
+            return Verdict::Inconclusive;
+        }
+
+        self.table(false).tone().unwrap_or(Verdict::Inconclusive)
     }
 
     fn worst_harm(&self) -> Option<String> {

@@ -118,7 +118,7 @@ fn of_rule(
             && matches!(fact.finding.owner(), Owner::Scenario | Owner::Servers)
     });
     let is_excess_loss = has_failed && reason.kind() == ReasonKind::Limit(LimitKind::LostWrites);
-    // Without a replica, `WAIT` never succeeds, and the program would repeat its write for ever.
+    // Without a replica, `WAIT` never succeeds, and the program would retry its write indefinitely.
     let has_replica = run.plan.nodes.iter().any(|node| node.replica_of.is_some());
 
     if (has_exited || is_unserved) && was_last_refused_with(&run.plan, "NOAUTH") {

@@ -81,7 +81,9 @@ impl<'a> SurvivingWrites<'a> {
     /// Maps each write of a resend that a failover has undone to a surviving write of an earlier
     /// attempt. Such a command took effect once, so it is not lost.
     pub(super) fn surviving_originals(&self) -> BTreeMap<WriteId, WriteId> {
-        let (facts, mut originals) = (&self.all.facts, BTreeMap::new());
+        let facts = &self.all.facts;
+        let mut originals = BTreeMap::new();
+
         let survives =
             |attempt: &&RequestAttempt| self.holders.iter().any(|node| contains(node, attempt));
         for command in self.all.resent_commands() {

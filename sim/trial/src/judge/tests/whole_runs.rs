@@ -139,7 +139,7 @@ fn each_rule_gives_its_result() {
         lost_writes: Some(0),
     });
     for (name, edit, expected) in rows {
-        let found = [with_loss_limit(None), limited].map(|it| result(*edit, it));
+        let found = [with_loss_limit(None), limited].map(|policy| result(*edit, policy));
         assert_eq!(&found, expected, "{name}");
     }
 }
