@@ -15,7 +15,7 @@ pub fn one_of<T: Copy + Send + Sync + 'static>(
 ) -> impl TypedValueParser<Value = T> {
     let (all, values): (Vec<_>, Vec<_>) = all.into_iter().map(|it| (it, describe(it))).unzip();
     PossibleValuesParser::new(values.clone()).map(move |name| {
-        let index = values.iter().position(|it| it.get_name() == name);
+        let index = values.iter().position(|value| value.matches(&name, false));
         all[index.expect("the name is a possible value")]
     })
 }

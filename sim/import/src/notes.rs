@@ -74,7 +74,10 @@ impl UnknownScope {
         use FailoverKind::{AllPodsRestart, PlannedFailover, SilentHost, SplitBrain, ZoneLoss};
         match self {
             Self::All => true,
-            Self::Restart => !matches!(drill, PlannedFailover | SplitBrain),
+            Self::Restart => !matches!(
+                drill,
+                PlannedFailover | SplitBrain | FailoverKind::ClientPartition
+            ),
             Self::Shutdown => drill.is_rolling() || drill == AllPodsRestart,
             Self::Rollout => drill.is_rolling(),
             Self::HostLoss => matches!(drill, SilentHost | ZoneLoss),

@@ -3,7 +3,7 @@
 //! Faults are counted per path and direction, so overlapping ones nest. Each visits only the open
 //! connections of its path.
 
-use crate::connection::{HandshakeWait, TcpState};
+use crate::connection::{HandshakeWait, TcpItemPayload, TcpState};
 use crate::network::Network;
 use crate::path::NONE;
 use crate::types::{ConnId, ConnectionSide, Direction, HostId, NetEvent};
@@ -298,6 +298,22 @@ impl<M: Copy> Network<M> {
         self.each_connection(path, |network, index| {
             let conn = network.id(index);
             network.cut_connection(sched, sched.now(), conn);
+        });
+    }
+
+    /// Closes every established connection of the path with a FIN to each end, as a proxy would that
+    /// discards the data in its buffers.
+    #[doc(hidden)]
+    pub fn close_path<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        from: HostId,
+        to: HostId,
+    ) {
+        let path = self.paths.index(from, to);
+        self.each_connection(path, |network, index| {
+            let conn = network.id(index);
+            network.end_connection(sched, sched.now(), conn, || TcpItemPayload::Fin);
         });
     }
 

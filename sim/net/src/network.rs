@@ -332,6 +332,17 @@ impl<M: Copy> Network<M> {
         at: Time,
         conn: ConnId,
     ) {
+        self.end_connection(sched, at, conn, || TcpItemPayload::Rst);
+    }
+
+    /// Drops everything in flight, and sends each end the segment that `last` returns.
+    pub(crate) fn end_connection<E: Copy + From<NetEvent>>(
+        &mut self,
+        sched: &mut Scheduler<E>,
+        at: Time,
+        conn: ConnId,
+        last: fn() -> TcpItemPayload<M>,
+    ) {
         let Some(index) = self.live_slot(conn) else {
             return;
         };
@@ -342,7 +353,7 @@ impl<M: Copy> Network<M> {
         for direction in Direction::BOTH {
             let pipe = &mut self.connections[index].pipes[direction.index()];
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
-            self.transmit(sched, at, index, direction.sender(), TcpItemPayload::Rst);
+            self.transmit(sched, at, index, direction.sender(), last());
         }
     }
 

@@ -103,6 +103,17 @@ pub fn reset(from: &str, to: &str) -> ActionSpec {
         from: hosts(&[from]),
         to: hosts(&[to]),
         both_ways: false,
+        orderly: false,
+    }
+}
+
+/// Closes the connections that `from` has opened to `to` with a FIN. Data in flight is lost.
+pub fn close(from: &str, to: &str) -> ActionSpec {
+    ActionSpec::Reset {
+        from: hosts(&[from]),
+        to: hosts(&[to]),
+        both_ways: false,
+        orderly: true,
     }
 }
 

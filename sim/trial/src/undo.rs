@@ -5,7 +5,7 @@ use rebound_scenario::scenario::AwaitedState::{InSync, Primary, Ready};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Behaviour, NodeId};
 
-use crate::catalogue::{FailoverIntent, FailoverKind, FailoverScript, OTHER_PRIMARY};
+use crate::catalogue::{FailoverIntent, FailoverKind, FailoverScript, LONG_FAULT, OTHER_PRIMARY};
 use crate::site::{FailoverSite, failover_time};
 use crate::steps::{after, command, first, once, optional, send, then};
 
@@ -61,8 +61,14 @@ impl FailoverSite<'_> {
             ],
             Err(_) => Vec::new(),
         };
-        if kind == FailoverKind::Partition {
-            // TCP doubles its timeout, so bytes from the cut can arrive this long after its end.
+        if kind == FailoverKind::LongOutage && intent.moves_primary {
+            steps.extend(self.set_detection_time(None));
+        }
+
+        // TCP doubles its timeout, so bytes from a cut can arrive as long after its end as it lasted.
+        if kind == FailoverKind::ClientPartition {
+            steps.push(after(LONG_FAULT + Duration::secs(1), None));
+        } else if kind == FailoverKind::Partition {
             steps.push(after(self.fault_length + Duration::secs(1), None));
         }
         if !steps.is_empty() {

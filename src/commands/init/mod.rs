@@ -135,6 +135,10 @@ fn build(
     let (first, selected) = match selection {
         Some(DrillSelection::One(drill)) => (prepare(drill), vec![drill]),
         Some(DrillSelection::All) => (prepare(FailoverKind::Crash), all.collect()),
+        Some(DrillSelection::Extended) => {
+            let extended = FailoverKind::all_of(Init).filter(|drill| drill.is_extended_in(Init));
+            (prepare(FailoverKind::Crash), extended.collect())
+        }
         // A single server has no planned failover.
         None => (
             prepare(FailoverKind::PlannedFailover).or_else(|_| prepare(FailoverKind::Crash)),

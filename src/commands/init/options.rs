@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::builder::TypedValueParser;
+use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Args, value_parser};
 use rebound_engine::Duration;
 use rebound_import::collect::is_url;
@@ -33,8 +33,9 @@ pub struct Arguments {
     /// Save the replies to this file, without secrets, as an input for later
     #[arg(long, value_name = "FILE")]
     pub(super) save: Option<PathBuf>,
-    /// The operation or fault to rehearse; all runs every drill that fits, except lagging-replica,
-    /// and prints a table [default: planned-failover, or rolling-upgrade with --to]
+    /// The operation or fault to rehearse; extended runs every drill that fits, except
+    /// lagging-replica, and prints a table; all also omits client-partition, failback and
+    /// lost-majority [default: planned-failover, or rolling-upgrade with --to]
     #[arg(long, value_name = "DRILL", value_parser = drill_parser())]
     pub(super) drill: Option<DrillSelection>,
     /// The client library, such as lettuce; `rebound policies` lists them [default: those of CLIENT LIST, or valkey-go]
@@ -110,13 +111,18 @@ pub struct Arguments {
 pub enum DrillSelection {
     One(FailoverKind),
     All,
+    Extended,
 }
 
 fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
     let drills = FailoverKind::all_of(TrialCommand::Init).map(DrillSelection::One);
-    one_of(drills.chain([DrillSelection::All]), |it| match it {
-        DrillSelection::One(drill) => drill.drill_name().into(),
+    let sets = [DrillSelection::All, DrillSelection::Extended];
+    one_of(drills.chain(sets), |selection| match selection {
+        DrillSelection::One(drill) => {
+            PossibleValue::new(drill.drill_name()).aliases(drill.alias_in(TrialCommand::Init))
+        }
         DrillSelection::All => "all".into(),
+        DrillSelection::Extended => "extended".into(),
     })
 }
 
@@ -167,14 +173,18 @@ impl Arguments {
             _ if self.save.is_some() && self.commands().next().is_none() => {
                 Err("--save keeps the replies of running servers: pass --cli or a URL")
             }
+            Some(DrillSelection::Extended) if self.out.is_some() => Err(
+                "--drill extended prints a table and writes no scenario: remove --out, or name \
+                    one drill",
+            ),
             Some(DrillSelection::All) if self.out.is_some() => Err(
                 "--drill all prints a table and writes no scenario: remove --out, or name \
                     one drill",
             ),
-            Some(DrillSelection::All) if self.position.is_some() => {
+            Some(DrillSelection::All | DrillSelection::Extended) if self.position.is_some() => {
                 Err("--position applies to one drill: name it with --drill")
             }
-            all @ Some(DrillSelection::All) => Ok(all),
+            all @ Some(DrillSelection::All | DrillSelection::Extended) => Ok(all),
             _ if self.servers.is_given() && !self.wants_results() => Err(
                 "--server applies only to --drill all: pass it to `rebound run` with the \
                     scenario",

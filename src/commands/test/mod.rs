@@ -3,18 +3,17 @@
 mod known;
 mod on_request;
 mod output;
+mod selection;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use itertools::Itertools;
 use rebound_batch::suite::{self, DiscoveryMode, TestDeployment, TestError, TestOptions};
 use rebound_batch::{Shard, files};
 use rebound_engine::Duration;
 use rebound_sim::results::{Cause, CheckId};
 use rebound_sim::scenario::escape;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
 use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::baseline::BaselineArguments;
@@ -56,9 +55,10 @@ pub struct Arguments {
     mode: DiscoveryMode,
     #[command(flatten)]
     on_request: on_request::OnRequestArguments,
-    /// Run only these failovers [default: all that the deployment can have, except split-brain]
-    #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(FailoverKind::all_of(Test), |failover| failover.name().into()))]
-    failover: Vec<FailoverKind>,
+    /// The failovers to run; all means each that fits, except split-brain [default: all, without
+    /// long-outage, client-partition, closed-connection and failback]
+    #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = selection::parser())]
+    failover: Vec<selection::FailoverSelection>,
     /// Try no further combination of a fault and a request after this much wall time; each failover
     /// runs at least once [default: 1m, or no limit with --shard]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
@@ -163,24 +163,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         behaviour,
         duration: arguments.duration,
     };
-    let mut failovers =
-        Vec::from_iter(FailoverKind::all_of(Test).filter(|it| deployment.script(*it).is_ok()));
-    if let Some(missing) = arguments
-        .failover
-        .iter()
-        .find(|wanted| !failovers.contains(wanted))
-    {
-        return Err(Failure::usage(format!(
-            "--failover: this {} deployment cannot have {}: expected {}",
-            deployment.mode().name(),
-            missing.name(),
-            failovers.iter().map(|failover| failover.name()).join(", ")
-        )));
-    }
-    failovers.retain(|failover| match &arguments.failover[..] {
-        [] => failover.is_default_in(Test),
-        wanted => wanted.contains(failover),
-    });
+    let failovers = selection::resolve(&arguments.failover, &deployment)?;
     arguments
         .keep
         .as_deref()

@@ -6,6 +6,7 @@ use itertools::Itertools;
 use rebound_batch::suite::{BlindSpot, FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
+use rebound_trial::catalogue::TrialCommand;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 
@@ -348,6 +349,7 @@ pub fn notes(report: &TestReport) -> Vec<String> {
         requests.iter().take(8).join(", ")
     )];
     notes.extend((runs < placements).then(|| "A longer --max-time covers more.".to_owned()));
+    notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
     notes.extend(reuse_notes(report));
     let mut not_judged = BTreeMap::<&str, u64>::new();
     for (reason, runs) in report.results().flat_map(|(_, result)| &result.not_judged) {

@@ -2,6 +2,7 @@
 
 use itertools::{Itertools, chain};
 use rebound_sim::results::Verdict;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 use textwrap::core::display_width;
@@ -103,6 +104,34 @@ pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<St
 pub fn between_verdicts(verdict: &str, body: &str) -> String {
     let again = (body.lines().count() >= SCREEN_LINES).then(|| format!("\n{verdict}\n"));
     format!("{verdict}\n{body}{}", again.unwrap_or_default())
+}
+
+/// Names the failovers that would have fitted but did not run, and the options that add them.
+pub fn left_out_note(left_out: &[FailoverKind], command: TrialCommand) -> Option<String> {
+    let option = match command {
+        TrialCommand::Test => "--failover all",
+        TrialCommand::Init => "--drill extended",
+    };
+
+    let mut parts = Vec::new();
+    for (is_extended, how) in [
+        (true, format!("pass {option}")),
+        (false, "only by name".to_owned()),
+    ] {
+        let names = left_out
+            .iter()
+            .filter(|kind| kind.is_extended_in(command) == is_extended)
+            .filter_map(|kind| kind.name_in(command))
+            .join(", ");
+        if !names.is_empty() {
+            parts.push(format!("{names} ({how})"));
+        }
+    }
+
+    if parts.is_empty() {
+        return None;
+    }
+    Some(format!("Not run: {}.", parts.join("; ")))
 }
 
 /// One row for each failover.

@@ -43,14 +43,17 @@ impl FromStr for AcceptedFailure {
             name.unwrap_or(text).trim(),
             FailoverKind::all_of(TrialCommand::Test),
         );
-        let failover = all.clone().find(|it| it.name() == name).ok_or_else(|| {
-            no_such(
-                "failover",
-                "failovers",
-                name,
-                &Vec::from_iter(all.map(FailoverKind::name)),
-            )
-        })?;
+        let failover = all
+            .clone()
+            .find(|kind| kind.is_called(name, TrialCommand::Test))
+            .ok_or_else(|| {
+                no_such(
+                    "failover",
+                    "failovers",
+                    name,
+                    &Vec::from_iter(all.map(FailoverKind::name)),
+                )
+            })?;
         let check = check.map(str::trim).map(|name| {
             acceptable_checks()
                 .find(|kind| spelled(*kind) == name.trim_start_matches('-'))

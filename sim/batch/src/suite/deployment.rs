@@ -174,8 +174,8 @@ impl TestDeployment {
         start: Time,
         observation: Duration,
     ) -> Value {
-        let faults_until =
-            Duration::secs(start.nanos() / 1_000_000_000 + 2) + fault_length(&self.plan, failover);
+        let length = fault_length(&self.plan, failover).max(script.duration);
+        let faults_until = Duration::secs(start.nanos() / 1_000_000_000 + 2) + length;
         let observation = match (self.mode(), script.intent.arbitrary_length) {
             // The writes to a returning primary are lost only when Sentinel demotes it.
             (DiscoveryMode::Sentinel, Some(_)) => {

@@ -25,7 +25,7 @@ use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, Verdict};
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
-use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
@@ -204,6 +204,12 @@ impl TestOptions {
         ))
     }
 
+    fn left_out(&self) -> Vec<FailoverKind> {
+        FailoverKind::all_of(TrialCommand::Test)
+            .filter(|kind| !self.failovers.contains(kind) && self.deployment.script(*kind).is_ok())
+            .collect()
+    }
+
     fn empty_state(
         &self,
         programs: Vec<TestedProgram>,
@@ -262,6 +268,7 @@ impl TestOptions {
                 real_servers: behaviour.binaries().is_some(),
                 seed: self.seed.to_string(),
                 programs,
+                left_out: self.left_out(),
                 outdated: None,
                 is_finished_shard: false,
             },

@@ -41,6 +41,9 @@ pub struct TestReport {
     pub seed: String,
     /// The programs. Each was tested alone.
     pub programs: Vec<TestedProgram>,
+    /// The failovers that the deployment can have, but that were not selected.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<FailoverKind>,
     /// The reason why results of the checkpoint were not reused, as a clause.
     #[serde(skip)]
     pub outdated: Option<String>,

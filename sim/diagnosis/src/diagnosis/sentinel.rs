@@ -2,7 +2,7 @@
 
 use rebound_net::HostId;
 use rebound_scenario::scenario::SentinelPlan;
-use rebound_server::sentinel::{SentinelEvent, SentinelId};
+use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::{LinkState, NodeId};
 
 use crate::state::{DeploymentState, FailoverAttempt, SentinelStall};
@@ -40,6 +40,8 @@ pub(crate) enum SentinelStage {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ElectionHandicap {
     CutOff(SentinelId),
+    /// Each running Sentinel voted for itself.
+    SplitVote,
     StaleIds {
         of: SentinelId,
         known: u64,
@@ -83,6 +85,13 @@ impl DeploymentState {
                 (reached <= known / 2).then_some(ElectionHandicap::StaleIds { of, known, reached })
             }
         })
+    }
+
+    fn split_vote(&self) -> Option<ElectionHandicap> {
+        let is_split = self
+            .running_sentinels()
+            .all(|(id, sentinel)| sentinel.vote == Some(InstanceId::Sentinel(id)));
+        is_split.then_some(ElectionHandicap::SplitVote)
     }
 
     /// Returns the refusal of a replica that a leader has chosen, or else any other.
@@ -153,7 +162,7 @@ impl DeploymentState {
             }
             _ if is_electing => SentinelStage::Electing(self.election_handicap()),
             Some((SentinelEvent::NotElected, ..)) => {
-                SentinelStage::NotElected(self.election_handicap())
+                SentinelStage::NotElected(self.election_handicap().or_else(|| self.split_vote()))
             }
             _ if !tilted.is_empty() && watchers.len() - tilted.len() < quorum => {
                 SentinelStage::Tilt(tilted.iter().find_map(|sentinel| sentinel.stall))

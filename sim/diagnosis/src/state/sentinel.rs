@@ -52,6 +52,8 @@ pub struct SentinelState {
     peers: BTreeSet<SentinelId>,
     /// The number of times that one of them has returned with a new ID.
     pub(crate) replaced_peers: u64,
+    /// The candidate for which it last voted, since its primary last changed.
+    pub(crate) vote: Option<InstanceId>,
     pub(crate) attempt: Option<FailoverAttempt>,
 }
 
@@ -75,6 +77,7 @@ impl SentinelState {
                 .filter(|_| plan.sentinel.as_ref().is_some_and(|sentinel| !sentinel.new))
                 .collect(),
             replaced_peers: 0,
+            vote: None,
             attempt: None,
         };
         plan.sentinels().map(|_| state.clone()).collect()
@@ -87,6 +90,7 @@ impl SentinelState {
 
     fn forget_failure(&mut self) {
         self.sdown_nodes.clear();
+        self.vote = None;
         (self.has_odown, self.attempt) = (false, None);
     }
 
@@ -133,6 +137,7 @@ impl SentinelState {
             E::TiltBegins => self.is_in_tilt = true,
             E::TiltEnds => (self.is_in_tilt, self.stall) = (false, None),
             E::TryFailover => self.attempt = Some(FailoverAttempt::Electing),
+            E::VoteForLeader => self.vote = Some(about),
             E::ElectedLeader => self.attempt = Some(FailoverAttempt::Selecting),
             E::Selected => self.attempt = node.map(FailoverAttempt::Promoting),
             // The leader names the new primary while it reconfigures the other replicas.

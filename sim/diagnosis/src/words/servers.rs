@@ -234,6 +234,7 @@ impl Wording<'_> {
     fn handicap(self, handicap: Option<ElectionHandicap>) -> Option<String> {
         Some(match handicap? {
             ElectionHandicap::CutOff(id) => self.sentinel(id) + " was cut off from a majority",
+            ElectionHandicap::SplitVote => "each had voted for itself".to_owned(),
             ElectionHandicap::StaleIds { of, known, reached } => format!(
                 "{} had known {known} Sentinel IDs, of which it could reach only {reached}",
                 self.sentinel(of)

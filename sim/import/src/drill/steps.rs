@@ -76,8 +76,11 @@ pub fn timeline(
     };
     let companions = containers.iter().filter(|(_, other)| ends_too(other));
     let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
-    let moves_service =
-        drill == FailoverKind::PlannedFailover && failover == 0 && plan.names.is_empty();
+    let moves_service = matches!(
+        drill,
+        FailoverKind::PlannedFailover | FailoverKind::Failback
+    ) && failover == 0
+        && plan.names.is_empty();
     let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
     let site = FailoverSite {
         plan,
@@ -126,7 +129,7 @@ pub fn timeline(
             .iter_mut()
             .filter_map(|it| it.action.as_mut()?.length_mut().copied());
         (
-            seconds(lengths.fold(site.fault_length, Duration::max)),
+            seconds(lengths.fold(site.fault_length.max(script.duration), Duration::max)),
             startup_seconds(node),
         )
     };

@@ -186,6 +186,19 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Performs an orderly `reset`, unless the run has healed.
+    pub(super) fn close_connections(&mut self, paths: &Paths, sched: &mut Scheduler) {
+        if self.state.healed {
+            return;
+        }
+
+        let pairs = self.state.plan.pairs(paths);
+        self.trace_path_fault(FaultKind::Reset, FaultKind::Reset, &pairs, sched);
+        for (from, to) in pairs {
+            self.state.net.close_path(sched, from, to);
+        }
+    }
+
     fn begin_path_fault(
         &mut self,
         paths: &Paths,

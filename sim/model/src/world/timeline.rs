@@ -89,9 +89,17 @@ impl ActiveRun<'_> {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
         self.track_step(usize::from(item), action, sched.now());
-        for part in action.parts() {
-            self.run_action(part, sched);
+
+        if let TimelineAction::Reset(paths) = action
+            && plan.is_orderly_step(usize::from(item))
+        {
+            self.close_connections(paths, sched);
+        } else {
+            for part in action.parts() {
+                self.run_action(part, sched);
+            }
         }
+
         self.schedule_sequence_step(item + 1, sched);
     }
 

@@ -100,6 +100,22 @@ fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
 }
 
 #[test]
+fn a_close_in_the_middle_is_orderly_but_loses_the_reply() {
+    let (mut bench, conn) = Bench::connected();
+    bench.send_at(200, conn, Acceptor, 1);
+    bench.at(202, |wire, sched| {
+        wire.network.close_path(sched, CLIENT, SERVER)
+    });
+
+    let expected = [
+        (207, Closed(Acceptor, CloseReason::Fin)),
+        (207, Closed(Initiator, CloseReason::Fin)),
+    ];
+    assert_eq!(bench.run(), expected);
+    assert_eq!(bench.wire.network.open_connections(), 0);
+}
+
+#[test]
 fn a_dead_process_delivers_what_it_wrote_unless_it_left_input_unread() {
     // The write at 198 is retransmitted 210 ms later, after the cut and after the process's death.
     let fin = vec![

@@ -45,6 +45,8 @@ pub struct PlanExtensions {
     pub control: Option<Arc<ControlLog>>,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.
     pub(super) removed_steps: Vec<usize>,
+    /// By step: true for a `reset` with `orderly`, which the released action cannot express.
+    pub(super) orderly_steps: Vec<bool>,
     pub(super) dns: DnsPlan,
     /// The programs that the command line has added.
     pub(super) programs: Option<ProgramPlan>,
@@ -80,6 +82,12 @@ impl Plan {
     #[doc(hidden)]
     pub fn extensions_mut(&mut self) -> &mut PlanExtensions {
         &mut self.real.extensions
+    }
+
+    /// Returns whether the `reset` at this index of the timeline sends a FIN.
+    #[doc(hidden)]
+    pub fn is_orderly_step(&self, index: usize) -> bool {
+        self.extensions().orderly_steps.get(index) == Some(&true)
     }
 
     /// Returns the names that resolve.

@@ -590,6 +590,10 @@ pub enum ActionSpec {
         /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
+        /// Ends each connection with a FIN instead, as a proxy does. Only for a step of the timeline.
+        /// Default false.
+        #[serde(default)]
+        orderly: bool,
     },
     /// A process refuses new connections for a while. Open ones are unaffected.
     Refuse {

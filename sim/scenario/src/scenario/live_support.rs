@@ -136,6 +136,12 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
                 "\"then\" runs only in virtual time",
             );
         }
+        if plan.is_orderly_step(place) {
+            refuse(
+                format!("timeline[{place}]"),
+                "\"orderly\" runs only in virtual time",
+            );
+        }
         if item.waits_for_real_server() {
             let why = "this trigger fires only in virtual time";
             refuse(format!("timeline[{place}]"), why);

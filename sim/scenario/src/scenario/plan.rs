@@ -388,7 +388,13 @@ impl Plan {
                 plan.timeline[index].action = TimelineAction::Wait;
             } else {
                 plan.timeline.remove(index);
-                plan.extensions_mut().removed_steps.push(index);
+
+                let extensions = plan.extensions_mut();
+                extensions.removed_steps.push(index);
+                // A user of the library may have appended steps.
+                if index < extensions.orderly_steps.len() {
+                    extensions.orderly_steps.remove(index);
+                }
             }
         }
         plan

@@ -92,7 +92,7 @@ impl FailoverController {
     pub(super) fn find(&self, name: &str) -> ControlResult<FailoverKind> {
         let replica = first_replica(&self.plan);
         let kind = offered()
-            .find(|it| it.name() == name)
+            .find(|kind| kind.is_called(name, TrialCommand::Test))
             .ok_or("is not available");
         kind.and_then(|kind| self.site(kind, replica).script(kind).and(Ok(kind)))
             .map_err(|why| self.misfit(name, why, replica))

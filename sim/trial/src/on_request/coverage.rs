@@ -9,7 +9,7 @@ use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk
 
 use super::period::FailoverPeriod;
 use super::{body_end, shard_of};
-use crate::catalogue::FailoverKind;
+use crate::catalogue::{FailoverKind, TrialCommand};
 use crate::facts::TrialMiss;
 
 /// An ordinary redirect takes less than this, and so does the start of a repair that need not wait.
@@ -69,7 +69,9 @@ impl FailoverPeriod<'_> {
         }
 
         let is_rerouted = valid.iter().any(|request| self.is_rerouted(request));
-        if is_rerouted || failover.name == FailoverKind::LostReply.name() {
+        let has_dropped_reply = FailoverKind::all_of(TrialCommand::Test)
+            .any(|kind| kind.name() == failover.name && kind.drops_reply());
+        if is_rerouted || has_dropped_reply {
             return None;
         }
         if failover.name == FailoverKind::SlotMigration.name() && !self.session.requests.is_empty()

@@ -119,7 +119,10 @@ impl DrillServers {
     /// Each kind of shard is a position. The one with the fewest successors comes first.
     fn choose_shard(&mut self, drill: FailoverKind, position: usize) -> usize {
         use FailoverKind::{LaggingReplica, PlannedFailover, SplitBrain};
-        let needs_replica = matches!(drill, LaggingReplica | PlannedFailover | SplitBrain);
+        let needs_replica = matches!(
+            drill,
+            LaggingReplica | PlannedFailover | SplitBrain | FailoverKind::Failback
+        );
         let (machines, nodes) = (self.shared_machines(), &self.nodes);
         let all = (0..nodes.len()).collect_vec();
         let exposure = |shard: &&[usize]| {

@@ -26,7 +26,9 @@ impl DrillServers {
             } else {
                 matches!(
                     (drill, index),
-                    (AllPodsRestart | ZoneLoss, _) | (Crash | QuickRestart, 0)
+                    (AllPodsRestart | ZoneLoss, _)
+                        | (Crash | QuickRestart | FailoverKind::Failback, 0)
+                        | (FailoverKind::LostMajority, 1..)
                 )
             }
         };

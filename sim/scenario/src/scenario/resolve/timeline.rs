@@ -45,6 +45,11 @@ pub fn timeline(
         .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, context))
         .collect::<Result<Vec<_>>>()?;
     check_awaited_replies(&steps)?;
+
+    for step in written {
+        let is_orderly = matches!(step.action, Some(ActionSpec::Reset { orderly: true, .. }));
+        context.real.extensions.orderly_steps.push(is_orderly);
+    }
     Ok(steps)
 }
 
@@ -403,10 +408,17 @@ fn single_action(
             let odds = Probability::per_million(*loss_ppm);
             TimelineAction::Paths(paths, PathFault::Loss(odds), duration(lasts)?)
         }
+        ActionSpec::Reset { orderly: true, .. } if !matches!(length, FaultDurationSource::Own) => {
+            bail!(
+                at("orderly"),
+                "a random fault cannot be orderly: expected this action in \"timeline\""
+            )
+        }
         ActionSpec::Reset {
             from,
             to,
             both_ways,
+            orderly: _,
         } => TimelineAction::Reset(paths(from, to, *both_ways)?),
         ActionSpec::Pause { node: name, lasts } => {
             let (process, lasts) = (process(name)?, duration(lasts)?);

@@ -3,6 +3,8 @@
 //! A new failover needs a variant of [`FailoverKind`], its names in [`FailoverKind::name_in`], and
 //! an arm in [`FailoverSite::script`].
 
+mod extended;
+
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Accepted, Primary, Ready, Replica, Stopped};
 use rebound_scenario::scenario::programs::requests::RequestStage;
@@ -21,6 +23,9 @@ use crate::steps::{
     after, command, cut, first, once, optional, path, point, reset, restart, send, terminate, then,
 };
 use FailoverKind::*;
+
+/// Sentinel's default `down-after-milliseconds`, which outlasts the retries of most libraries.
+pub(crate) const LONG_FAULT: Duration = Duration::secs(30);
 
 pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
 
@@ -64,6 +69,11 @@ pub enum FailoverKind {
     ZoneLoss,
     QuickRestart,
     LaggingReplica,
+    LongOutage,
+    ClientPartition,
+    ClosedConnection,
+    Failback,
+    LostMajority,
     Drill,
 }
 
@@ -87,7 +97,7 @@ impl FailoverKind {
             Crash => [own, Some("primary-crash")],
             SilentHost => [own, Some("host-loss")],
             SplitBrain => [own, Some("partition")],
-            LaggingReplica => [own, own],
+            LaggingReplica | ClientPartition | Failback => [own, own],
             Planned
             | SlowHandOver
             | SilentHostAndSentinel
@@ -97,14 +107,32 @@ impl FailoverKind {
             | Restart
             | SlotMigration
             | RetiredNode
+            | LongOutage
+            | ClosedConnection
             | Drill => [own, None],
             PlannedFailover | RollingRestart | RollingUpgrade | AllPodsRestart | ZoneLoss
-            | QuickRestart => [None, own],
+            | QuickRestart | LostMajority => [None, own],
         };
         match command {
             TrialCommand::Test => in_test,
             TrialCommand::Init => in_init,
         }
+    }
+
+    /// Returns the other command's name for it, unless `command` has a failover of that name.
+    pub fn alias_in(self, command: TrialCommand) -> Option<&'static str> {
+        let alias = self.name_in(match command {
+            TrialCommand::Test => TrialCommand::Init,
+            TrialCommand::Init => TrialCommand::Test,
+        })?;
+
+        let is_taken = Self::all_of(command).any(|kind| kind.name_in(command) == Some(alias));
+        if is_taken { None } else { Some(alias) }
+    }
+
+    /// Returns whether `command` accepts `name` for it.
+    pub fn is_called(self, name: &str, command: TrialCommand) -> bool {
+        self.name_in(command) == Some(name) || self.alias_in(command) == Some(name)
     }
 
     pub fn drill_name(self) -> &'static str {
@@ -116,8 +144,18 @@ impl FailoverKind {
         (Self::VARIANTS.iter().copied()).filter(move |it| it.name_in(command).is_some())
     }
 
-    /// Returns whether `command` runs it without being asked to.
+    /// Returns whether `test` runs it by default, or `init` for `--drill all`. These sets never grow,
+    /// so that an upgrade fails nobody's CI.
     pub fn is_default_in(self, command: TrialCommand) -> bool {
+        let is_addition = matches!(
+            self,
+            LongOutage | ClientPartition | ClosedConnection | Failback | LostMajority
+        );
+        !is_addition && self.is_extended_in(command)
+    }
+
+    /// Returns whether `--failover all` or `--drill extended` runs it. The others run only by name.
+    pub fn is_extended_in(self, command: TrialCommand) -> bool {
         match command {
             // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
             TrialCommand::Test => self != SplitBrain,
@@ -134,6 +172,11 @@ impl FailoverKind {
         )
     }
 
+    /// Returns whether it only ends a connection, just before a reply.
+    pub fn drops_reply(self) -> bool {
+        matches!(self, LostReply | ClosedConnection)
+    }
+
     pub fn is_rolling(self) -> bool {
         matches!(self, RollingRestart | RollingUpgrade)
     }
@@ -141,7 +184,7 @@ impl FailoverKind {
     /// Returns the stages of a program's request at which it can begin, the most revealing first.
     pub fn stages(self) -> &'static [RequestStage] {
         use RequestStage::{AfterReply, BeforeExecution, BeforeReply};
-        if self == LostReply {
+        if self.drops_reply() {
             &[BeforeReply]
         } else if self == Crash {
             &[AfterReply, BeforeReply, BeforeExecution]
@@ -158,6 +201,8 @@ pub struct FailoverScript {
     /// The steps. Those with which it begins have no time yet.
     steps: Vec<StepSpec>,
     pub intent: FailoverIntent,
+    /// The time that its steps need, or zero if they fit into the site's fault length.
+    pub duration: Duration,
 }
 
 /// The properties of a failover by which its runs are measured and judged.
@@ -177,6 +222,7 @@ impl FailoverScript {
             description: description.into(),
             steps,
             intent: FailoverIntent::default(),
+            duration: Duration::ZERO,
         }
     }
 
@@ -298,6 +344,11 @@ impl FailoverSite<'_> {
                 "All processes get SIGTERM at once, and then restart.",
                 self.rollout.all_at_once(),
             ),
+            LongOutage => self.long_outage(),
+            ClientPartition => self.client_partition(),
+            ClosedConnection => extended::closed_connection(),
+            Failback => self.failback()?,
+            LostMajority => self.lost_majority()?,
             Drill => self.own_timeline()?,
         })
     }

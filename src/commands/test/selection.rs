@@ -1,0 +1,71 @@
+//! The option `--failover`.
+
+use clap::builder::{PossibleValue, TypedValueParser};
+use itertools::Itertools;
+use rebound_batch::suite::TestDeployment;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
+
+use crate::arguments::one_of;
+use crate::exit::Failure;
+
+/// One value of `--failover`.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum FailoverSelection {
+    One(FailoverKind),
+    All,
+}
+
+impl FailoverSelection {
+    fn includes(self, kind: FailoverKind) -> bool {
+        match self {
+            Self::One(own) => own == kind,
+            Self::All => kind.is_extended_in(Test),
+        }
+    }
+}
+
+pub fn parser() -> impl TypedValueParser<Value = FailoverSelection> {
+    let values = FailoverKind::all_of(Test)
+        .map(FailoverSelection::One)
+        .chain([FailoverSelection::All]);
+
+    one_of(values, |selection| match selection {
+        FailoverSelection::One(kind) => {
+            PossibleValue::new(kind.name()).aliases(kind.alias_in(Test))
+        }
+        FailoverSelection::All => "all".into(),
+    })
+}
+
+/// Returns the selected failovers, in the order of the catalogue.
+///
+/// # Errors
+/// If the deployment cannot have a failover that was named.
+pub fn resolve(
+    selections: &[FailoverSelection],
+    deployment: &TestDeployment,
+) -> Result<Vec<FailoverKind>, Failure> {
+    let mut fitting = FailoverKind::all_of(Test)
+        .filter(|kind| deployment.script(*kind).is_ok())
+        .collect_vec();
+
+    for selection in selections {
+        if let FailoverSelection::One(named) = selection
+            && !fitting.contains(named)
+        {
+            return Err(Failure::usage(format!(
+                "--failover: this {} deployment cannot have {}: expected {}",
+                deployment.mode().name(),
+                named.name(),
+                fitting.iter().map(|kind| kind.name()).join(", ")
+            )));
+        }
+    }
+
+    if selections.is_empty() {
+        fitting.retain(|kind| kind.is_default_in(Test));
+    } else {
+        fitting.retain(|kind| selections.iter().any(|selection| selection.includes(*kind)));
+    }
+    Ok(fitting)
+}
