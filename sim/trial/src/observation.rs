@@ -92,7 +92,7 @@ impl TrialRun {
     }
 
     /// Returns the start of the failover. A drill first stops the Sentinels that are already down.
-    pub(crate) fn began_at(&self) -> Time {
+    pub fn began_at(&self) -> Time {
         let due = self
             .step_times
             .iter()

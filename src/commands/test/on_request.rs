@@ -40,7 +40,7 @@ fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
     let table = words::table(report, false);
     let notes = words::notes(report);
     ci_report.table = table.cells();
-    ci_report.explanations = trial::explanations(&table.rows);
+    ci_report.explanations = trial::explanations(&table.rows) + &trial::recipes(&report.recipes);
     if !notes.is_empty() {
         let replay = markdown::code_block(std::slice::from_ref(&report.replay));
         ci_report.explanations +=

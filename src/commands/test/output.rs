@@ -62,6 +62,8 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
         }
     }
 
+    ci_report.explanations += &trial::recipes(report.recipes());
+
     let notes = chain!(suite::legend(report), suite::notes(report));
     ci_report.explanations += &trial::list("Notes", notes);
 }

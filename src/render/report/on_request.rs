@@ -16,6 +16,7 @@ pub fn page(report: &OnRequestReport) -> String {
         html::heading(TITLE, &markup!("{}", words::headline(report))),
         trial::paragraphs(words::notes(report)),
         trial::table(&words::table(report, false), details),
+        trial::recipes(&report.recipes),
         html::facts(&[("replay", command(&report.replay))]),
         html::section("Output", &markup!("<pre>{}</pre>\n", output)),
     ];

@@ -37,6 +37,7 @@ pub fn page(report: &TestReport) -> String {
         trial::paragraphs(suite::worst_harm(report)),
         tables.collect(),
         trial::paragraphs(suite::best_change(report)),
+        trial::recipes(report.recipes()),
         trial::section("Notes", &notes),
     ];
     assets::page(TITLE, parts, None)

@@ -14,7 +14,7 @@ use super::row::{
     TrialRow,
 };
 use super::trial::{self, TrialTable};
-use super::{programs, suite};
+use super::{programs, recipe, suite};
 use crate::output::{Output, Style};
 
 /// Names the run, and counts the failovers that are not "ok" unless the run itself did worse.
@@ -139,6 +139,7 @@ pub fn text(out: &Output, report: &OnRequestReport) -> String {
         }
     }
     text += &SharedExplanation::text_of(&table.rows, out);
+    text += &recipe::text(out, &report.recipes);
 
     text.push('\n');
     text.extend(notes(report).iter().map(|it| wrap(it, "")));

@@ -15,7 +15,7 @@ use super::format::{count, grouped, in_verdict_colour, wrap};
 use super::row::{RowExplanation, RowReason, RowSeverity, SharedExplanation, TrialRow};
 use super::table::{AlignedTable, TextAlign};
 use super::trial::TrialTable;
-use super::{executions, programs, trial, width};
+use super::{executions, programs, recipe, trial, width};
 use crate::output::Output;
 
 /// Returns a table whose rows come from [`row`].
@@ -453,5 +453,6 @@ pub fn text(out: &Output, report: &TestReport) -> String {
                 .map(|it| executions::output_tail(&name, it, true)),
         );
     }
+    text += &recipe::text(out, report.recipes());
     trial::between_verdicts(&verdict, &text)
 }

@@ -10,7 +10,6 @@ mod kept;
 mod on_request;
 mod opened_files;
 mod placement;
-mod remedies;
 mod report;
 mod state;
 mod trial;
@@ -32,6 +31,7 @@ use rebound_trial::observation::last_contact;
 use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
+use crate::advice::client::{AUTHENTICATE, ClientProfile, was_last_refused_with};
 use crate::pool::{Pool, ResultOrder};
 use crate::trials::TrialProgress;
 use crate::verify::RunSpec;
@@ -122,8 +122,7 @@ impl TestOptions {
                 name,
                 finding: Box::new(finding.clone()),
                 program: Box::new(program),
-                remedy: remedies::was_last_refused_with(&case.plan, "NOAUTH")
-                    .then_some(remedies::AUTHENTICATE),
+                remedy: was_last_refused_with(&case.plan, "NOAUTH").then_some(AUTHENTICATE),
             });
         }
         if self.limits.failed_calls.is_some() && extensions.calls.is_none() {
@@ -159,29 +158,13 @@ impl TestOptions {
             kinds,
             regular_work,
             files: files.clone(),
+            profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, &used),
         };
-        let results = self.failovers.iter().map(|&failover| FailoverResult {
-            failover,
-            verdict: Verdict::Inconclusive,
-            placements: Placement::all(index, failover, &kinds).len() as u64,
-            runs: 0,
-            result: Some(TrialResult::NotTested),
-            description: String::from_iter(
-                self.deployment.script(failover).map(|it| it.description),
-            ),
-            harms: Vec::new(),
-            unjudged_repeats: Vec::new(),
-            accepted: Vec::new(),
-            unused_accepts: Vec::new(),
-            changes: Vec::new(),
-            execution: None,
-            reused: 0,
-            decisive_run: None,
-            scenario: None,
-            worst: None,
-            failures: Vec::new(),
-            doubts: Vec::new(),
-            not_judged: BTreeMap::new(),
+        let results = self.failovers.iter().map(|&failover| {
+            self.empty_result(
+                failover,
+                Placement::all(index, failover, &kinds).len() as u64,
+            )
         });
         let pops = kinds.kinds.iter().filter(|it| it.may_pop());
         Ok((
@@ -198,10 +181,36 @@ impl TestOptions {
                     program: case.plan.override_texts(),
                     servers: case.behaviour.options(),
                 }),
+                recipes: Vec::new(),
                 files: files.unwrap_or_default(),
             },
             kinds,
         ))
+    }
+
+    fn empty_result(&self, failover: FailoverKind, placements: u64) -> FailoverResult {
+        let script = self.deployment.script(failover);
+        FailoverResult {
+            failover,
+            verdict: Verdict::Inconclusive,
+            placements,
+            runs: 0,
+            result: Some(TrialResult::NotTested),
+            description: script.map(|script| script.description).unwrap_or_default(),
+            harms: Vec::new(),
+            unjudged_repeats: Vec::new(),
+            accepted: Vec::new(),
+            unused_accepts: Vec::new(),
+            changes: Vec::new(),
+            execution: None,
+            reused: 0,
+            decisive_run: None,
+            scenario: None,
+            worst: None,
+            failures: Vec::new(),
+            doubts: Vec::new(),
+            not_judged: BTreeMap::new(),
+        }
     }
 
     fn left_out(&self) -> Vec<FailoverKind> {

@@ -1,5 +1,7 @@
 //! `rebound test --on-request`: one run, in which the program asks for its failovers.
 
+use std::cell::Cell;
+
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
 use rebound_sim::client::ClientEvent;
@@ -17,8 +19,10 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{BlindSpot, DiscoveryMode, TestOptions, blind_spots, remedies};
+use super::{BlindSpot, DiscoveryMode, TestOptions, blind_spots};
 use crate::Error;
+use crate::advice::client::{ClientAdviser, ClientProfile};
+use crate::advice::recipe::RecipeExcerpt;
 
 /// With one second to settle, this is the longest run that a scenario can have.
 const LONGEST_LOAD: Duration = Duration::secs(3599);
@@ -45,6 +49,9 @@ pub struct OnRequestReport {
     pub failovers: Vec<RequestResult>,
     /// The remarks that concern no single failover.
     pub remarks: Vec<RequestRemark>,
+    /// The recipes of the program's libraries, if it failed or a remedy refers to them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub recipes: Vec<RecipeExcerpt>,
     pub scenario: Value,
     /// The file in which `replay` expects the scenario.
     pub file: String,
@@ -76,6 +83,41 @@ impl Sink for FullTally<'_> {
             let node = self.plan.client_at(from).and(self.plan.node_at(to));
             self.dials.extend(node.map(|it| (record.at, it)));
         }
+    }
+}
+
+/// Returns the row of each failover, and the recipes that those rows call for.
+fn judge_failovers(
+    controlled: &ControlledRun<'_>,
+    policy: &TrialPolicy,
+    mode: DiscoveryMode,
+) -> (Vec<RequestResult>, Vec<RecipeExcerpt>) {
+    let mut profile = ClientProfile::new(mode.name());
+    profile.add_run(controlled.run);
+
+    let is_recipe_quoted = Cell::new(false);
+    let rows = controlled.results(policy, &|remark, outages| {
+        let adviser = ClientAdviser {
+            run: controlled.run,
+            outages,
+            profile: &profile,
+            placed_at: None,
+        };
+        let remedies = adviser.remedies(remark);
+        if remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {
+            is_recipe_quoted.set(true);
+        }
+        remedies
+            .iter()
+            .map(|remedy| remedy.describe(&profile))
+            .collect()
+    });
+
+    let has_failed = rows.iter().any(|row| row.result == TrialResult::Failed);
+    if has_failed || is_recipe_quoted.get() {
+        (rows, profile.excerpts())
+    } else {
+        (rows, Vec::new())
     }
 }
 
@@ -128,9 +170,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
     };
 
     let policy = TrialPolicy::on_request(options.limits);
-    let failovers = controlled.results(&policy, &|remark, outages| {
-        remedies::sentences(remark, &run, outages, None)
-    });
+    let (failovers, recipes) = judge_failovers(&controlled, &policy, options.deployment.mode());
     let remarks = controlled.remarks(&policy);
 
     let results = failovers
@@ -152,6 +192,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         attachments: log.attachments.clone(),
         failovers,
         remarks,
+        recipes,
         scenario,
         file,
         replay: case.replay(),

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::opened_files::OpenedFiles;
+use crate::advice::client::ClientProfile;
 
 /// The time after its first request in which a program is taken to be starting.
 const WARM_UP: Duration = Duration::secs(1);
@@ -55,6 +56,7 @@ pub(super) struct ControlRequests {
     pub regular_work: Vec<RequestRhythm>,
     /// Only a test with a checkpoint needs them.
     pub files: Option<OpenedFiles>,
+    pub profile: ClientProfile,
 }
 
 impl ControlRequests {

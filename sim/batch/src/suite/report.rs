@@ -18,6 +18,7 @@ use serde_json::Value;
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
 use super::{BlindSpot, BlindSpotKind, DiscoveryMode};
+use crate::advice::recipe::RecipeExcerpt;
 use crate::baseline::FindingBaselineStatus;
 use crate::verify::RunSpec;
 
@@ -72,6 +73,9 @@ pub struct TestedProgram {
     /// The effects that its traffic cannot show. Releases up to `cbbd54e` wrote only `pops`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) blind_spots: Option<Vec<BlindSpot>>,
+    /// The recipes of its libraries, if it failed or a remedy refers to them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recipes: Vec<RecipeExcerpt>,
     /// The parts of the replay command of a row without findings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) replay_options: Option<TestReplayOptions>,
@@ -287,6 +291,17 @@ impl TestReport {
             .map(|(_, it)| it.verdict)
             .find(|it| *it == Verdict::Flagged);
         self.verdict = failed.unwrap_or(self.verdict_without_failures());
+    }
+
+    /// Returns the recipes of all programs, each once.
+    pub fn recipes(&self) -> Vec<&RecipeExcerpt> {
+        let mut recipes = Vec::new();
+        for recipe in self.programs.iter().flat_map(|program| &program.recipes) {
+            if !recipes.contains(&recipe) {
+                recipes.push(recipe);
+            }
+        }
+        recipes
     }
 
     /// Returns each result with its program.

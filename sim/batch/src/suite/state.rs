@@ -7,6 +7,7 @@ use rebound_trial::figures::FailoverFigures;
 use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
 use super::trial::{PlacementResult, add_new_repeats, file_name};
+use crate::advice::client::ClientProfile;
 use crate::checkpoint::CheckpointedJobState;
 use crate::trials::{TrialBatch, TrialOutline};
 
@@ -57,6 +58,13 @@ impl TestCheckpointState {
                     .filter(|trial| (trial.program, trial.failover) == key)
                     .for_each(|trial| result.add(trial));
             }
+
+            let mut profile = ClientProfile::new(report.mode.name());
+            let trials = self.trials.iter().filter(|trial| trial.program == index);
+            for seen in trials.filter_map(|trial| trial.profile.as_ref()) {
+                profile.include(seen);
+            }
+            program.recipes = profile.excerpts();
         }
         report.update_verdict();
         report

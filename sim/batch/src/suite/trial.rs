@@ -22,8 +22,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::TestOptions;
 use super::opened_files::OpenedFiles;
 use super::placement::{Placement, WIND_DOWN};
-use super::remedies;
 use super::report::{TestDiagnosis, TestFinding};
+use crate::advice::client::{ClientAdviser, ClientProfile};
 use crate::error::RunError;
 use crate::verify::RunSpec;
 use crate::{Error, saved_seed, trials};
@@ -55,6 +55,9 @@ pub struct PlacementResult {
     pub execution: Option<ProgramExecution>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<OpenedFiles>,
+    /// The program's libraries and workloads, if a finding calls for their recipes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile: Option<ClientProfile>,
 }
 
 /// Returns the arguments for a command that is meant to run after the program has changed.
@@ -305,6 +308,7 @@ impl Placement<'_> {
             scenario: Some(scenario.clone()),
             execution: None,
             files: self.opened_files(options, &[]),
+            profile: None,
         };
 
         let doubt = |check: CheckId, why| {
@@ -415,8 +419,26 @@ impl Placement<'_> {
         };
 
         let run = &measured.runs[reason.run()];
+        let mut profile = self.control.profile.clone();
+        profile.add_run(run);
+        let adviser = ClientAdviser {
+            run,
+            outages: &run.outages,
+            profile: &profile,
+            placed_at: Some(self.kind.example.risk),
+        };
+        let remedies = adviser.remedies(remark);
+
+        let has_failed = remark.result == TrialResult::Failed;
+        if has_failed || remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {
+            result.profile = Some(profile.clone());
+        }
+
         list.push(TestFinding {
-            remedies: remedies::sentences(remark, run, &run.outages, Some(self.kind.example.risk)),
+            remedies: remedies
+                .iter()
+                .map(|remedy| remedy.describe(&profile))
+                .collect(),
             subject,
             diagnosis: Some(diagnose(run, followed_for)),
             ..self.finding(remark, options, &run.plan.written)?

@@ -11,12 +11,11 @@ use super::obstacle::{
 use super::redirects::LegReason;
 use crate::events::ClientOutage;
 
-/// A change to a client or its settings. It displays as one imperative sentence.
+/// A change to a client or its settings.
 #[derive(
     Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 #[doc(hidden)]
 pub enum ClientRemedy {
     /// The client waited for a host that did not answer.

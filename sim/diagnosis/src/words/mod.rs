@@ -5,7 +5,6 @@ mod client;
 mod findings;
 mod origins;
 mod phrases;
-mod remedies;
 mod servers;
 
 use rebound_net::HostId;

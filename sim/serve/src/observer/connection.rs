@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use rebound_engine::{Duration, Time};
 use rebound_net::ConnectFailure;
 use rebound_sim::client::CommandOutcome;
+use rebound_sim::scenario::programs::ConnectionWaits;
 use rebound_sim::valkey::{Addr, AddressBook, CommandKind, NodeId};
 
 use super::{AttemptId, AttemptOutcome, TrafficObserver};
@@ -34,6 +35,7 @@ pub(crate) struct ObservedConnection {
     pub closed: Option<(Time, ConnectionCloseCause)>,
     /// If requests were open at its close: the time until which a healthy server may hold them.
     pub held_until: Time,
+    pub waits: ConnectionWaits,
     pub requests: u32,
     pub redirects: u32,
 }
@@ -138,12 +140,15 @@ impl TrafficObserver {
             failure: None,
             closed: None,
             held_until: Time::NEVER,
+            waits: ConnectionWaits::default(),
             requests: 0,
             redirects: 0,
         });
     }
 
     pub(crate) fn on_connect(&mut self, number: u32, outcome: Result<(), ConnectFailure>) {
+        self.end_wait(number, false);
+
         let connection = &mut self.connections[number as usize];
         connection.failure = outcome.err();
         connection.connected_at = outcome.ok().map(|()| self.now);
@@ -154,6 +159,8 @@ impl TrafficObserver {
     }
 
     pub(crate) fn on_close(&mut self, number: u32, cause: ConnectionCloseCause) {
+        self.end_wait(number, cause == ConnectionCloseCause::Client);
+
         let connection = self.connection(number);
         if connection.closed.is_some() {
             return;

@@ -13,6 +13,7 @@ mod pubsub;
 mod replies;
 mod requests;
 mod servers;
+mod stalls;
 mod texts;
 
 pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};

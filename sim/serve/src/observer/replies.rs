@@ -92,6 +92,7 @@ impl TrafficObserver {
             .strip_prefix('-')
             .and_then(|error| error.split(' ').next());
         let failure = self.count_failure(number, reply, code);
+        self.end_wait(number, false);
         let state = self
             .open
             .get_mut(&number)

@@ -104,14 +104,25 @@ impl TrafficObserver {
         state.transaction = attempt.filter(|_| !ends_attempt);
         state.is_asking = kind == CommandKind::Asking;
         if request.expects_reply {
+            // No command blocks inside a transaction.
+            let may_block_for = match transaction {
+                Some(_) => Some(Duration::ZERO),
+                None => blocking_limit(kind, args),
+            };
+
+            let waits = &mut self.connections[number as usize].waits;
+            match may_block_for {
+                Some(limit) => waits.longest_block = waits.longest_block.max(limit),
+                // A healthy server answers a `WAIT` at once, whatever its limit.
+                None => waits.blocks_endlessly |= kind.is_blocking_pop(),
+            }
+
             state.awaited.push_back(AwaitedReply {
                 kind,
                 attempt,
                 ends_attempt,
                 sent: self.now,
-                // No command blocks inside a transaction.
-                may_block_for: transaction
-                    .map_or_else(|| blocking_limit(kind, args), |_| Some(Duration::ZERO)),
+                may_block_for,
             });
         }
         id

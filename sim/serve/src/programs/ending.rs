@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rebound_host::programs::ProgramMachine;
 use rebound_sim::scenario::portable_file_name;
-use rebound_sim::scenario::programs::ProgramExecution;
+use rebound_sim::scenario::programs::{ConnectionWaits, ProgramDependencies, ProgramExecution};
 
 use super::routes::ProgramRoute;
 use super::{ListedProgram, ProgramSet};
@@ -58,20 +58,36 @@ pub(super) fn executions_of(
             .clone();
         for used in executions.iter_mut().map(|it| &mut it.dependencies) {
             used.dials_fixed_port = ended.dials_fixed_port.load(Ordering::Relaxed);
-            for connection in traffic
-                .connections
-                .iter()
-                .filter(|it| it.program == Some(index))
-            {
-                used.dials_sentinel |= connection.server_kind == ServerKind::Sentinel;
-                let library = connection.identity.library.iter();
-                used.libraries
-                    .extend(library.map(|it| String::from_utf8_lossy(it).into_owned()));
-            }
+            add_connections(used, traffic, index);
         }
         executions
     };
     programs.iter().enumerate().map(of_program).collect()
+}
+
+/// Adds what the connections of the program at `index` show.
+fn add_connections(used: &mut ProgramDependencies, traffic: &TrafficObserver, index: usize) {
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+
+    for (number, connection) in (0..).zip(&traffic.connections) {
+        if connection.program != Some(index) {
+            continue;
+        }
+        used.dials_sentinel |= connection.server_kind == ServerKind::Sentinel;
+
+        if let Some(library) = &connection.identity.library {
+            // A fault can end a handshake between the name and the version.
+            let known = used.libraries.entry(text(library)).or_default();
+            if let Some(version) = &connection.identity.version {
+                *known = Some(text(version));
+            }
+        }
+
+        let waits = traffic.waits_of(number);
+        if waits != ConnectionWaits::default() {
+            used.waits.push(waits);
+        }
+    }
 }
 
 impl ProgramSet {

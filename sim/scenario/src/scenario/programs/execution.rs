@@ -1,10 +1,12 @@
 //! The record of one execution of a program: the end of its output, and its failed children.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use super::waits::ConnectionWaits;
 
 /// A program from one start to its end.
 #[doc(hidden)]
@@ -34,8 +36,10 @@ pub struct ProgramExecution {
 pub struct ProgramDependencies {
     /// The user's files that it opened or executed.
     pub files: BTreeSet<PathBuf>,
-    /// The values of `CLIENT SETINFO LIB-NAME`.
-    pub libraries: BTreeSet<String>,
+    /// The values of `CLIENT SETINFO LIB-NAME`, each with its `LIB-VER`.
+    pub libraries: BTreeMap<String, Option<String>>,
+    /// One entry for each connection that blocked or stalled.
+    pub waits: Vec<ConnectionWaits>,
     /// True if it dialled a port on `localhost` that always leads to the same server.
     pub dials_fixed_port: bool,
     pub dials_sentinel: bool,

@@ -15,13 +15,15 @@ mod report;
 pub mod requests;
 #[doc(hidden)]
 pub mod sockets;
+mod waits;
 
 #[doc(hidden)]
 pub use address_map::AddressMapping;
-#[doc(hidden)]
 pub use execution::{FailedChild, ProgramDependencies, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
 pub use report::{ProgramReport, split_program_option};
+#[doc(hidden)]
+pub use waits::{ConnectionStall, ConnectionWaits, StallKind};
 
 use std::sync::Arc;
 

@@ -1,0 +1,201 @@
+//! Chooses one remedy for each cause of a program's failure, from the evidence of its run.
+
+mod profile;
+mod remedy;
+mod timeouts;
+
+use std::cmp::Reverse;
+
+use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
+use rebound_engine::{Duration, Time};
+use rebound_sim::results::{Cause, CheckId, Owner};
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::ConnectionStall;
+use rebound_sim::scenario::programs::requests::RequestRisk;
+use rebound_trial::judge::{ReasonKind, TrialReason, TrialRemark, TrialResult};
+use rebound_trial::limits::LimitKind;
+use rebound_trial::observation::TrialRun;
+
+pub use profile::ClientProfile;
+pub use remedy::{AUTHENTICATE, ProgramRemedy};
+use timeouts::MissingTimeouts;
+
+/// A client that follows the servers within this time has nothing to improve.
+const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
+
+/// The evidence about one failover.
+pub struct ClientAdviser<'a> {
+    pub run: &'a TrialRun,
+    pub outages: &'a [ExplainedOutage],
+    pub profile: &'a ClientProfile,
+    /// The risk of the request at which the failover was placed.
+    pub placed_at: Option<RequestRisk>,
+}
+
+impl ClientAdviser<'_> {
+    /// Returns the remedies for a remark. The list is empty if the run proves none.
+    pub fn remedies(&self, remark: &TrialRemark) -> Vec<ProgramRemedy> {
+        let reason = &remark.reason;
+        let mut remedies = Vec::new();
+
+        let is_about_time = matches!(
+            reason.kind(),
+            ReasonKind::Check(CheckId::StuckClient)
+                | ReasonKind::Outage
+                | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls)
+        );
+        if is_about_time {
+            remedies = self.of_delays();
+        }
+
+        if remedies.is_empty()
+            && let Some(remedy) = self.of_finding(reason)
+        {
+            remedies.push(remedy);
+        }
+        if let Some(remedy) = self.of_rule(remark) {
+            remedies.push(remedy);
+        }
+
+        remedies
+    }
+
+    /// Returns the best remedy for the program's calls, and that for its consumers.
+    fn of_delays(&self) -> Vec<ProgramRemedy> {
+        let delay = |outage: &ExplainedOutage| outage.owned_ns(Owner::Client);
+
+        // A remedy for a much shorter delay than the longest would change no result.
+        let longest = self.outages.iter().map(delay).max().unwrap_or(0);
+        let least = NEGLIGIBLE_DELAY.as_nanos().max(longest / 5);
+        let mut outages: Vec<_> = self
+            .outages
+            .iter()
+            .filter(|outage| delay(outage) >= least)
+            .collect();
+        outages.sort_by_key(|outage| Reverse(delay(outage)));
+
+        let mut advised_roles = Vec::new();
+        let mut remedies = Vec::new();
+        for outage in outages {
+            if !advised_roles.contains(&outage.of_consumer)
+                && let Some(remedy) = self.first_needed(&outage.remedies())
+            {
+                advised_roles.push(outage.of_consumer);
+                remedies.push(remedy);
+            }
+        }
+
+        remedies.dedup();
+        remedies
+    }
+
+    fn of_finding(&self, reason: &TrialReason) -> Option<ProgramRemedy> {
+        let run = self.run;
+        let candidates = ClientRemedy::of_finding(&reason.fact()?.finding, &run.plan, self.outages);
+
+        if candidates.is_empty()
+            && is_exit(reason)
+            && run.exits_during_outage()
+            && has_got_readonly(run)
+        {
+            return Some(ProgramRemedy::Diagnosed(ClientRemedy::ReconnectOnReadonly));
+        }
+        self.first_needed(&candidates)
+    }
+
+    /// Returns the first candidate that the traffic does not show to be in place.
+    fn first_needed(&self, candidates: &[ClientRemedy]) -> Option<ProgramRemedy> {
+        for &candidate in candidates {
+            if candidate != ClientRemedy::SetTimeout {
+                return Some(ProgramRemedy::Diagnosed(candidate));
+            }
+            if let Some(missing) = MissingTimeouts::find(&self.stalls(), &self.profile.usage) {
+                return Some(ProgramRemedy::SetTimeouts(missing));
+            }
+        }
+        None
+    }
+
+    /// Returns the stalls that overlap an outage.
+    fn stalls(&self) -> Vec<&ConnectionStall> {
+        let is_part_of = |stall: &ConnectionStall, outage: &ExplainedOutage| {
+            stall.period.start < Time(outage.until_ns) && Time(outage.since_ns) < stall.period.end
+        };
+
+        self.run
+            .executions()
+            .flat_map(|execution| &execution.dependencies.waits)
+            .filter_map(|waits| waits.longest_stall.as_ref())
+            .filter(|stall| self.outages.iter().any(|outage| is_part_of(stall, outage)))
+            .collect()
+    }
+
+    /// Returns the remedy that follows from the rule of a trial, and not from a phase of an outage.
+    fn of_rule(&self, remark: &TrialRemark) -> Option<ProgramRemedy> {
+        let run = self.run;
+        let reason = &remark.reason;
+        let has_failed = remark.result == TrialResult::Failed;
+
+        let has_exited = has_failed && is_exit(reason);
+        let is_unserved = matches!(
+            reason.kind(),
+            ReasonKind::Check(CheckId::StuckClient | CheckId::ErrorSurfaced)
+        );
+        let may_lack_job = self.placed_at == Some(RequestRisk::Consumes)
+            && self.outages.iter().all(|outage| outage.ended);
+
+        let is_blameless_loss = reason.fact().is_some_and(|fact| {
+            fact.finding.check == CheckId::LostWrite
+                && matches!(fact.finding.owner(), Owner::Scenario | Owner::Servers)
+        });
+        let is_excess_loss =
+            has_failed && reason.kind() == ReasonKind::Limit(LimitKind::LostWrites);
+        // Without a replica, `WAIT` never succeeds, and the program would retry its write indefinitely.
+        let has_replica = run.plan.nodes.iter().any(|node| node.replica_of.is_some());
+
+        if (has_exited || is_unserved) && was_last_refused_with(&run.plan, "NOAUTH") {
+            Some(ProgramRemedy::Authenticate)
+        } else if has_exited && run.exits_during_outage() {
+            Some(ProgramRemedy::CatchAndRetry)
+        } else if has_exited && may_lack_job {
+            Some(ProgramRemedy::KeepJobs)
+        } else if reason.cause() == Cause::IdenticalRequests.name() {
+            Some(ProgramRemedy::MakeRequestsUnique)
+        } else if reason.kind() == ReasonKind::StoppedEarly {
+            Some(ProgramRemedy::CatchInLoop)
+        } else if (is_blameless_loss || is_excess_loss) && has_replica {
+            Some(ProgramRemedy::ConfirmWithWait)
+        } else {
+            None
+        }
+    }
+}
+
+/// Returns whether the program's last refused request got this error, and its node has served no
+/// such command since. An error that the program has overcome explains no later failure.
+pub fn was_last_refused_with(plan: &Plan, code: &str) -> bool {
+    let requests: Vec<_> = plan
+        .visit
+        .iter()
+        .flat_map(|clients| clients.program_requests())
+        .collect();
+    let Some(index) = requests.iter().rposition(|request| request.is_refused) else {
+        return false;
+    };
+
+    let refused = &requests[index];
+    let is_overcome = requests[index + 1..].iter().any(|later| {
+        !later.failed_or_empty && later.node == refused.node && later.command == refused.command
+    });
+    refused.failed_with(code) && !is_overcome
+}
+
+fn is_exit(reason: &TrialReason) -> bool {
+    reason.fact().is_some_and(|fact| fact.exit.is_some())
+}
+
+fn has_got_readonly(run: &TrialRun) -> bool {
+    let mut findings = run.report.findings.iter().flat_map(|finding| &finding.data);
+    was_last_refused_with(&run.plan, "READONLY")
+        || findings.any(|data| data.cause == Cause::Error("READONLY"))
+}

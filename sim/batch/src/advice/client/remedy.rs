@@ -1,0 +1,232 @@
+//! The sentence of each remedy, and the options of a recipe that apply it.
+
+use rebound_diagnosis::report::ClientRemedy;
+
+use super::profile::ClientProfile;
+use super::timeouts::MissingTimeouts;
+use crate::advice::recipe::{RecipeTag, RecipeUse};
+
+pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
+    REBOUND_PASSWORD, so that it authenticates on every new connection.";
+
+/// A change to a program.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ProgramRemedy {
+    /// The diagnosis of an outage or a finding names it.
+    Diagnosed(ClientRemedy),
+    SetTimeouts(MissingTimeouts),
+    Authenticate,
+    CatchAndRetry,
+    KeepJobs,
+    MakeRequestsUnique,
+    CatchInLoop,
+    ConfirmWithWait,
+}
+
+/// A sentence for any library, and the tags of the options that do what it says.
+type GeneralRemedy = (&'static str, &'static [RecipeTag]);
+
+impl ProgramRemedy {
+    /// Returns the remedy as sentences, with the options of each recipe that applies it.
+    pub fn describe(self, profile: &ClientProfile) -> String {
+        let parts = self.parts(&profile.usage);
+        let timeout = (profile.usage.command_seconds() + 1).to_string();
+        let mut sentences: Vec<String> = parts
+            .iter()
+            .map(|(sentence, _)| sentence.replace("{timeout}", &timeout))
+            .collect();
+
+        if self == Self::Diagnosed(ClientRemedy::ResolveAgain) && profile.is_jvm {
+            sentences.push(
+                "The JVM's DNS cache keeps an address for 30 s by default: set the security \
+                 property networkaddress.cache.ttl=1, or pass -Dsun.net.inetaddr.ttl=1."
+                    .to_owned(),
+            );
+        }
+
+        sentences.extend(self.quotes(profile));
+        sentences.join(" ")
+    }
+
+    /// Returns whether its description refers to a recipe, which the report must then print.
+    pub fn needs_recipe(self, profile: &ClientProfile) -> bool {
+        !self.quotes(profile).is_empty()
+    }
+
+    fn quotes(self, profile: &ClientProfile) -> Vec<String> {
+        let parts = self.parts(&profile.usage);
+        let tags: Vec<RecipeTag> = parts.iter().flat_map(|(_, tags)| *tags).copied().collect();
+
+        let mut sentences = Vec::new();
+        for recipe in profile.recipes() {
+            let options = recipe.quote(&tags, &profile.usage);
+            if !options.is_empty() {
+                sentences.push(format!(
+                    "Apply the tested recipe for {}, which does this with {}.",
+                    recipe.title(),
+                    options.join(", ")
+                ));
+            }
+        }
+        sentences
+    }
+
+    fn parts(self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
+        let part: GeneralRemedy = match self {
+            Self::SetTimeouts(missing) => return timeouts(missing, usage),
+            Self::Diagnosed(remedy) => diagnosed(remedy),
+            Self::Authenticate => (AUTHENTICATE, &[]),
+            Self::CatchAndRetry => (
+                "The program exited before it was served again. Catch the error, and retry on a \
+                 new connection. Repeat a write only if it may run twice.",
+                &[],
+            ),
+            Self::KeepJobs => (
+                "The failover interrupted a pop. If a job is missing, keep each job on the server \
+                 until it is done, with LMOVE or a consumer group, and read the unfinished ones \
+                 again after an error.",
+                &[RecipeTag::Job],
+            ),
+            Self::MakeRequestsUnique => (
+                "Make each request unique, or report the calls in REBOUND_CALLS, so that a resend \
+                 differs from the next call.",
+                &[],
+            ),
+            Self::CatchInLoop => (
+                "Catch errors inside the loop that does this work, or restart it when it ends.",
+                &[],
+            ),
+            Self::ConfirmWithWait => (
+                "Confirm each write that must survive with WAIT and a timeout. If no replica has \
+                 the write, it may or may not survive, so repeat it only if it is idempotent.",
+                &[],
+            ),
+        };
+        vec![part]
+    }
+}
+
+fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
+    use RecipeTag::{Connect, DeadConnection, Sentinel, Timeout, Topology};
+    let mut parts: Vec<GeneralRemedy> = Vec::new();
+
+    if missing.keeps_connection {
+        parts.push((
+            "The client keeps sending on its connection to a silent server, so a timeout that \
+             only fails the call does not help.",
+            &[Sentinel, Topology],
+        ));
+    }
+
+    if missing.read && usage.blocks_endlessly {
+        parts.push((
+            "The program has a blocking call without a limit, which any read timeout would break. \
+             Give that call a limit, and test again. Otherwise set a read timeout of {timeout} s \
+             only on the other connections, and enable TCP keepalive with 3 s of idle time and 3 \
+             probes 1 s apart. Keepalive notices a dead host, but not a frozen server.",
+            &[DeadConnection],
+        ));
+    } else if missing.read {
+        parts.push((
+            "Close a connection whose reply takes over {timeout} s, which exceeds the program's \
+             longest call.",
+            &[Timeout],
+        ));
+    }
+
+    if missing.connect {
+        parts.push(("Give up a connection attempt after 1 s.", &[Connect]));
+    }
+    if missing.sentinel {
+        parts.push((
+            "Limit the wait for a Sentinel to 1 s, and then ask the next one.",
+            &[Sentinel],
+        ));
+    }
+
+    parts
+}
+
+fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
+    use ClientRemedy as Remedy;
+    use RecipeTag as Tag;
+
+    match remedy {
+        Remedy::SetTimeout => unreachable!("the stalls decide which timeouts are advised"),
+        Remedy::ReconnectOnReadonly => (
+            "Close the connection after a READONLY error, and reconnect.",
+            &[Tag::Readonly],
+        ),
+        Remedy::Reconnect => (
+            "Open a new connection after an error or a timeout, until one works.",
+            &[Tag::Reconnect],
+        ),
+        Remedy::AskSentinelAgain => (
+            "Ask a Sentinel for the primary after each connection error, timeout, READONLY and \
+             +switch-master.",
+            &[Tag::Sentinel, Tag::Readonly],
+        ),
+        Remedy::RefreshSlotMap => (
+            "Fetch the slot map again after a connection error or a timeout.",
+            &[Tag::Topology],
+        ),
+        Remedy::ResolveAgain => (
+            "Look up the name for each new connection, or shorten the DNS cache.",
+            &[Tag::Dns],
+        ),
+        Remedy::RestartConsumer => (
+            "Catch the consumer's errors, and pop or subscribe again.",
+            &[Tag::Subscriber],
+        ),
+        Remedy::MoveConsumer => (
+            "Connect the consumer to another node when its own is down, and pop or subscribe \
+             there.",
+            &[Tag::Subscriber, Tag::Topology],
+        ),
+        Remedy::MakeIdempotent => (
+            "Make the write idempotent. Or do not resend it after a lost reply, and catch the \
+             error that the call then gets.",
+            &[Tag::Resend],
+        ),
+        Remedy::RepeatFirstReply => (
+            "Write in a script that stores its reply under a unique ID of the call, and returns \
+             that reply to a resend. Or do not resend after a lost reply: catch the error, and \
+             treat the outcome as unknown.",
+            &[Tag::Resend],
+        ),
+        Remedy::ReliableQueue => (
+            "Keep each job on the server until it is done, with LMOVE or a stream's consumer \
+             group.",
+            &[Tag::Job],
+        ),
+        Remedy::FollowRedirects => (
+            "Follow each redirect to its target, with ASKING after an ASK.",
+            &[],
+        ),
+        Remedy::RetrySooner => (
+            "Shorten the longest delay between retries.",
+            &[Tag::Reconnect],
+        ),
+        Remedy::ReloadScripts => (
+            "Load the script again after a NOSCRIPT error, or send it with EVAL.",
+            &[],
+        ),
+        Remedy::PingSubscription => (
+            "Give the subscriber a health check: send PING on its connection every second, and \
+             reconnect and subscribe again if no reply comes.",
+            &[Tag::Subscriber],
+        ),
+        Remedy::SubscribeAtPrimary => (
+            "Subscribe again at the new primary after a failover.",
+            &[Tag::Subscriber],
+        ),
+        Remedy::TryOtherSentinels => (
+            "Ask the next Sentinel when one does not answer.",
+            &[Tag::Sentinel],
+        ),
+        Remedy::ReuseConnections => (
+            "Reuse connections, and back off between connection attempts.",
+            &[],
+        ),
+    }
+}

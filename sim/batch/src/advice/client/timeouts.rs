@@ -1,0 +1,155 @@
+//! Decides from a program's stalls which of its timeouts are missing or too long.
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::programs::{ConnectionStall, StallKind};
+
+use crate::advice::recipe::RecipeUse;
+
+/// The time by which a stall may exceed the advised timeout. Libraries check theirs on a coarse
+/// timer, and a smaller gain is not worth a change.
+const TOLERANCE: Duration = Duration::millis(1500);
+
+/// The timeouts to advise.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct MissingTimeouts {
+    pub connect: bool,
+    pub read: bool,
+    pub sentinel: bool,
+    /// True if the program went on sending on a stalled connection. Any timeout that it has fails
+    /// only the call.
+    pub keeps_connection: bool,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum TimeoutEvidence {
+    /// The program never had such a stall.
+    Unknown,
+    InPlace,
+    Missing,
+}
+
+/// A timeout is in place if the program ended a stall itself, and no stall was longer. One connection
+/// proves nothing about another, because a program can have clients with different settings.
+fn evidence(
+    stalls: &[&ConnectionStall],
+    kinds: &[StallKind],
+    advised: Duration,
+) -> TimeoutEvidence {
+    let own: Vec<_> = stalls
+        .iter()
+        .filter(|stall| kinds.contains(&stall.kind))
+        .collect();
+    let has_given_up = own.iter().any(|stall| stall.is_abandoned);
+    let are_short = own
+        .iter()
+        .all(|stall| stall.length() <= advised + TOLERANCE);
+
+    if own.is_empty() {
+        TimeoutEvidence::Unknown
+    } else if has_given_up && are_short {
+        TimeoutEvidence::InPlace
+    } else {
+        TimeoutEvidence::Missing
+    }
+}
+
+impl MissingTimeouts {
+    /// Returns `None` unless one of the stalls of an outage lacked a timeout.
+    pub(super) fn find(stalls: &[&ConnectionStall], usage: &RecipeUse) -> Option<MissingTimeouts> {
+        let read_timeout = Duration::secs(usage.command_seconds() + 1);
+        let replies = [
+            StallKind::Reply,
+            StallKind::QueuedReplies,
+            StallKind::EndlessBlock,
+        ];
+
+        let connect = evidence(stalls, &[StallKind::Dial], Duration::secs(1));
+        let read = evidence(stalls, &replies, read_timeout);
+        let sentinel = evidence(stalls, &[StallKind::Sentinel], read_timeout);
+        if ![connect, read, sentinel].contains(&TimeoutEvidence::Missing) {
+            return None;
+        }
+
+        // A client that stops waiting for a silent node dials it next, so it needs both timeouts.
+        let may_dial_next = read == TimeoutEvidence::Missing && connect == TimeoutEvidence::Unknown;
+        let queued = evidence(stalls, &[StallKind::QueuedReplies], read_timeout);
+
+        Some(MissingTimeouts {
+            connect: connect == TimeoutEvidence::Missing || may_dial_next,
+            read: read == TimeoutEvidence::Missing,
+            sentinel: sentinel == TimeoutEvidence::Missing,
+            keeps_connection: read == TimeoutEvidence::Missing
+                && queued == TimeoutEvidence::Missing,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_engine::Time;
+
+    use super::StallKind::{Dial, QueuedReplies, Reply, Sentinel};
+    use super::*;
+
+    fn abandoned(kind: StallKind, seconds: u64) -> ConnectionStall {
+        ConnectionStall {
+            kind,
+            period: Time::ZERO..Time::ZERO + Duration::secs(seconds),
+            is_abandoned: true,
+        }
+    }
+
+    fn find(stalls: &[&ConnectionStall]) -> Option<MissingTimeouts> {
+        MissingTimeouts::find(stalls, &RecipeUse::default())
+    }
+
+    #[test]
+    fn a_timeout_that_fired_is_not_advised() {
+        assert_eq!(find(&[&abandoned(Reply, 1), &abandoned(Dial, 1)]), None);
+
+        let only_connect = MissingTimeouts {
+            connect: true,
+            ..MissingTimeouts::default()
+        };
+        assert_eq!(
+            find(&[&abandoned(Reply, 1), &abandoned(Dial, 10)]),
+            Some(only_connect)
+        );
+
+        let only_sentinel = MissingTimeouts {
+            sentinel: true,
+            ..MissingTimeouts::default()
+        };
+        assert_eq!(
+            find(&[&abandoned(Reply, 1), &abandoned(Sentinel, 20)]),
+            Some(only_sentinel)
+        );
+    }
+
+    #[test]
+    fn one_clients_timeout_does_not_excuse_another() {
+        let missing = find(&[&abandoned(Reply, 1), &abandoned(QueuedReplies, 20)]).unwrap();
+        assert!(missing.read && missing.keeps_connection);
+    }
+
+    #[test]
+    fn a_stall_that_the_run_cut_short_proves_no_timeout() {
+        let stall = ConnectionStall {
+            is_abandoned: false,
+            ..abandoned(Reply, 2)
+        };
+        assert!(find(&[&stall]).unwrap().read);
+    }
+
+    #[test]
+    fn a_timeout_just_above_a_blocking_call_is_in_place() {
+        let usage = RecipeUse {
+            longest_command: Duration::secs(30),
+            ..RecipeUse::default()
+        };
+        assert_eq!(
+            MissingTimeouts::find(&[&abandoned(Reply, 31)], &usage),
+            None
+        );
+    }
+}

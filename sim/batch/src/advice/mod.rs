@@ -1,0 +1,7 @@
+//! All advice that Rebound gives.
+//!
+//! - [`client`] chooses the remedy for each cause of a program's failure.
+//! - [`recipe`] has the tested source files that apply those remedies in each library.
+
+pub mod client;
+pub mod recipe;
