@@ -1,10 +1,12 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
 pub mod actors;
+mod advice;
 mod bounced_clients;
 mod check;
 mod effects;
 mod explanations;
+pub mod extended;
 mod failures;
 mod files;
 mod judging;

@@ -21,7 +21,7 @@ fn lab() -> Lab {
 fn rows(lab: &Lab, options: &str, failover: &str) -> (Value, Value) {
     let stage = match failover {
         "crash" => "AFTER",
-        "lost-reply" => "DURING",
+        "lost-reply" | "closed-connection" => "DURING",
         _ => "BEFORE",
     };
 

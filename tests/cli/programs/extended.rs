@@ -1,0 +1,86 @@
+//! The failovers that `--failover all` adds, and the names that `test` shares with `init`.
+
+use super::advice::lab;
+use super::{assert_in_order, output, report};
+
+const ADDED: &str = "long-outage, client-partition, closed-connection, failback";
+const PATIENT: &str = "-- python3 -S patient.py read=1 connect=1";
+
+#[test]
+fn only_the_long_faults_exhaust_a_programs_retries() {
+    let test = "test --behaviour 9.1 --max-time 0";
+
+    let released = output(&lab(), &format!("{test} {PATIENT} retries=15"), 0);
+    assert_in_order(
+        &released,
+        &[&format!("Not run: {ADDED} (pass --failover all).")],
+    );
+
+    let all = report(
+        &lab(),
+        &format!("{test} --failover all {PATIENT} retries=15"),
+    );
+    let rows = all["programs"][0]["failovers"].as_array().unwrap();
+    let failed: Vec<_> = rows
+        .iter()
+        .filter(|row| row["verdict"] != "clean")
+        .map(|row| &row["failover"])
+        .collect();
+    assert_eq!(failed, ["long-outage", "client-partition"]);
+}
+
+pub fn check_orderly_close(servers: &str) {
+    let lab = lab();
+    let test = |failover| format!("test -v {servers} --failover {failover} {PATIENT} resend=eof");
+
+    let reset = output(&lab, &test("lost-reply"), 0);
+    assert!(!reset.contains("the counter is"), "{reset}");
+
+    let closed = output(&lab, &test("closed-connection"), 1);
+    assert_in_order(&closed, &["FAILED: duplicate-write", "the counter is :2"]);
+
+    let shrink =
+        format!("rebound shrink rebound-test/closed-* {servers} -o s.json {PATIENT} resend=eof");
+    let ended = lab.shell(&shrink);
+    assert!(lab.read("s.json").contains("orderly"), "{}", ended.stderr);
+}
+
+#[test]
+fn only_an_orderly_close_makes_the_program_repeat_its_write() {
+    check_orderly_close("--behaviour 9.1");
+}
+
+pub fn check_correct_client(servers: &str, mode: &str) {
+    let lab = lab();
+    lab.write("follower.py", include_str!("follower.py"));
+    let failovers = ADDED.replace(' ', "");
+    let command = format!(
+        "test {servers} --mode {mode} --max-time 0 --failover {failovers} -- python3 -S follower.py"
+    );
+
+    let result = report(&lab, &command);
+    let rows = result["programs"][0]["failovers"].as_array().unwrap();
+    assert_eq!(rows.len(), 4);
+
+    for (row, expected) in rows.iter().zip([29..33, 29..33, 0..1, 0..6]) {
+        let seconds = row["worst"]["outage_ns"].as_u64().unwrap() / 1_000_000_000;
+        assert_eq!(row["verdict"], "clean", "{mode}: {row}");
+        assert!(expected.contains(&seconds), "{mode}: {row}");
+    }
+}
+
+#[test]
+fn a_correct_client_survives_the_added_failovers_in_each_mode() {
+    for mode in ["standalone", "dns", "sentinel", "cluster"] {
+        check_correct_client("--behaviour 9.1", mode);
+    }
+}
+
+#[test]
+fn test_accepts_the_names_of_drills_for_the_same_fault() {
+    let command =
+        "test --behaviour 9.1 --max-time 0 --failover primary-crash,host-loss --accept host-loss";
+    let text = output(&lab(), &format!("{command} -- python3 -S patient.py"), 0);
+
+    assert_in_order(&text, &[" crash ", " silent-host ", "accepted"]);
+}

@@ -1,0 +1,71 @@
+"""A client of one address whose settings are its arguments, as NAME=VALUE.
+
+library   its LIB-NAME
+read      its read timeout, and `connect` its connect timeout
+block     it also pops, with this limit
+retries   it exits after this many failures in a row
+resend    `eof` repeats a write after an orderly close, as Lettuce does
+overlap   it sends without waiting for replies
+"""
+
+import itertools
+import os
+import socket
+import sys
+import time
+
+OPTIONS = dict(argument.split("=") for argument in sys.argv[1:])
+ADDRESS = (os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"]))
+
+
+def seconds(name):
+    return float(OPTIONS[name]) if name in OPTIONS else None
+
+
+def call(link, line):
+    link.sendall(line.encode() + b"\r\n")
+    if "overlap" in OPTIONS:
+        return ""
+    reply = link.recv(4096).decode().strip()
+    if not reply:
+        raise EOFError
+    if reply.startswith("-"):
+        raise ConnectionError(reply)
+    return reply
+
+
+def connect():
+    link = socket.create_connection(ADDRESS, seconds("connect"))
+    link.settimeout(seconds("read"))
+    call(link, f"CLIENT SETINFO LIB-NAME {OPTIONS.get('library', 'own')}")
+    return link
+
+
+def main():
+    end = time.monotonic() + float(os.environ["REBOUND_SECONDS"])
+    link = None
+    failures = 0
+
+    for number in itertools.count():
+        if time.monotonic() > end:
+            return
+        try:
+            link = link or connect()
+            call(link, f"INCR visits:{number}")
+            if "block" in OPTIONS:
+                call(link, f"RPUSH jobs {number}")
+                call(link, f"BLPOP jobs {OPTIONS['block']}")
+            failures = 0
+        except (OSError, EOFError) as error:
+            if link:
+                link.close()
+            link = None
+            if isinstance(error, EOFError) and OPTIONS.get("resend") == "eof":
+                print("the counter is", call(connect(), f"INCR visits:{number}"), flush=True)
+            failures += 1
+            if failures == seconds("retries"):
+                sys.exit("gave up")
+        time.sleep(0.3)
+
+
+main()
