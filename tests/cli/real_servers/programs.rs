@@ -196,3 +196,13 @@ fn the_other_shards_are_down_during_an_election_on_request() {
     let servers = format!("--server '{}'", super::server("9.1.0").display());
     crate::programs::on_request::check_election_time(&servers);
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn the_added_failovers_work_on_real_servers() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    crate::programs::extended::check_orderly_close(&servers);
+    for mode in ["dns", "sentinel", "cluster"] {
+        crate::programs::extended::check_correct_client(&servers, mode);
+    }
+}

@@ -87,7 +87,7 @@ impl DeploymentState {
         })
     }
 
-    fn split_vote(&self) -> Option<ElectionHandicap> {
+    fn split_sentinel_vote(&self) -> Option<ElectionHandicap> {
         let is_split = self
             .running_sentinels()
             .all(|(id, sentinel)| sentinel.vote == Some(InstanceId::Sentinel(id)));
@@ -161,9 +161,10 @@ impl DeploymentState {
                 self.why_no_good_replica(own.as_ref().unwrap_or(plan), primary, leader)
             }
             _ if is_electing => SentinelStage::Electing(self.election_handicap()),
-            Some((SentinelEvent::NotElected, ..)) => {
-                SentinelStage::NotElected(self.election_handicap().or_else(|| self.split_vote()))
-            }
+            Some((SentinelEvent::NotElected, ..)) => SentinelStage::NotElected(
+                self.election_handicap()
+                    .or_else(|| self.split_sentinel_vote()),
+            ),
             _ if !tilted.is_empty() && watchers.len() - tilted.len() < quorum => {
                 SentinelStage::Tilt(tilted.iter().find_map(|sentinel| sentinel.stall))
             }

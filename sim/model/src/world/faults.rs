@@ -187,7 +187,7 @@ impl ActiveRun<'_> {
     }
 
     /// Performs an orderly `reset`, unless the run has healed.
-    pub(super) fn close_connections(&mut self, paths: &Paths, sched: &mut Scheduler) {
+    pub(super) fn close_paths(&mut self, paths: &Paths, sched: &mut Scheduler) {
         if self.state.healed {
             return;
         }

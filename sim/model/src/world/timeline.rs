@@ -93,7 +93,7 @@ impl ActiveRun<'_> {
         if let TimelineAction::Reset(paths) = action
             && plan.is_orderly_step(usize::from(item))
         {
-            self.close_connections(paths, sched);
+            self.close_paths(paths, sched);
         } else {
             for part in action.parts() {
                 self.run_action(part, sched);
