@@ -1,10 +1,13 @@
 //! One run of `rebound test` that was not ok: its cause, its remedy and the commands for it.
 
 use itertools::Itertools;
+use rebound_batch::advice::client::NEGLIGIBLE_DELAY;
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::suite::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
+use rebound_trial::judge::ReasonKind;
+use rebound_trial::limits::LimitKind;
 
 use super::executions;
 use super::format::short_span;
@@ -59,6 +62,28 @@ impl<'a> FailedRun<'a> {
             .any(|it| std::ptr::eq(it, self.findings[0]))
     }
 
+    /// Returns the words that stand in place of a remedy.
+    fn without_remedy(&self) -> &'static str {
+        let is_only_outage = self.findings.iter().all(|finding| {
+            matches!(
+                finding.kind(),
+                Some(ReasonKind::Outage | ReasonKind::Limit(LimitKind::Outage))
+            )
+        });
+        let is_prompt = self.row.worst.is_some_and(|worst| {
+            worst.recovered
+                && worst
+                    .client_outage_ns
+                    .is_some_and(|nanos| nanos < NEGLIGIBLE_DELAY.as_nanos())
+        });
+
+        if is_only_outage && is_prompt {
+            "The program needs none: it was served within 1 s of the servers' recovery."
+        } else {
+            NO_REMEDY
+        }
+    }
+
     pub fn explain(&self, verbose: bool) -> RowExplanation {
         let first = self.findings[0];
         let diagnosis = first.diagnosis.as_ref();
@@ -84,7 +109,7 @@ impl<'a> FailedRun<'a> {
             .cloned()
             .collect_vec();
         if remedies.is_empty() {
-            remedies.push(NO_REMEDY.to_owned());
+            remedies.push(self.without_remedy().to_owned());
         }
 
         let is_open = self.row.verdict != Verdict::Clean;

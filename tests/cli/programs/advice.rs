@@ -27,7 +27,7 @@ fn an_advised_timeout_exceeds_the_blocking_call_and_cures_the_program() {
         &text,
         &[
             "takes over 4 s",
-            "after 1 s",
+            "does not show whether",
             "socket_timeout",
             "The tested recipe for redis-py",
             "Price:",
@@ -54,7 +54,10 @@ fn a_timeout_that_is_in_place_is_not_advised() {
     assert!(!text.contains("whose reply takes"), "{text}");
 
     let limited = format!("{TEST} --max-outage 1s -- python3 -S patient.py read=1 connect=1");
-    assert_in_order(&output(&lab(), &limited, 1), &["remedy None is known."]);
+    assert_in_order(
+        &output(&lab(), &limited, 1),
+        &["remedy The program needs none"],
+    );
 }
 
 #[test]

@@ -219,9 +219,11 @@ impl FailoverSite<'_> {
         // A Sentinel that has tried in vain waits for twice its timeout before the next election.
         let sentinel = self.plan.sentinel.as_ref();
         let backoff = sentinel.map(|sentinel| sentinel.config.failover_timeout.times(2));
+
+        // `moves_primary` stays false: a missing promotion is this drill's harm, and not a miss.
         Ok(FailoverScript {
             duration: MINORITY_TIME + backoff.unwrap_or_default() + self.fault_length.times(2),
-            ..FailoverScript::new(description, steps).moving_primary(true)
+            ..FailoverScript::new(description, steps)
         })
     }
 

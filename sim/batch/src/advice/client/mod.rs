@@ -21,7 +21,7 @@ pub use remedy::{AUTHENTICATE, ProgramRemedy};
 use timeouts::MissingTimeouts;
 
 /// A client that follows the servers within this time has nothing to improve.
-const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
+pub const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
 
 /// The evidence about one failover.
 pub struct ClientAdviser<'a> {

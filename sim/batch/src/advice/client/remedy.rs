@@ -62,7 +62,7 @@ impl ProgramRemedy {
             let options = recipe.quote(&tags, &profile.usage);
             if !options.is_empty() {
                 sentences.push(format!(
-                    "Apply the tested recipe for {}, which does this with {}.",
+                    "Apply the tested recipe for {}, in particular {}.",
                     recipe.title(),
                     options.join(", ")
                 ));
@@ -114,8 +114,14 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         parts.push((
             "The client keeps sending on its connection to a silent server, so a timeout that \
              only fails the call does not help.",
-            &[Sentinel, Topology],
+            &[Topology],
         ));
+        if usage.mode == "sentinel" {
+            parts.push((
+                "Leave that server when a Sentinel announces +switch-master.",
+                &[Sentinel],
+            ));
+        }
     }
 
     if missing.read && usage.blocks_endlessly {
@@ -136,6 +142,11 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
 
     if missing.connect {
         parts.push(("Give up a connection attempt after 1 s.", &[Connect]));
+    } else if missing.may_lack_connect {
+        parts.push((
+            "The run does not show whether the client has the connect timeout of 1 s that it then needs.",
+            &[],
+        ));
     }
     if missing.sentinel {
         parts.push((
@@ -159,7 +170,7 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
         ),
         Remedy::Reconnect => (
             "Open a new connection after an error or a timeout, until one works.",
-            &[Tag::Reconnect],
+            &[Tag::Reconnect, Tag::Topology],
         ),
         Remedy::AskSentinelAgain => (
             "Ask a Sentinel for the primary after each connection error, timeout, READONLY and \

@@ -13,6 +13,8 @@ const TOLERANCE: Duration = Duration::millis(1500);
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct MissingTimeouts {
     pub connect: bool,
+    /// True if the program will need a connect timeout, and the run does not show whether it has one.
+    pub may_lack_connect: bool,
     pub read: bool,
     pub sentinel: bool,
     /// True if the program went on sending on a stalled connection. Any timeout that it has fails
@@ -71,11 +73,13 @@ impl MissingTimeouts {
         }
 
         // A client that stops waiting for a silent node dials it next, so it needs both timeouts.
-        let may_dial_next = read == TimeoutEvidence::Missing && connect == TimeoutEvidence::Unknown;
+        let may_lack_connect =
+            read == TimeoutEvidence::Missing && connect == TimeoutEvidence::Unknown;
         let queued = evidence(stalls, &[StallKind::QueuedReplies], read_timeout);
 
         Some(MissingTimeouts {
-            connect: connect == TimeoutEvidence::Missing || may_dial_next,
+            connect: connect == TimeoutEvidence::Missing,
+            may_lack_connect,
             read: read == TimeoutEvidence::Missing,
             sentinel: sentinel == TimeoutEvidence::Missing,
             keeps_connection: read == TimeoutEvidence::Missing
