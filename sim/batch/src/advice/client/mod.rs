@@ -17,7 +17,7 @@ use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
 
 pub use profile::ClientProfile;
-pub use remedy::{AUTHENTICATE, ProgramRemedy};
+pub use remedy::{AUTHENTICATE, ProgramRemedy, general_sentence};
 use timeouts::MissingTimeouts;
 
 /// A client that follows the servers within this time has nothing to improve.

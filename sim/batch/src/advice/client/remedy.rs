@@ -158,12 +158,21 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
     parts
 }
 
+/// Returns the sentence for a client whose library and traffic are unknown.
+pub fn general_sentence(remedy: ClientRemedy) -> &'static str {
+    diagnosed(remedy).0
+}
+
 fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
     use ClientRemedy as Remedy;
     use RecipeTag as Tag;
 
     match remedy {
-        Remedy::SetTimeout => unreachable!("the stalls decide which timeouts are advised"),
+        Remedy::SetTimeout => (
+            "Set a connect timeout, and a read timeout above the longest blocking call. Close the \
+             connection when one expires.",
+            &[Tag::Timeout, Tag::Connect],
+        ),
         Remedy::ReconnectOnReadonly => (
             "Close the connection after a READONLY error, and reconnect.",
             &[Tag::Readonly],
