@@ -77,17 +77,22 @@ def consume(workload: str, step: Callable[[], None]) -> None:
             time.sleep(0.25)
 
 
+def incr(client: Any, key: str) -> object:
+    # The method incr() sends INCRBY, but the failovers are armed for INCR.
+    return client.execute_command("INCR", key)
+
+
 def sequential() -> None:
     client = connect()
     for number in paced(0.25):
-        call("sequential", number, client.incr, f"{{bar}}:sequential:{number}")
+        call("sequential", number, incr, client, f"{{bar}}:sequential:{number}")
 
 
 def overlapping() -> None:
     client = connect()
     threads = ThreadPoolExecutor(32)
     for number in paced(0.25):
-        threads.submit(call, "overlapping", number, client.incr, f"{{bar}}:overlapping:{number}")
+        threads.submit(call, "overlapping", number, incr, client, f"{{bar}}:overlapping:{number}")
 
 
 def worker() -> None:

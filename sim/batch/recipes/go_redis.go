@@ -3,6 +3,7 @@
 //   that failed may have run. A subscriber misses messages until it is back, and a job can
 //   be handled twice.
 // Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
+// Limit (cluster): The hook covers single commands. A pipeline can still be sent twice.
 
 // --- all
 package main
@@ -76,12 +77,14 @@ func connectCluster(options *redis.UniversalOptions) *redis.ClusterClient {
 
 	client := redis.NewClusterClient(clusterOptions)
 	// [resend] A cluster client resends despite MaxRetries, unless a hook hides the cause.
-	client.OnNewNode(func(node *redis.Client) { node.AddHook(noResend{}) })
+	client.OnNewNode(func(node *redis.Client) {
+		node.AddHook(noResend{})
+	})
 
 	return client
 }
 
-// [resend] This hook removes the type from a network error.
+// noResend removes the type from a network error.
 type noResend struct{}
 
 func (noResend) ProcessHook(next redis.ProcessHook) redis.ProcessHook {

@@ -6,7 +6,6 @@
 // Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
 
 // --- all
-// @ts-check
 import { Cluster, Redis } from "ioredis";
 
 // The longest time for which a command blocks or runs.

@@ -3,9 +3,10 @@
 //   that failed may have run. A subscriber misses messages until it is back, and a job can
 //   be handled twice.
 // Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
+// Limit (sentinel): With failoverDetector, a client closes for good if the announcement
+//   arrives while it is asking a Sentinel.
 
 // --- all
-// @ts-check
 import { Cluster, Redis } from "iovalkey";
 
 // The longest time for which a command blocks or runs.
@@ -43,8 +44,7 @@ export function connect(address, extra = {}) {
 export function connectSentinel(sentinels, name, extra = {}) {
   return new Redis({
     sentinels, name, ...options, ...extra,
-    // [sentinel] Listens for the Sentinels' announcement, and skips a silent Sentinel.
-    failoverDetector: true,
+    // [sentinel] Skips a silent Sentinel. Leave failoverDetector off: see the limit.
     sentinelCommandTimeout: 1000,
   });
 }

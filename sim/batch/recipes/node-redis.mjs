@@ -5,28 +5,28 @@
 // Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
 
 // --- all
-// @ts-check
 import * as redis from "redis";
 
 // The longest time for which a command blocks or runs.
 const LONGEST_COMMAND_SECONDS = 2;
 
 const options = {
-  // [subscriber] Keeps socketTimeout from closing a healthy connection that is idle.
-  pingInterval: 1000,
-
   socket: {
-    // [timeout] An idle timer, which each write restarts. Never set it without pingInterval.
-    socketTimeout: (LONGEST_COMMAND_SECONDS + 1) * 1000,
     // [connect] Gives up on an address that does not answer.
     connectTimeout: 1000,
+    // [dead-connection] Probes an idle connection after 1 s, to notice a lost host.
+    keepAliveInitialDelay: 1000,
     // [reconnect] Never gives up. The default does after a socketTimeout.
     reconnectStrategy: 250,
   },
 };
 
+// [timeout, subscriber] Set both or neither: socketTimeout alone closes healthy idle links.
+Object.assign(options, { pingInterval: 1000 });
+Object.assign(options.socket, { socketTimeout: (LONGEST_COMMAND_SECONDS + 1) * 1000 });
+
 // --- dns, standalone, cluster
-// No option closes a busy connection to a silent server, or one to a demoted primary.
+// Each write restarts socketTimeout, so no option makes a busy client leave its server.
 /** @param {any} client @param {boolean} needsPrimary */
 async function check(client, needsPrimary) {
   if (!client?.isReady) return;
@@ -34,17 +34,19 @@ async function check(client, needsPrimary) {
     if (!client.isOpen || !client.isReady) return;
     client.destroy();
     client.connect().catch(console.error);
+    client.emit("reconnecting"); // A cluster reloads its slot map on this event.
   };
 
-  let timer;
+  const timers = [];
   // [timeout] In check(), which runs every second: reconnects if HELLO gets no reply.
-  timer = setTimeout(reconnect, (LONGEST_COMMAND_SECONDS + 1) * 1000);
+  timers.push(setTimeout(
+    reconnect, (LONGEST_COMMAND_SECONDS + 1) * 1000));
 
   // [readonly, dns] In check(), which runs every second: leaves a demoted primary.
   const hello = await client.hello().catch(() => undefined);
   if (needsPrimary && hello?.role === "replica") reconnect();
 
-  clearTimeout(timer);
+  timers.forEach(clearTimeout);
 }
 
 /** @param {{isOpen: boolean}} client @param {() => Promise<unknown>} action */
@@ -56,7 +58,7 @@ async function everySecond(client, action) {
 }
 
 // --- dns, standalone
-/** @param {{host: string, port: number}} address */
+/** @param {{host: string, port: number}} address May have TLS options too. */
 export async function connect(address, extra = {}) {
   const socket = { ...options.socket, ...address };
   const client = redis.createClient({ ...options, socket, ...extra });

@@ -4,6 +4,8 @@
 //   be handled twice.
 // Limit (standalone): This recipe needs a name that moves. Without one, the library can
 //   follow REDIRECT with Standalone.EnableRedirect, which the recipe's tests do not cover.
+// Limit (cluster): A command without a key, such as PUBLISH, goes to a random node, even a
+//   dead one of InitAddress. Route each such command with SetSlot.
 
 // --- all
 package main
@@ -67,10 +69,10 @@ func connect(option valkey.ClientOption) (valkey.Client, error) {
 	return newClient(option)
 }
 
-// [readonly, dns] A connection that only a primary may keep.
+// primaryConn is a connection that only a primary may keep.
 type primaryConn struct{ net.Conn }
 
-// [readonly, dns] Delivers the error, and then closes.
+// Read delivers a READONLY error, and then closes.
 func (conn primaryConn) Read(buffer []byte) (int, error) {
 	length, err := conn.Conn.Read(buffer)
 	data := buffer[:length]
@@ -102,10 +104,17 @@ func connectCluster(option valkey.ClientOption) (valkey.Client, error) {
 func listen(ctx context.Context, db valkey.Client, name string, use func(string)) {
 	deliver := func(message valkey.PubSubMessage) { use(message.Message) }
 	for ctx.Err() == nil {
-		err := db.Receive(ctx, db.B().Subscribe().Channel(name).Build(), deliver)
+		subscribe := db.B().Subscribe().Channel(name).Build()
+		err := db.Receive(ctx, subscribe.SetSlot(name), deliver)
 		log.Print("the subscription ended: ", err)
 		time.Sleep(200 * time.Millisecond)
 	}
+}
+
+// In a cluster, SetSlot sends the message to a current primary.
+func publish(ctx context.Context, db valkey.Client, name, message string) (int64, error) {
+	command := db.B().Publish().Channel(name).Message(message).Build()
+	return db.Do(ctx, command.SetSlot(name)).AsInt64()
 }
 
 // --- worker

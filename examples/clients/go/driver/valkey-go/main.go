@@ -51,6 +51,9 @@ func (a adapter) Push(queue, job string) (int64, error) {
 }
 
 func (a adapter) Publish(channel, message string) (int64, error) {
+	if a.usesRecipe {
+		return publish(background, a.Client, channel, message)
+	}
 	return a.Do(background, a.B().Publish().Channel(channel).Message(message).Build()).AsInt64()
 }
 
