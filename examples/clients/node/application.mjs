@@ -6,10 +6,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 export const mode = env.REBOUND_MODE;
 export const node = { host: env.REBOUND_HOST, port: Number(env.REBOUND_PORT) };
 export const service = env.REBOUND_SERVICE;
-// JSON has no functions, so `reconnectOnError` is given as the code of the error.
-export const settings = JSON.parse(env.SETTINGS ?? "{}", (name, value) =>
-  name === "reconnectOnError" ? (/** @type {Error} */ error) => error.message.includes(value) : value,
-);
 
 const CALLS = openSync(env.REBOUND_CALLS ?? "/dev/null", "a");
 const INTERVAL_MS = 10;

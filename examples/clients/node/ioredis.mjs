@@ -3,9 +3,9 @@ import { once } from "node:events";
 
 import Redis from "ioredis";
 
-import { mode, node, run, sentinels, service, settings, warn } from "./application.mjs";
+import { mode, node, run, sentinels, service, warn } from "./application.mjs";
 
-const options = { connectionName: "ioredis", ...settings };
+const options = { connectionName: "ioredis" };
 const connect = {
   standalone: () => new Redis({ ...node, ...options }),
   cluster: () => new Redis.Cluster([node], { redisOptions: options }),

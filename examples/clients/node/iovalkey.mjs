@@ -3,9 +3,9 @@ import { once } from "node:events";
 
 import Valkey from "iovalkey";
 
-import { mode, node, run, sentinels, service, settings, warn } from "./application.mjs";
+import { mode, node, run, sentinels, service, warn } from "./application.mjs";
 
-const options = { connectionName: "iovalkey", ...settings };
+const options = { connectionName: "iovalkey" };
 const connect = {
   standalone: () => new Valkey({ ...node, ...options }),
   cluster: () => new Valkey.Cluster([node], { redisOptions: options }),

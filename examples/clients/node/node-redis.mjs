@@ -1,11 +1,11 @@
 // node-redis in a failover of `rebound serve`.
 import { createClient, createCluster, createSentinel } from "redis";
 
-import { mode, node, run, sentinels, service, settings, warn } from "./application.mjs";
+import { mode, node, run, sentinels, service, warn } from "./application.mjs";
 
-const options = { name: "node-redis", ...settings };
+const options = { name: "node-redis" };
 const create = {
-  standalone: () => createClient({ ...options, socket: { ...node, ...settings.socket } }),
+  standalone: () => createClient({ ...options, socket: node }),
   cluster: () => createCluster({ rootNodes: [{ socket: node }], defaults: options }),
   sentinel: () =>
     createSentinel({

@@ -14,7 +14,6 @@ HOST = os.environ["REBOUND_HOST"]
 PORT = int(os.environ["REBOUND_PORT"])
 SERVICE = os.environ.get("REBOUND_SERVICE")
 INTERVAL = 0.01
-SETTINGS = json.loads(os.environ.get("SETTINGS", "{}"))
 CALLS = os.open(os.environ.get("REBOUND_CALLS", os.devnull), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 
 # Rebound's code for an error whose class or message contains these words. The first match counts.

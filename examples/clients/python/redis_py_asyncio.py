@@ -4,18 +4,18 @@ import asyncio
 
 import redis.asyncio as redis
 
-from application import HOST, MODE, PORT, SERVICE, SETTINGS, run_async, sentinels
+from application import HOST, MODE, PORT, SERVICE, run_async, sentinels
 
 NAME = "redis-py-asyncio"
 
 
 def connect():
     if MODE == "cluster":
-        return redis.RedisCluster(host=HOST, port=PORT, client_name=NAME, **SETTINGS)
+        return redis.RedisCluster(host=HOST, port=PORT, client_name=NAME)
     if MODE == "sentinel":
-        sentinel = redis.Sentinel(sentinels(), sentinel_kwargs={"client_name": NAME, **SETTINGS})
-        return sentinel.master_for(SERVICE, client_name=NAME, **SETTINGS)
-    return redis.Redis(host=HOST, port=PORT, client_name=NAME, **SETTINGS)
+        sentinel = redis.Sentinel(sentinels(), sentinel_kwargs={"client_name": NAME})
+        return sentinel.master_for(SERVICE, client_name=NAME)
+    return redis.Redis(host=HOST, port=PORT, client_name=NAME)
 
 
 async def main():

@@ -7,7 +7,7 @@ import time
 
 import valkey
 
-from application import HOST, MODE, PORT, SERVICE, SETTINGS, address, run, sentinels
+from application import HOST, MODE, PORT, SERVICE, address, run, sentinels
 
 NAME = "valkey-py"
 
@@ -22,7 +22,7 @@ def declare_capability(connection):
 @functools.cache
 def node(host, port):
     return valkey.Valkey(
-        host, port, client_name=NAME, valkey_connect_func=declare_capability, **SETTINGS
+        host, port, client_name=NAME, valkey_connect_func=declare_capability
     )
 
 
@@ -47,10 +47,10 @@ class Follower(valkey.commands.CoreCommands):
 
 def connect(follow):
     if MODE == "cluster":
-        return valkey.ValkeyCluster(HOST, PORT, client_name=NAME, **SETTINGS)
+        return valkey.ValkeyCluster(HOST, PORT, client_name=NAME)
     if MODE == "sentinel":
-        sentinel = valkey.Sentinel(sentinels(), sentinel_kwargs={"client_name": NAME, **SETTINGS})
-        return sentinel.master_for(SERVICE, client_name=NAME, **SETTINGS)
+        sentinel = valkey.Sentinel(sentinels(), sentinel_kwargs={"client_name": NAME})
+        return sentinel.master_for(SERVICE, client_name=NAME)
     return Follower(node(HOST, PORT)) if follow else node(HOST, PORT)
 
 

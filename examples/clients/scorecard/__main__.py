@@ -27,7 +27,7 @@ def parse_options() -> argparse.Namespace:
     add("--only", default="", metavar="REGEX", help="select by LIBRARY/MODE/FAILOVER/SETTINGS")
     add("--cache", type=Path, default=CLIENTS / "target/scorecard", help="the folder of results")
     add("--cached", action="store_true", help="run nothing, and show the cached results")
-    add("--write", action="store_true", help="update reports/clients.md with those of seed 1")
+    add("--page", type=Path, help="update this page's tables with the results of seed 1")
     add("--seed", type=int, default=1)
     add("--jobs", type=int, default=1)
     return parser.parse_args()
@@ -73,8 +73,8 @@ def main() -> int:
             print(f"{cell}: {line}", flush=True)
             passes &= is_acceptable
 
-    if options.write:
-        write_page(libraries, runner.read)
+    if options.page:
+        write_page(options.page, libraries, runner.read)
     return 0 if passes else 1
 
 

@@ -2,26 +2,26 @@
 
 import re
 from collections.abc import Callable
+from pathlib import Path
 
-from matrix import FAILOVERS, HEALTHY, ROOT, SETTINGS, Cell, Library
+from matrix import FAILOVERS, HEALTHY, SETTINGS, Cell, Library
 from outcome import Outcome
 
-PAGE = ROOT / "reports/clients.md"
 Lookup = Callable[[Cell], Outcome | None]
 
 
-def write_page(libraries: list[Library], lookup: Lookup) -> None:
+def write_page(page: Path, libraries: list[Library], lookup: Lookup) -> None:
     """Replaces the text between each pair of markers, and keeps the prose around them."""
     parts = {
         "summary": summary(libraries, lookup),
         "libraries": "\n\n".join(section(library, lookup) for library in libraries),
     }
-    text = PAGE.read_text()
+    text = page.read_text()
     for name, part in parts.items():
         marker = f"<!-- generated: {name} -->"
         before, after = re.split(f"{marker}.*?<!-- end -->", text, flags=re.DOTALL)
         text = f"{before}{marker}\n\n{part}\n\n<!-- end -->{after}"
-    PAGE.write_text(text)
+    page.write_text(text)
 
 
 def summary(libraries: list[Library], lookup: Lookup) -> str:

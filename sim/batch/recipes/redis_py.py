@@ -19,7 +19,8 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry  # With asyncio, import it from redis.asyncio.retry.
 
-# The longest time for which a command blocks or runs.
+# The longest time for which a command blocks or runs. A call that blocks without a limit
+# needs socket_timeout=None, because the default can be 5 s.
 LONGEST_COMMAND_SECONDS = 2
 
 OPTIONS: dict[str, Any] = {
@@ -38,7 +39,8 @@ OPTIONS: dict[str, Any] = {
 
 
 # --- dns, standalone
-# from_url() takes the same options. Pass a password or other options as `extra`.
+# Pass a password as `extra`. from_url() takes the same options. It has no retries by
+# default, but retry_on_error without `retry` makes it resend after any network error.
 def connect(host: str, port: int, **extra: Any) -> redis.Redis:
     return redis.Redis(
         host, port, **OPTIONS, **extra,

@@ -16,10 +16,9 @@ from collections.abc import Iterator
 from typing import Any
 
 import valkey
-from valkey.backoff import NoBackoff
-from valkey.retry import Retry  # With asyncio, import it from valkey.asyncio.retry.
 
-# The longest time for which a command blocks or runs.
+# The longest time for which a command blocks or runs. A call that blocks without a limit
+# needs socket_timeout=None, because the default can be 5 s.
 LONGEST_COMMAND_SECONDS = 2
 
 OPTIONS: dict[str, Any] = {
@@ -32,8 +31,6 @@ OPTIONS: dict[str, Any] = {
     "socket_keepalive_options": {
         socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 5000,
     } if sys.platform == "linux" else {},
-    # [resend] A retry can repeat a write, and retry_on_error alone would turn one on.
-    "retry": Retry(NoBackoff(), 0),
 }
 
 
@@ -52,10 +49,7 @@ def connect_sentinel(sentinels: list[tuple[str, int]], service: str, **extra: An
     sentinel = valkey.Sentinel(
         sentinels,
         # [sentinel] Moves on from a silent Sentinel. Add the Sentinels' password here.
-        sentinel_kwargs={
-            "socket_timeout": 1, "socket_connect_timeout": 1,
-            "retry": Retry(NoBackoff(), 0),
-        },
+        sentinel_kwargs={"socket_timeout": 1, "socket_connect_timeout": 1},
     )
     return sentinel.master_for(service, **OPTIONS, **extra)
 

@@ -3,12 +3,8 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"log"
-	"os"
 	"runtime"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -18,26 +14,18 @@ import (
 const name = "go-redis"
 
 func connect() redis.UniversalClient {
-	// In seconds. Zero selects the library's default.
-	var settings struct{ DialTimeout, ReadTimeout time.Duration }
-	if text := os.Getenv("SETTINGS"); text != "" && json.Unmarshal([]byte(text), &settings) != nil {
-		log.Fatal("SETTINGS: expected DialTimeout and ReadTimeout in whole seconds, as JSON")
-	}
-	dial, read := settings.DialTimeout*time.Second, settings.ReadTimeout*time.Second
 	switch application.Setting("MODE") {
 	case "cluster":
 		nodes := []string{application.Node()}
-		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodes, ClientName: name, DialTimeout: dial, ReadTimeout: read})
+		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodes, ClientName: name})
 	case "sentinel":
 		return redis.NewFailoverClient(&redis.FailoverOptions{
 			SentinelAddrs: application.Sentinels(),
 			MasterName:    application.Setting("SERVICE"),
 			ClientName:    name,
-			DialTimeout:   dial,
-			ReadTimeout:   read,
 		})
 	default:
-		return redis.NewClient(&redis.Options{Addr: application.Node(), ClientName: name, DialTimeout: dial, ReadTimeout: read})
+		return redis.NewClient(&redis.Options{Addr: application.Node(), ClientName: name})
 	}
 }
 
