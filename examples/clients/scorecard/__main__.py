@@ -5,6 +5,7 @@ with 3 if a library cannot be installed.
 """
 
 import argparse
+import os
 import re
 import shlex
 import subprocess
@@ -62,8 +63,9 @@ def main() -> int:
         cells = [cell for cell in cells if runner.file(cell).exists()]
 
     installers = {cell.library.install for cell in cells if not runner.file(cell).exists()}
+    environment = os.environ | {"REBOUND": str(runner.rebound)}
     for installer in sorted(installers):
-        if code := subprocess.call(shlex.split(installer), cwd=CLIENTS):
+        if code := subprocess.call(shlex.split(installer), cwd=CLIENTS, env=environment):
             return code
 
     passes = True
