@@ -3,6 +3,8 @@
 //   that failed may have run. A subscriber misses messages until it is back, and a job can
 //   be handled twice.
 // Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
+// Limit (sentinel): After `client-partition`, a client with overlapping calls waits for
+//   TCP's next retransmission. Nothing closes its connection if the primary is unchanged.
 
 // --- all
 import * as redis from "redis";

@@ -3,6 +3,10 @@
 #   failed may have run. A subscriber misses messages until it is back, and a job can be
 #   handled twice.
 # Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
+# Limit (dns): READONLY causes one retry, which repeats all commands of a pipeline.
+# Limit (cluster): The client forgets each seed at which a call fails. With asyncio and
+#   read_from_replicas it can forget them all, and never recovers: build a new client after
+#   a ValkeyClusterException.
 
 # --- all
 import socket
@@ -61,7 +65,7 @@ def connect_cluster(seeds: list[tuple[str, int]], **extra: Any) -> valkey.Valkey
         # [topology] Name several nodes, so that one can always supply the slot map.
         startup_nodes=[valkey.cluster.ClusterNode(host, port) for host, port in seeds],
         # [resend] A retry can repeat a write. Omit this if your callers catch no errors.
-        cluster_error_retry_attempts=0,
+        cluster_error_retry_attempts=0,  # An asyncio pipeline needs at least 1.
     )
 
 
