@@ -108,10 +108,11 @@ final class JedisRecipe {
         var provider = new ClusterConnectionProvider(
             seeds, config, new ConnectionPoolConfig(), Duration.ofSeconds(3));
 
-        // [resend] Fails a command whose reply is lost, which Jedis would repeat.
+        // [resend, reconnect] Fails a command whose reply is lost, which Jedis would
+        // repeat. Retries a refused connection sooner: the default can sleep for 10 s.
         var flags = StaticCommandFlagsRegistry.registry();
         Duration retryFor = Duration.ofSeconds(10);
-        var executor = new ClusterCommandExecutor(provider, 5, retryFor, flags) {
+        var executor = new ClusterCommandExecutor(provider, 20, retryFor, flags) {
             @Override
             protected <T> T execute(Connection connection, CommandObject<T> command) {
                 try {
@@ -119,6 +120,10 @@ final class JedisRecipe {
                 } catch (JedisConnectionException error) {
                     throw new JedisClusterOperationException("It may have run", error);
                 }
+            }
+            @Override
+            protected void sleep(long backoffMillis) {
+                super.sleep(500);
             }
         };
         return RedisClusterClient.builder().nodes(seeds).clientConfig(config)

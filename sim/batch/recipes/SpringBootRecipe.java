@@ -79,10 +79,14 @@ class SpringBootRecipe {
 
     // --- worker
     // [job] Keeps each job in the list `taken` until it is done. Each worker has its own
-    // list, with the queue's hash tag in a cluster.
+    // list, with the queue's hash tag in a cluster. It blocks only if the queue is empty,
+    // because Spring opens a connection for each blocking call unless it has a pool.
     static void work(ListOperations<String, String> lists, String queue, String taken,
             Consumer<String> handler) {
         String job = lists.index(taken, 0);
+        if (job == null) {
+            job = lists.move(queue, Direction.LEFT, taken, Direction.RIGHT);
+        }
         if (job == null) {
             Duration wait = Duration.ofSeconds(LONGEST_COMMAND_SECONDS);
             job = lists.move(queue, Direction.LEFT, taken, Direction.RIGHT, wait);
