@@ -57,6 +57,10 @@ impl Workload {
     }
 }
 
+const fn one_worker() -> u16 {
+    1
+}
+
 /// The timing of commands.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
@@ -65,6 +69,7 @@ pub enum WorkloadPace {
     /// A closed loop: each worker issues its next command a think time after its last one ends.
     Closed {
         /// The number of workers, each with at most one command or pipeline open.
+        #[serde(default = "one_worker")]
         workers: u16,
         /// The mean think time, which is exponentially distributed.
         think: Duration,

@@ -1,7 +1,7 @@
 //! Every field of a client policy can be set in a scenario.
 
 use super::*;
-use rebound_client::{PRESETS, Policy};
+use rebound_client::{PRESETS, Policy, WorkloadPace};
 
 /// Writes out every field of each preset, as changes to a neutral one.
 #[test]
@@ -23,4 +23,14 @@ fn every_policy_field_can_be_set() {
             parse_value(&document).unwrap_or_else(|error| panic!("{}: {error}", preset.name));
         assert_eq!(plan.groups[0].policy, expected, "{}", preset.name);
     }
+}
+
+#[test]
+fn a_closed_pace_has_one_worker_by_default() {
+    let mut document = base();
+    document["clients"][0]["workload"] = json!({"pace": {"closed": {"think": "50ms"}}});
+
+    let plan = parse_value(&document).expect("a valid scenario");
+    let pace = plan.groups[0].workload.pace;
+    assert!(matches!(pace, WorkloadPace::Closed { workers: 1, .. }));
 }
