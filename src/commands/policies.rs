@@ -51,6 +51,8 @@ struct ClientPolicyEntry {
     source: &'static str,
     /// True for a cluster client, false for a standalone one.
     cluster: bool,
+    /// True if the preset has been compared with its running library.
+    compared: bool,
     /// The preset's parameters.
     parameters: Vec<PolicyParameterEntry>,
 }
@@ -81,6 +83,7 @@ impl From<&'static ClientLibraryPreset> for ClientPolicyEntry {
             release: preset.release,
             source: preset.source,
             cluster: preset.policy().cluster.is_some(),
+            compared: preset.is_compared(),
             parameters: preset.parameters().into_iter().map(Into::into).collect(),
         }
     }
@@ -162,7 +165,12 @@ fn description(out: &Output, preset: &ClientLibraryPreset) -> String {
         None => format!("Source: {}", preset.source),
     };
     let represents = wrap(preset.represents, "  ");
-    format!("{}{represents}{}", wrap(&name, ""), faint(out, &source))
+
+    let mut text = format!("{}{represents}{}", wrap(&name, ""), faint(out, &source));
+    if preset.lacks_comparison() {
+        text.push_str(&wrap("Never compared with the running library.", "  "));
+    }
+    text
 }
 
 fn render_detail(out: &Output, preset: &ClientLibraryPreset) -> String {
@@ -199,11 +207,12 @@ mod tests {
     fn the_manual_names_every_preset() {
         let page = include_str!("../../docs/reference/clients.md");
         for preset in PRESETS {
+            let name = preset.name.trim_end_matches("-recipe");
             let is_listed = |line: &str| {
                 let has = |name: &str| line.contains(&format!("`{name}`"));
                 let by_library =
-                    |suffix: &str| has(suffix) && preset.name.strip_suffix(suffix).is_some_and(has);
-                has(preset.name) || by_library("-sentinel") || by_library("-cluster")
+                    |suffix: &str| has(suffix) && name.strip_suffix(suffix).is_some_and(has);
+                has(name) || by_library("-sentinel") || by_library("-cluster")
             };
             assert!(page.lines().any(is_listed), "{}", preset.name);
         }

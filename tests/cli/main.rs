@@ -34,6 +34,7 @@ mod mistakes;
 mod mutants;
 mod outputs;
 mod overwriting;
+mod presets;
 mod program;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;

@@ -34,6 +34,8 @@ pub use policy::{
     SentinelQueryOrder, SlotMapRefreshTarget, SubscribeReplyPolicy, SurfacedRedirectHandling,
     TimeoutAction,
 };
+#[doc(hidden)]
+pub use presets::presets_of_random_scenarios;
 pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
 pub use spec::{ClientSpec, check_in_cluster};
 pub use workload::{CommandMix, Workload, WorkloadPace};

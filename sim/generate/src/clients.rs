@@ -1,6 +1,6 @@
 //! Generates the client groups and workloads of a random scenario.
 
-use rebound_sim::client::PRESETS;
+use rebound_sim::client::presets_of_random_scenarios;
 use serde_json::{Map, Value, json};
 
 use crate::ScenarioBackend;
@@ -16,7 +16,7 @@ pub(crate) fn random_groups(servers: &GeneratedDeployment, draw: &mut Draw) -> V
 
 fn random_group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let in_cluster = servers.kind == Topology::Cluster;
-    let fitting = PRESETS.iter().filter(|preset| {
+    let fitting = presets_of_random_scenarios().iter().filter(|preset| {
         let policy = preset.policy();
         let is_watched = servers.kind == Topology::Sentinel;
         policy.cluster.is_some() == in_cluster && (policy.sentinel.is_none() || is_watched)

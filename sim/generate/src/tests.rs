@@ -105,7 +105,7 @@ fn everything_that_the_format_has_is_drawn() {
     ]
     .map(|field| format!("\"{field}\":"))
     .into();
-    let policies = rebound_sim::client::PRESETS
+    let policies = rebound_sim::client::presets_of_random_scenarios()
         .iter()
         .map(|preset| preset.name);
     wanted.extend(policies.map(|name| format!("\"policy\":\"{name}\"")));

@@ -330,7 +330,7 @@ fn redirects_of_commands_without_an_end_are_counted_and_judged() {
     // A third node keeps answering: it redirects to the old primary, which redirects to the dead
     // target; clients that dial in vain stay where they are.
     let text = format!(
-        r#""clients": [{{"name": "readers", "count": 3, "policy": "redisson-single",
+        r#""clients": [{{"name": "readers", "count": 3, "policy": "redisson-single-redirect",
             "workload": {{"mix": {{"get": 1}}}}}}],
            "phases": {{"faults_until": "2s", "load_until": "3s", "settle_within": "2s"}}, {FOR_GOOD}"#
     );
@@ -353,7 +353,7 @@ fn a_run_that_would_run_away_is_stopped_and_says_so() {
     assert_eq!(report.findings_total.get("budget-exceeded"), Some(&1));
     // What was flagged before stays flagged.
     let text = format!(
-        r#""clients": [{{"name": "readers", "count": 3, "policy": "redisson-single",
+        r#""clients": [{{"name": "readers", "count": 3, "policy": "redisson-single-redirect",
             "workload": {{"mix": {{"get": 1}}}}}}], "budget": {{"max_events": 20000}}, {FOR_GOOD}"#
     );
     let (report, _) = run_as("8.0.0-rc1", &text);

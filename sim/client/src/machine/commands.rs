@@ -258,18 +258,44 @@ impl Client {
         let slot = entry.slot;
         if spec.policy.on_timeout == TimeoutAction::Close
             || entry.class != ConnectionPurpose::Shared
+            || self.record_silence(spec, ctx.now, slot)
         {
             self.close_after_timeout(spec, ctx, slot, Some(batch));
             return;
         }
+
+        self.fail_unanswered(spec, ctx, batch, CommandOutcome::TimedOut);
+        self.on_refresh_trigger(spec, ctx, RefreshTrigger::Timeout);
+    }
+
+    /// Notes a reply timeout on a connection. Returns true if it has been silent for too long.
+    fn record_silence(&mut self, spec: &ClientSpec, now: Time, slot: u32) -> bool {
+        let keepalive = spec.policy.keepalive;
+        let Some(limit) = keepalive.and_then(|keepalive| keepalive.max_silence) else {
+            return false;
+        };
+
+        let first_timeout = *self.conns.conn_mut(slot).first_timeout.get_or_insert(now);
+        spec.policy.reply_timeout() + now.since(first_timeout) >= limit
+    }
+
+    /// Fails a batch that has been sent, and keeps its connection. Late replies are ignored.
+    pub(super) fn fail_unanswered(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        outcome: CommandOutcome,
+    ) {
+        let entry = self.batches.batch_mut(batch);
+        let slot = entry.slot;
         if entry.each && !entry.transaction {
             entry.first += entry.received as usize;
         }
         // The reply to EXEC will be ignored, and it may leave the server in MULTI.
         self.conns.conn_mut(slot).dirty |= entry.transaction;
         self.release_connection(spec, ctx, batch);
-        self.fail(ctx, batch, CommandOutcome::TimedOut);
-        self.on_refresh_trigger(spec, ctx, RefreshTrigger::Timeout);
+        self.fail(ctx, batch, outcome);
     }
 
     /// Completes a batch. Members with a result keep it; the others end with `otherwise`.

@@ -130,6 +130,7 @@ impl Client {
         if conn.class == ConnectionPurpose::Check {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
+            self.on_node_checked(addr, ctx.now);
             return self.close_breaker(spec, addr);
         }
         self.end_outage(addr);
@@ -289,6 +290,8 @@ impl Client {
         self.requery_before_reconnect(spec, addr);
         if class == ConnectionPurpose::Events {
             self.on_events_lost(ctx.now);
+        } else if class == ConnectionPurpose::Check {
+            self.on_node_checked(addr, ctx.now);
         }
     }
 

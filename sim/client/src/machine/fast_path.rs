@@ -289,7 +289,8 @@ impl Client {
         let mut pool = self.conns.pooled_conns();
         let (slot, conn) =
             pool.find(|(_, conn)| conn.addr == addr && conn.class == ConnectionPurpose::Shared)?;
-        let is_used = !conn.is_idle() || conn.in_transaction || conn.dirty;
+        let is_used =
+            !conn.is_idle() || conn.in_transaction || conn.dirty || conn.first_timeout.is_some();
         (conn.state == ConnState::Ready && !is_used).then_some(IdleConnection {
             slot: ConnSlot(slot),
             addr,

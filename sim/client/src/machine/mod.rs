@@ -12,6 +12,7 @@ pub(crate) mod epochs;
 mod fast_path;
 mod generate;
 mod in_flight;
+mod node_checks;
 mod prefetch;
 mod replies;
 mod retries;
@@ -383,6 +384,8 @@ impl Client {
         if !self.conns.is_used(slot) {
             return;
         }
+        self.conns.conn_mut(slot).first_timeout = None;
+
         if let Some(number) = tag.part_of() {
             if let Some(batch) = self.command_index.batch_of(number) {
                 self.on_command_reply(spec, ctx, slot, batch, reply);
@@ -439,6 +442,7 @@ impl Client {
         self.run_probe(spec, ctx);
         self.run_topology(spec, ctx);
         self.run_sentinel_events(spec, ctx);
+        self.run_deferred_switch(spec, ctx);
         if let WorkloadPace::Open { max_open, .. } = spec.workload.pace {
             self.run_arrivals(spec, ctx, u32::from(max_open));
         }
@@ -480,6 +484,7 @@ impl Client {
             .min(self.breakers_due())
             .min(self.probe_due())
             .min(self.sentinel_events_due())
+            .min(self.sentinels.node_checks.due())
             .min(self.topology_due())
     }
 

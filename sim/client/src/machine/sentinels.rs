@@ -1,6 +1,7 @@
 //! The client's use of Sentinel: queries for the primary and the subscription to `+switch-master`.
 
 use super::discovery::PrimaryLookupReason;
+use super::node_checks::NodeCheckState;
 use super::{Client, LibraryRequestKind};
 use crate::event::CommandOutcome;
 use crate::interface::Context;
@@ -27,6 +28,7 @@ pub(super) struct SentinelDiscovery {
     confidence: PrimaryConfidence,
     /// The time at which to subscribe to events, if a subscription is needed.
     subscribe_at: Option<Time>,
+    pub(super) node_checks: NodeCheckState,
 }
 
 impl SentinelDiscovery {
@@ -99,12 +101,20 @@ impl Client {
             Some(SentinelReply::PrimaryDown { .. } | SentinelReply::Primary { .. }) => false,
             None => true,
         };
-        let policy = spec.policy.sentinel.as_ref();
-        if let Some(wait) = policy.and_then(|policy| policy.on_switch)
-            && switched
-            && !self.draining
-        {
+        let Some(SentinelClientPolicy {
+            on_switch: Some(wait),
+            checks_nodes,
+            ..
+        }) = spec.policy.sentinel
+        else {
+            return;
+        };
+
+        if switched && !self.draining {
             self.probe.refresh_at = self.probe.refresh_at.min(now + wait);
+        }
+        if checks_nodes && let Some(SentinelReply::Event { what, .. }) = answer {
+            self.sentinels.node_checks.on_event(what, now + wait);
         }
     }
 
@@ -225,20 +235,17 @@ impl Client {
         if policy.order == SentinelQueryOrder::InTurn {
             self.sentinels.advance(spec);
         }
-        if policy.checks_nodes {
-            for node in 0..spec.nodes {
-                self.connection_to(spec, ctx, ConnectionPurpose::Check, Addr(node));
-            }
-        }
-        if policy.check_role {
+        if policy.checks_nodes && self.check_nodes(spec, ctx) {
+            self.finish_probe(spec, ctx.now);
+        } else if policy.check_role {
             self.schedule_probe(ctx, Backoff::NONE);
         } else {
             self.adopt_primary(spec, ctx);
         }
     }
 
-    /// Fails the batches that wait for a connection to `addr`.
-    fn fail_waiting(&mut self, ctx: &mut Context<'_>, addr: Addr) {
+    /// Fails the batches that wait for a connection to `addr`, or for its reply.
+    fn fail_waiting(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, addr: Addr) {
         for batch in 0..self.batches.table.len() as u16 {
             let entry = self.batches.batch_mut(batch);
             let is_queued = entry.state == BatchState::Queued;
@@ -260,6 +267,14 @@ impl Client {
             }
             self.fail(ctx, batch, CommandOutcome::Disconnected);
         }
+
+        // The queues are empty by now, so the end of a transaction sends nothing more.
+        for batch in 0..self.batches.table.len() as u16 {
+            let entry = self.batches.batch_mut(batch);
+            if entry.addr == addr && entry.state == BatchState::Sent {
+                self.fail_unanswered(spec, ctx, batch, CommandOutcome::Disconnected);
+            }
+        }
     }
 
     /// Ends the probe and adopts its address as the primary.
@@ -272,10 +287,15 @@ impl Client {
         if searched {
             self.finish_search(spec, ctx, true);
         }
+        self.leave_primary(spec, ctx, old);
+    }
+
+    /// Moves a Sentinel client's commands away from `old`, unless that is still its primary.
+    pub(super) fn leave_primary(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, old: Addr) {
         // A client that starts at a Sentinel has no former primary, and keeps its subscription.
         if old != self.primary && spec.policy.sentinel.is_some() && !spec.is_sentinel(old) {
             if spec.policy.sentinel.is_some_and(|it| it.fails_waiting) {
-                self.fail_waiting(ctx, old);
+                self.fail_waiting(spec, ctx, old);
             }
             self.abandon_node(spec, ctx, old);
             // Batches that were backing off from the old primary can proceed immediately.

@@ -70,7 +70,7 @@ pub struct Policy {
     pub same_node_only: bool,
     /// The timeout of a connection attempt.
     pub dial_timeout: Duration,
-    /// TCP keepalive on each connection; `null` for none, or for the kernel's default of two hours.
+    /// The detection of dead connections; `null` for none, or for the kernel's default keepalive.
     #[serde(default)]
     pub keepalive: Option<KeepalivePolicy>,
     /// If true, the library silently resubscribes after losing a subscriber's connection. Otherwise

@@ -31,11 +31,12 @@ pub struct SentinelClientPolicy {
     /// The delay from `+switch-master` until it queries for the new primary and abandons the old
     /// one; `null` for a library that does not subscribe to events.
     pub on_switch: Option<Duration>,
-    /// If true, commands that wait for a connection to the old primary fail when it is abandoned.
-    /// Otherwise they are sent to the new one.
+    /// If true, commands that wait for the old primary fail when it is abandoned. Otherwise the
+    /// unsent ones go to the new primary.
     #[serde(default)]
     pub fails_waiting: bool,
-    /// If true, each answer is followed by a short connection to every node.
+    /// If true, each answer is followed by a short connection to every node. The client leaves the
+    /// old primary only when that attempt has ended, unless a Sentinel has reported the node down.
     #[serde(default)]
     pub checks_nodes: bool,
 }

@@ -11,7 +11,7 @@ use crate::policy::{
     Backoff, ClusterClientPolicy, ConnectBackoffScope, ErrorAction, InitialTargetNode,
     InternalQueryConnMode, KeepalivePolicy, PipelineResendScope, Policy, ReadFrom, RedirectAction,
     RedirectConnectionMode, RedirectScope, RefreshPolicy, RefreshTrigger, RetryTarget,
-    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy, TimeoutAction,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy,
 };
 use rebound_engine::Duration;
 
@@ -364,25 +364,12 @@ pub(super) fn redisson() -> Policy {
     }
 }
 
-/// The library waits 2.5 s between connection attempts, and up to 10% more each time. The model
-/// omits the growth. The library also closes a connection that has been silent for four timeouts;
-/// the model does not.
 pub(super) fn stackexchange() -> Policy {
-    let limit = Some(Duration::secs(5));
     Policy {
         follow_transactions: false,
         max_redirects: Some(1),
-        resubscribe: true,
         warm_up: true,
-        dial_timeout: Duration::secs(5),
-        dial_backoff: Backoff::constant(Duration::millis(2_500)),
-        dial_schedule: ConnectBackoffScope::PerNode,
-        command_timeout: limit,
-        on_timeout: TimeoutAction::Keep,
-        unsent_timeout: limit,
-        timeout_resends: Some(0),
-        on_transient: ErrorAction::Surface,
-        ..neutral_with(|cluster| {
+        ..in_cluster(standalone::stackexchange(), |cluster| {
             cluster.on_moved = RefreshPolicy::AtMostEvery(Duration::secs(5));
             cluster.ask = SlotMapRefreshTarget::First;
             cluster.trouble = vec![RefreshTrigger::LostConnection, RefreshTrigger::Unreachable];

@@ -480,9 +480,9 @@ pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis-cluster",
-    aliases: &[],
+    aliases: &["stackexchange-redis-3-cluster"],
     id: "C12",
-    represents: "StackExchange.Redis: follows once; a timeout leaves the connection open",
+    represents: "StackExchange.Redis: follows once; only the fourth timeout closes a silent connection",
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
@@ -496,6 +496,7 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "DefaultOptionsProvider.cs:216: cluster.every",
         "PhysicalConnection.cs:837: on_timeout",
+        "PhysicalBridge.cs:674-687: keepalive",
         "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
         "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
         "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",

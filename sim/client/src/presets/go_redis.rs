@@ -3,7 +3,7 @@
 use super::ClientLibraryPreset;
 use super::cluster_policies::in_cluster;
 use super::neutral::{no_capa, retry};
-use super::sentinels::QUERY_BEFORE_CONNECT;
+use super::sentinels::{CLOSE_AT_ONCE, QUERY_BEFORE_CONNECT};
 use crate::policy::{
     Backoff, ConnectAttemptPolicy, ConnectCircuitBreaker, ErrorAction, KeepalivePolicy, Policy,
     RefreshPolicy, RefreshTrigger, SelfRedirectAction, SentinelClientPolicy, SubscribeReplyPolicy,
@@ -44,7 +44,7 @@ pub(super) const SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
         "no CLIENT CAPA in its source: capa",
         "sentinel.go:961-1015: sentinel.ask sentinel.check_role",
         "sentinel.go:647-676: sentinel.each_connection",
-        "sentinel.go:1177-1258: sentinel.on_switch",
+        "sentinel.go:1177-1258: sentinel.on_switch linger",
         "options.go:485-498: dial_timeout dial_attempts",
         "options.go:518-525: command_timeout",
         "options.go:547-552: timeout_resends",
@@ -134,7 +134,7 @@ pub(super) const SENTINEL_9_17: ClientLibraryPreset = ClientLibraryPreset {
     read: citations_9_17!(
         "sentinel.go (MasterAddr): sentinel.ask sentinel.check_role",
         "sentinel.go (masterReplicaDialer): sentinel.each_connection",
-        "sentinel.go (listen): sentinel.on_switch"
+        "sentinel.go (listen): sentinel.on_switch linger"
     ),
     build: || with_sentinel(release_9_17()),
     ..STANDALONE_9_17
@@ -239,6 +239,7 @@ fn release_9_17() -> Policy {
 
 fn with_sentinel(standalone_policy: Policy) -> Policy {
     Policy {
+        linger: CLOSE_AT_ONCE,
         sentinel: Some(SentinelClientPolicy {
             on_switch: Some(Duration::ZERO),
             ..QUERY_BEFORE_CONNECT

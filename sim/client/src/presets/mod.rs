@@ -3,9 +3,14 @@
 
 mod cluster_policies;
 mod clusters;
+mod compared;
 mod go_redis;
 mod neutral;
+mod older;
 mod parameters;
+mod plain;
+mod recipe_policies;
+mod recipes;
 mod redirecting;
 mod sentinels;
 mod standalone;
@@ -31,7 +36,7 @@ pub struct ClientLibraryPreset {
     pub release: Option<&'static str>,
     /// Citations, each as `PLACE: PARAMETER…`. A place is a file and lines in the library's source,
     /// or a document. A parameter is a field of the policy, with a dotted name if nested
-    /// (`cluster.every`).
+    /// (`cluster.every`). `as in PRESET: *` refers to another preset for all remaining parameters.
     read: &'static [&'static str],
     build: fn() -> Policy,
 }
@@ -54,6 +59,13 @@ pub fn preset(name: &str) -> Option<&'static ClientLibraryPreset> {
 /// Returns the policy of the preset with this name or alias.
 pub fn policy(name: &str) -> Option<Policy> {
     preset(name).map(ClientLibraryPreset::policy)
+}
+
+/// Returns the presets from which random scenarios draw. The list is fixed, so that a new preset does not
+/// change the scenario that a seed generates.
+#[doc(hidden)]
+pub fn presets_of_random_scenarios() -> &'static [ClientLibraryPreset] {
+    &PRESETS[..71]
 }
 
 /// Every preset.
@@ -101,7 +113,7 @@ pub static PRESETS: &[ClientLibraryPreset] = &[
     go_redis::SENTINEL,
     go_redis::SENTINEL_9_17,
     sentinels::JEDIS,
-    sentinels::LETTUCE,
+    sentinels::LETTUCE_MASTER_REPLICA,
     sentinels::REDISSON,
     sentinels::STACKEXCHANGE,
     sentinels::STACKEXCHANGE_3,
@@ -129,4 +141,51 @@ pub static PRESETS: &[ClientLibraryPreset] = &[
     clusters::FRED_CLUSTER,
     clusters::LIBVALKEY_CLUSTER,
     clusters::VALKEY_SWIFT_CLUSTER,
+    // Add new presets below: see `presets_of_random_scenarios`.
+    sentinels::LETTUCE,
+    standalone::STACKEXCHANGE,
+    plain::REDISSON,
+    plain::VALKEY_GO,
+    plain::VALKEY_PY,
+    plain::REDIS_PY_FROM_URL,
+    older::REDIS_PY_5,
+    older::REDIS_PY_7,
+    older::REDIS_PY_5_SENTINEL,
+    older::REDIS_PY_5_CLUSTER,
+    older::LETTUCE_6,
+    older::LETTUCE_6_SENTINEL,
+    older::LETTUCE_7_0_CLUSTER,
+    older::IOREDIS_5,
+    older::IOREDIS_5_SENTINEL,
+    older::IOREDIS_5_CLUSTER,
+    recipes::REDIS_PY,
+    recipes::REDIS_PY_SENTINEL,
+    recipes::REDIS_PY_CLUSTER,
+    recipes::VALKEY_PY,
+    recipes::VALKEY_PY_SENTINEL,
+    recipes::VALKEY_PY_CLUSTER,
+    recipes::IOREDIS,
+    recipes::IOREDIS_SENTINEL,
+    recipes::IOREDIS_CLUSTER,
+    recipes::IOVALKEY,
+    recipes::IOVALKEY_SENTINEL,
+    recipes::IOVALKEY_CLUSTER,
+    recipes::NODE_REDIS,
+    recipes::NODE_REDIS_SENTINEL,
+    recipes::NODE_REDIS_CLUSTER,
+    recipes::GO_REDIS,
+    recipes::GO_REDIS_SENTINEL,
+    recipes::GO_REDIS_CLUSTER,
+    recipes::VALKEY_GO,
+    recipes::VALKEY_GO_SENTINEL,
+    recipes::VALKEY_GO_CLUSTER,
+    recipes::LETTUCE,
+    recipes::LETTUCE_SENTINEL,
+    recipes::LETTUCE_CLUSTER,
+    recipes::JEDIS,
+    recipes::JEDIS_SENTINEL,
+    recipes::JEDIS_CLUSTER,
+    recipes::REDISSON,
+    recipes::REDISSON_SENTINEL,
+    recipes::REDISSON_CLUSTER,
 ];

@@ -89,6 +89,9 @@ impl ClientLibraryPreset {
         if is_off(policy, name) || is_idle(policy, name) {
             return ParameterOrigin::Idle;
         }
+        if let Some((place, _)) = self.citations().find(|(_, parameter)| *parameter == "*") {
+            return ParameterOrigin::Read(place);
+        }
         match self.release {
             Some(_) => ParameterOrigin::NotLookedUp,
             None => ParameterOrigin::Chosen,

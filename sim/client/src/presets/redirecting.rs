@@ -173,7 +173,7 @@ pub(super) const VALKEY_SWIFT_REFRESH: ClientLibraryPreset = ClientLibraryPreset
 };
 
 pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
-    name: "redisson",
+    name: "redisson-redirect",
     aliases: &[],
     id: "P4",
     represents: "redisson 4.7 with valkeyCapabilities REDIRECT in its primary/replica modes",
@@ -204,10 +204,11 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
-    name: "redisson-single",
+    name: "redisson-single-redirect",
     aliases: &[],
     id: "P4s",
-    represents: "redisson in single-server mode, whose map knows one node only: it sends to the same node again",
+    represents: "redisson with valkeyCapabilities REDIRECT in single-server mode, whose map knows \
+                 one node only: it sends to the same node again",
     source: "redisson/redisson redisson-4.7.0",
     release: Some("redisson 4.7.0"),
     read: &[

@@ -7,7 +7,7 @@ use super::standalone::{FRED_WAIT, bare_connection, fred, ioredis, iovalkey, nod
 use crate::policy::{
     Backoff, ConnectBackoffScope, DisconnectAction, ErrorAction, InternalQueryConnMode,
     PipelineResendScope, Policy, PrimaryAddressQuery, RedirectAction, SentinelClientPolicy,
-    SentinelQueryOrder, TimeoutAction,
+    SentinelQueryOrder,
 };
 use rebound_engine::Duration;
 
@@ -156,6 +156,7 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "dist/lib/client/socket.js:450-460: dial_attempts dial_backoff",
         "dist/lib/client/index.js:623: readonly",
         "dist/lib/sentinel/index.js:1236, 1315-1354: warm_up",
+        "measured (reports/presets.md): linger",
     ],
     build: || {
         let (attempts, backoff) = (17, Backoff::constant(Duration::secs(1)));
@@ -166,6 +167,7 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
             dial_schedule: ConnectBackoffScope::PerCommand,
             unsent_timeout: None,
             timeout_resends: Some(16),
+            linger: CLOSE_AT_ONCE,
             sentinel: Some(SentinelClientPolicy {
                 ask: PrimaryAddressQuery::Settled,
                 order: SentinelQueryOrder::Same,
@@ -212,9 +214,28 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-sentinel",
+    id: "S2",
+    represents: "lettuce's RedisClient.connect() with Sentinel, which Spring uses unless readFrom \
+                 is set: asks only when it reconnects, and no timeout closes its connection",
+    read: &[
+        "RedisClient.java:746-754: sentinel.ask sentinel.check_role",
+        "RedisClient.java:329, 698-705: sentinel.each_connection on_disconnect",
+        "RedisClient.java, which subscribes to nothing: sentinel.on_switch",
+        "as in lettuce: *",
+    ],
+    build: || Policy {
+        sentinel: Some(QUERY_BEFORE_CONNECT),
+        ..super::standalone::lettuce()
+    },
+    ..super::standalone::LETTUCE
+};
+
+pub(super) const LETTUCE_MASTER_REPLICA: ClientLibraryPreset = ClientLibraryPreset {
+    name: "lettuce-master-replica-sentinel",
     aliases: &[],
     id: "S6",
-    represents: "lettuce's MasterReplica with Sentinel: asks five seconds after the first event",
+    represents: "lettuce's MasterReplica with Sentinel: asks five seconds after the first event, \
+                 and then closes its connection to the old primary",
     source: "redis/lettuce 7.7.0.RELEASE",
     release: Some("lettuce 7.7.0"),
     read: &[
@@ -311,6 +332,7 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
         "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_timeout",
         "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_backoff",
         "PhysicalConnection.cs:652: on_timeout",
+        "PhysicalBridge.cs (OnHeartbeat), since 2.7.10: keepalive",
         "ServerEndPoint.cs:658: resubscribe",
     ],
     build: || {
@@ -335,6 +357,7 @@ pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
         "ConnectionMultiplexer.Sentinel.cs:434-499: sentinel.each_connection sentinel.on_switch",
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "PhysicalConnection.cs:837: on_timeout",
+        "PhysicalBridge.cs:674-687: keepalive",
         "ServerEndPoint.cs:778: resubscribe",
         "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
         "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
@@ -377,11 +400,12 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         "mux.go:157-196: on_disconnect unsent_timeout",
         "pipe.go:194: readonly",
         "sentinel.go (newSentinelClient): warm_up",
+        "measured (reports/presets.md): linger",
     ],
     build: || Policy {
         capa: false,
         redirect: RedirectAction::Surface,
-        linger: Duration::ZERO,
+        linger: Duration::secs(1),
         batch: PipelineResendScope::Each,
         sentinel: Some(SentinelClientPolicy {
             each_connection: false,
@@ -463,6 +487,9 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
     },
 };
 
+/// The `linger` of a library that interrupts the commands at its old primary. Zero would wait for them.
+pub(super) const CLOSE_AT_ONCE: Duration = Duration::millis(1);
+
 /// Queries a Sentinel before each connection, and trusts the answer.
 pub(super) const QUERY_BEFORE_CONNECT: SentinelClientPolicy = SentinelClientPolicy {
     ask: PrimaryAddressQuery::Address,
@@ -510,25 +537,19 @@ fn valkey_py() -> Policy {
     }
 }
 
-/// The library never resends a command, and asks the Sentinels each second while it cannot connect.
+/// The library asks the Sentinels each second while it cannot connect.
 fn stackexchange(sentinel: SentinelClientPolicy) -> Policy {
-    let limit = Some(Duration::secs(5));
     Policy {
         on_disconnect: DisconnectAction::Rediscover {
             attempts: 6,
             backoff: Backoff::constant(Duration::secs(1)),
         },
-        resubscribe: true,
         warm_up: true,
-        dial_backoff: Backoff::constant(Duration::millis(2_500)),
-        command_timeout: limit,
-        on_timeout: TimeoutAction::Keep,
-        unsent_timeout: limit,
-        timeout_resends: Some(0),
+        dial_schedule: ConnectBackoffScope::PerCommand,
         sentinel: Some(SentinelClientPolicy {
             check_role: true,
             ..sentinel
         }),
-        ..no_capa()
+        ..super::standalone::stackexchange()
     }
 }

@@ -61,7 +61,8 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "jedis",
     aliases: &[],
     id: "P6",
-    represents: "jedis: a pool whose commands fail at the first timeout or lost connection",
+    represents: "jedis: a pool whose commands fail at the first timeout or lost connection; the \
+                 JVM caches its address for 30 s",
     source: "redis/jedis v7.5.3",
     release: Some("jedis 7.5.3"),
     read: &[
@@ -75,8 +76,15 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         "JedisPubSubBase.java:106-115: resubscribe",
         "DefaultCommandExecutor.java:22-26: unsent_timeout",
         "ConnectionPoolConfig.java:8-15: warm_up",
+        "the JVM's networkaddress.cache.ttl: keepalive",
     ],
-    build: jedis,
+    build: || Policy {
+        keepalive: Some(KeepalivePolicy {
+            lookup_every: Some(Duration::secs(30)),
+            ..KeepalivePolicy::of_kernel()
+        }),
+        ..jedis()
+    },
 };
 
 pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
@@ -157,8 +165,8 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py",
     aliases: &[],
     id: "P6",
-    represents: "redis-py, blocking or with asyncio: tries again ten times after a timeout or a \
-                 lost connection",
+    represents: "redis-py's Redis(), blocking or with asyncio: tries again ten times after a timeout \
+                 or a lost connection, unlike redis-py-from-url",
     source: "redis/redis-py 8.2.1",
     release: Some("redis-py 8.2.1"),
     read: &[
@@ -260,6 +268,21 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
     build: valkey_go_failover,
 };
 
+pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
+    name: "stackexchange-redis",
+    aliases: &["stackexchange-redis-3"],
+    id: "P6",
+    represents: "StackExchange.Redis with one endpoint: a command has 5 s, and a connection that \
+                 is silent for 20 s is closed",
+    source: "StackExchange/StackExchange.Redis 3.1.31",
+    release: Some("StackExchange.Redis 3.1.31"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "as in stackexchange-redis-cluster: *",
+    ],
+    build: stackexchange,
+};
+
 /// Returns a backoff that doubles exactly from `base` up to `high`, plus `jitter`.
 pub(super) const fn doubling_backoff(base: Duration, high: Duration, jitter: Duration) -> Backoff {
     Backoff {
@@ -278,6 +301,8 @@ fn queueing_policy(backoff: Backoff) -> Policy {
         dial_attempts: Some(20),
         dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: None,
+        // `commandTimeout` only rejects the promise. `socketTimeout` closes the connection.
+        on_timeout: TimeoutAction::Keep,
         timeout_resends: None,
         resend_delay: backoff,
         resubscribe: true,
@@ -351,6 +376,8 @@ pub(super) fn node_redis() -> Policy {
         ),
         dial_schedule: ConnectBackoffScope::PerNode,
         command_timeout: None,
+        // No option closes a busy connection: each write restarts the timer of `socketTimeout`.
+        on_timeout: TimeoutAction::Keep,
         unsent_timeout: Some(Duration::secs(5)),
         timeout_resends: Some(0),
         resubscribe: true,
@@ -439,5 +466,25 @@ fn valkey_go_failover() -> Policy {
             backoff: VALKEY_GO_BACKOFF,
         },
         ..valkey_go()
+    }
+}
+
+/// The library never resends a command. It waits 2.5 s between connection attempts, and up to 10% more
+/// each time; the model omits the growth. It closes a connection that is silent for four timeouts.
+pub(super) fn stackexchange() -> Policy {
+    let limit = Some(Duration::secs(5));
+    Policy {
+        keepalive: Some(KeepalivePolicy {
+            max_silence: Some(Duration::secs(20)),
+            ..KeepalivePolicy::of_kernel()
+        }),
+        resubscribe: true,
+        dial_backoff: Backoff::constant(Duration::millis(2_500)),
+        dial_schedule: ConnectBackoffScope::PerNode,
+        command_timeout: limit,
+        on_timeout: TimeoutAction::Keep,
+        unsent_timeout: limit,
+        timeout_resends: Some(0),
+        ..no_capa()
     }
 }

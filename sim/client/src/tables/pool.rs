@@ -84,6 +84,8 @@ pub(crate) struct PooledConn {
     pub asks_also: bool,
     /// The dial timeout, which includes the handshake.
     pub deadline: Time,
+    /// The first reply timeout since the latest reply. It is set only under `keepalive.max_silence`.
+    pub first_timeout: Option<Time>,
     /// The batches queued for this connection.
     pub waiting_batches: VecDeque<u16>,
 }
@@ -102,6 +104,7 @@ impl PooledConn {
         self.asks_topology = false;
         self.asks_also = false;
         self.deadline = deadline;
+        self.first_timeout = None;
     }
 
     /// Returns true if no batch is in progress or queued.
@@ -277,6 +280,7 @@ impl ConnPool {
                 asks_topology: false,
                 asks_also: false,
                 deadline,
+                first_timeout: None,
                 waiting_batches: VecDeque::new(),
             });
             self.table.len() as u32 - 1

@@ -89,7 +89,7 @@ fn p3_sleeps_at_least_1_28_s_before_each_of_16_follows() {
 
 #[test]
 fn p4_moves_commands_and_not_the_client() {
-    let redisson = get("redisson");
+    let redisson = get("redisson-redirect");
     assert_eq!(redisson.scope, RedirectScope::Command);
     assert_eq!(redisson.max_redirects, None);
     assert_eq!(redisson.command_timeout, Some(Duration::secs(3)));
@@ -99,7 +99,7 @@ fn p4_moves_commands_and_not_the_client() {
     assert_eq!((attempts, backoff.low), (4, Duration::secs(1)));
     assert_eq!(backoff.bounds(3).1, Duration::secs(2));
     assert!(!redisson.same_node_only);
-    assert!(get("redisson-single").same_node_only);
+    assert!(get("redisson-single-redirect").same_node_only);
 }
 
 #[test]
@@ -160,9 +160,9 @@ fn libraries_without_the_capability_differ_in_their_limits() {
     };
     let (close, keep) = (TimeoutAction::Close, TimeoutAction::Keep);
     let (minute, quarter) = (Duration::secs(60), Duration::millis(250));
-    assert_eq!(limits("ioredis"), (None, close, None, None));
+    assert_eq!(limits("ioredis"), (None, keep, None, None));
     let five = Some(Duration::secs(5));
-    assert_eq!(limits("node-redis"), (None, close, five, Some(0)));
+    assert_eq!(limits("node-redis"), (None, keep, five, Some(0)));
     let two = Some(Duration::secs(2));
     assert_eq!(limits("jedis"), (two, close, None, Some(0)));
     assert_eq!(limits("lettuce"), (Some(minute), keep, Some(minute), None));
@@ -241,7 +241,7 @@ fn clusters_have_presets_of_their_own() {
     for preset in PRESETS {
         assert_eq!(
             preset.policy().cluster.is_some(),
-            preset.name.ends_with("-cluster"),
+            preset.name.contains("-cluster"),
             "{}",
             preset.name
         );
@@ -355,7 +355,11 @@ fn each_citation_names_a_parameter_once() {
         let mut read: Vec<_> = preset.citations().collect();
         assert_eq!(read.is_empty(), preset.release.is_none(), "{}", preset.name);
         for (place, name) in &read {
-            let known = parameters.iter().any(|parameter| parameter.name == *name);
+            let known = if *name == "*" {
+                place.rsplit("as in ").next().and_then(policy).is_some()
+            } else {
+                parameters.iter().any(|parameter| parameter.name == *name)
+            };
             assert!(known, "{}: {place}: {name}", preset.name);
         }
         let all = read.len();
@@ -407,13 +411,13 @@ fn libraries_have_the_same_keepalive_in_every_mode() {
         ("lettuce", secs(13, 13, 3)),
         ("iovalkey", None),
         ("valkey-py", None),
-        ("jedis", None),
     ] {
         for mode in ["", "-cluster", "-sentinel"] {
             let name = format!("{library}{mode}");
             assert_eq!(get(&name).keepalive, keepalive, "{name}");
         }
     }
+    assert_eq!(get("jedis-cluster").keepalive, None);
     assert_eq!(get("lettuce-6-cluster").keepalive, None);
     assert_eq!(get("valkey-cli-cluster").keepalive, secs(15, 5, 3));
 }

@@ -192,3 +192,33 @@ fn a_retry_waits_until_the_slot_map_is_processed() {
     let dials: Vec<_> = rig.dials().into_iter().filter(|it| it.1 == NEW).collect();
     assert_eq!(dials[2].0, dials[1].0 + RTT + RTT + Duration::millis(7));
 }
+
+#[test]
+fn redis_py_resends_unless_it_comes_from_a_url() {
+    for (preset, sends) in [
+        ("redis-py", 11),
+        ("redis-py-7", 4),
+        ("redis-py-from-url", 1),
+    ] {
+        let mut rig = ClientRig::preset(preset, sets(), 1);
+        rig.run(ms(60_000), |_, _, _| ServerResponse::Hangs);
+        assert_eq!(rig.count(CommandKind::Set), sends, "{preset}");
+    }
+}
+
+#[test]
+fn a_reply_restarts_the_silence_of_a_connection() {
+    for (answered, closes) in [(None, 1), (Some(4), 0)] {
+        let mut rig = ClientRig::preset("stackexchange-redis", sets(), 7);
+        let mut count = 0;
+        rig.run(ms(60_000), |_, command, _| {
+            count += 1;
+            if answered == Some(count) {
+                served(command)
+            } else {
+                ServerResponse::Silence
+            }
+        });
+        assert_eq!(rig.closes().len(), closes);
+    }
+}

@@ -21,6 +21,8 @@ pub(super) struct SimulatedClient {
     pub(super) streams: ClientRandomStreams,
     pub(super) start_address: Addr,
     pub(super) client: Client,
+    /// The latest answer for `start_address`, under `keepalive.lookup_every`.
+    pub(super) monitored_address: Option<Addr>,
 }
 
 impl SimulatedClient {
@@ -33,7 +35,9 @@ impl SimulatedClient {
             slots,
             latest_slot: _,
             streams: _,
+            monitored_address,
         } = self;
+        *monitored_address = None;
         client.reset(*start_address);
         slots.clear();
     }
@@ -235,6 +239,7 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) {
         let from = self.state.plan.client_host(id);
+        let address = self.state.clients[id.0 as usize].address_to_dial(address);
         let Some((conn, to)) = self.connect_by_name(from, address, slot.0, now, sched) else {
             self.state.unresolved_slots.push(slot);
             return;

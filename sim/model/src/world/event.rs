@@ -19,6 +19,8 @@ pub(super) enum ScheduledEvent {
     ClientWake(ClientId),
     /// A client starts.
     ClientStart(ClientId),
+    /// A client looks up its DNS name again.
+    ClientLookup(ClientId),
     /// The timer of a Sentinel fires. The number is the generation of its process.
     SentinelWake(SentinelId, u16),
     /// A Sentinel's disk write completes.
@@ -78,6 +80,7 @@ enum EventTag {
     GraceOver,
     HealthCheck,
     ControlTick,
+    ClientLookup,
 }
 
 impl From<NetEvent> for PackedEvent {
@@ -113,6 +116,7 @@ impl From<ScheduledEvent> for PackedEvent {
             ScheduledEvent::NodeWake(node) => (EventTag::NodeWake, u64::from(node.0)),
             ScheduledEvent::ClientWake(client) => (EventTag::ClientWake, u64::from(client.0)),
             ScheduledEvent::ClientStart(client) => (EventTag::ClientStart, u64::from(client.0)),
+            ScheduledEvent::ClientLookup(client) => (EventTag::ClientLookup, u64::from(client.0)),
             ScheduledEvent::SentinelWake(sentinel, process) => (
                 EventTag::SentinelWake,
                 pack_sentinel_process(sentinel, process),
@@ -170,6 +174,7 @@ impl PackedEvent {
             EventTag::NodeWake => ScheduledEvent::NodeWake(NodeId(small)),
             EventTag::ClientWake => ScheduledEvent::ClientWake(ClientId(self.payload as u32)),
             EventTag::ClientStart => ScheduledEvent::ClientStart(ClientId(self.payload as u32)),
+            EventTag::ClientLookup => ScheduledEvent::ClientLookup(ClientId(self.payload as u32)),
             EventTag::Timeline => ScheduledEvent::Timeline(small),
             EventTag::Probe => ScheduledEvent::Probe(small),
             EventTag::GraceOver => ScheduledEvent::GraceOver(small),
@@ -207,6 +212,7 @@ mod tests {
             ScheduledEvent::NodeWake(NodeId(u16::MAX)),
             ScheduledEvent::ClientWake(ClientId(u32::MAX)),
             ScheduledEvent::ClientStart(ClientId(u32::MAX)),
+            ScheduledEvent::ClientLookup(ClientId(u32::MAX)),
             ScheduledEvent::Timeline(u16::MAX),
             ScheduledEvent::Fault(u16::MAX),
             ScheduledEvent::Probe(u16::MAX),

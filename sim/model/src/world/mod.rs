@@ -28,6 +28,7 @@ mod faults;
 mod inspection;
 mod lifecycle;
 mod memory;
+mod name_monitor;
 mod names;
 mod nodes;
 mod outages;
@@ -244,6 +245,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             ScheduledEvent::NodeWake(node) => self.wake_node(node, sched),
             ScheduledEvent::ClientWake(client) => self.wake_client(client, sched),
             ScheduledEvent::ClientStart(client) => self.start_client(client, sched),
+            ScheduledEvent::ClientLookup(client) => self.monitor_name(client, sched),
             ScheduledEvent::SentinelWake(sentinel, generation) => {
                 self.wake_sentinel(sentinel, generation, sched)
             }

@@ -76,6 +76,7 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<InitialClusterLayout>> {
 /// Creates a client and registers its random streams.
 fn simulated_client(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) -> SimulatedClient {
     SimulatedClient {
+        monitored_address: None,
         latest_slot: rebound_client::ConnSlot(0),
         client: Client::new(client),
         group: plan.group_of(client.0).0,
@@ -384,7 +385,10 @@ impl ActiveRun<'_> {
         match (self.state.recorder.warm_up.retry_time(sched.now()), program) {
             (Some(later), _) => sched.schedule(later, ScheduledEvent::ClientStart(client).into()),
             (None, Some(program)) => self.start_program(program, sched),
-            (None, None) => self.deliver_client_input(client, Input::Start, sched),
+            (None, None) => {
+                self.monitor_name(client, sched);
+                self.deliver_client_input(client, Input::Start, sched);
+            }
         }
     }
 }

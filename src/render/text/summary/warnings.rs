@@ -97,6 +97,13 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
         let Some(preset) = preset_of(plan, index) else {
             continue;
         };
+        if preset.lacks_comparison() {
+            warnings.push(format!(
+                "The preset \"{}\" was never compared with its running library.",
+                preset.name
+            ));
+        }
+
         let written = plan.written_policy(index);
         let is_overridden = |name: &str| {
             written

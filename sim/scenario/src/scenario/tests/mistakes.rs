@@ -95,6 +95,7 @@ fn values_of_the_wrong_kind() {
         /nodes/- | ["old"] | nodes[2] | found a list, expected a node, which is an object
         /config | {"tcp-keepalive": "500ms"} | config.tcp-keepalive | at least 1s
         /clients/0/policy | {"preset": "ioredis", "keepalive": {"idle": "1500ms"}} | clients[0].policy.keepalive | whole seconds from 1 to 32767
+        /clients/0/policy | {"preset": "jedis", "keepalive": {"lookup_every": "0"}} | clients[0].policy.keepalive | at least 100ms
         /config | {"hz": "fast"} | config.hz | found string "fast", expected a whole number
         /config | {"dataset-load": 5} | config.dataset-load | found integer 5, expected a duration such as "20ms", or an object with "size"
         /config | {"dataset-load": {"size": 5}} | config.dataset-load | missing field "rate"
