@@ -20,6 +20,7 @@ mod directive;
 pub mod drill;
 #[doc(hidden)]
 pub mod files;
+mod library;
 mod network;
 #[doc(hidden)]
 pub mod notes;

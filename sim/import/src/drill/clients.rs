@@ -4,15 +4,15 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_sim::client::{PRESETS, preset};
+use rebound_sim::client::{ClientLibraryPreset, PRESETS, preset};
 use rebound_sim::scenario::{hint, quoted};
 use rebound_trial::observation::PROBE_THINK;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
+use crate::library::{ReportedLibrary, VersionCoverage};
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions, MAX_CLIENTS};
-use crate::source::matches_glob;
 use crate::variation::{AssumedRange, Variation};
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
@@ -24,12 +24,24 @@ const MAX_COMMANDS: u64 = 250_000;
 
 /// Sentinels, replicas and exporters alone cause a few commands per second.
 const IDLE_RATE: u64 = 20;
-/// The names that libraries report, where those of their presets differ.
-const REPORTED_NAMES: [(&str, &str); 4] = [
-    ("glide*", "valkey-glide"),
-    ("glide*", "glide"),
-    ("se.redis", "stackexchange-redis"),
-    ("valkey", "valkey-go"),
+
+/// Presets whose library has another common constructor, which `CLIENT LIST` does not reveal: the
+/// preset, its constructor, the other one, and the preset of that.
+const CONSTRUCTORS: [[&str; 4]; 4] = [
+    ["redis-py", "Redis()", "from_url()", "redis-py-from-url"],
+    ["redis-py-7", "Redis()", "from_url()", "redis-py-5"],
+    [
+        "lettuce-sentinel",
+        "connect()",
+        "MasterReplica",
+        "lettuce-master-replica",
+    ],
+    [
+        "lettuce-6-sentinel",
+        "connect()",
+        "MasterReplica",
+        "lettuce-master-replica",
+    ],
 ];
 
 /// Returns a group of clients for each library, the largest first, without their pace.
@@ -41,27 +53,16 @@ pub fn groups(
 ) -> Result<Vec<Value>, String> {
     let mut counts = BTreeMap::<&str, u32>::new();
     for (reported, count) in connections(deployment, options, notes) {
-        let policy = match (&options.client, reported_preset(reported, mode)) {
-            (Some(library), _) => preset_for(library, mode)?,
-            (None, Some(observed)) => observed,
-            (None, None) => {
-                let library = default_library(deployment);
-                let subject = if reported.is_empty() {
-                    "The clients use".to_owned()
-                } else {
-                    format!("{reported} has no preset, and behaves like")
-                };
-                let text = format!("{subject} {library} (--client).");
-                notes.assume_within(
-                    AssumedRange::LIBRARY,
-                    [library, "ioredis"].map(Variation::Library),
-                    text,
-                );
-                preset_for(library, mode)?
-            }
+        let preset = match &options.client {
+            Some(library) => preset_for(library, mode)?,
+            None => infer_preset(&reported, deployment, mode, notes)?,
         };
-        *counts.entry(policy).or_default() += count;
+        note_limits(preset, notes);
+
+        let sum = counts.entry(preset.name).or_default();
+        *sum = sum.saturating_add(count);
     }
+
     let total: u64 = counts.values().copied().map(u64::from).sum();
     // Each library also gets two probes.
     let mut left = options
@@ -93,14 +94,66 @@ fn default_library(deployment: &ImportedDeployment) -> &'static str {
         .map_or(DEFAULT_LIBRARY, |_| "go-redis")
 }
 
-fn reported_preset(reported: &str, mode: DeploymentMode) -> Option<&'static str> {
-    let renamed = REPORTED_NAMES
-        .iter()
-        .filter(|(pattern, _)| matches_glob(reported, pattern))
-        .map(|(_, name)| *name);
-    renamed
-        .chain([reported])
-        .find_map(|name| preset_for(name, mode).ok())
+/// Returns the preset for clients that report `library`, and notes how far it can be trusted.
+///
+/// Libraries, and releases of one library, differ in whether they recover at all. A stand-in for one
+/// that the replies name must therefore not pass a drill.
+fn infer_preset(
+    library: &ReportedLibrary,
+    deployment: &ImportedDeployment,
+    mode: DeploymentMode,
+    notes: &mut ImportNotes,
+) -> Result<&'static ClientLibraryPreset, String> {
+    let uncovered = |stand_in: &str| {
+        format!(
+            "No preset covers {library} in {mode} mode, so the drill uses {stand_in}. Choose a preset \
+             with --client, or run your program with `rebound test`."
+        )
+    };
+
+    let Some((preset, coverage)) = library.nearest_preset(mode) else {
+        let guess = default_library(deployment);
+        if !library.name.is_empty() {
+            notes.unknown(uncovered(guess));
+        }
+        notes.assume_within(
+            AssumedRange::LIBRARY,
+            [guess, "ioredis"].map(Variation::Library),
+            format!("The clients use {guess} (--client)."),
+        );
+        return preset_for(guess, mode);
+    };
+
+    match coverage {
+        VersionCoverage::Covered => notes.assume(format!(
+            "{library} has its default settings, as in the preset {} (--client).",
+            preset.name
+        )),
+        VersionCoverage::Unreported => notes.assume(format!(
+            "{library} reports no version, and has the defaults of {} (--client).",
+            preset.release.unwrap_or(preset.name)
+        )),
+        VersionCoverage::Uncovered => notes.unknown(uncovered(preset.name)),
+    }
+    Ok(preset)
+}
+
+/// Notes the ways in which the application's client may differ from `preset`.
+fn note_limits(preset: &ClientLibraryPreset, notes: &mut ImportNotes) {
+    if preset.lacks_comparison() {
+        notes.assume(format!(
+            "The preset {} follows its library's source, but was never compared with the running library.",
+            preset.name
+        ));
+    }
+
+    for [name, assumed, other, other_preset] in CONSTRUCTORS {
+        if name == preset.name {
+            notes.assume(format!(
+                "The clients use {assumed}, and not {other} (--client {other_preset})."
+            ));
+        }
+    }
 }
 
 /// Returns the policy of the probes of a group whose `policy` is only assumed. They retry promptly, so
@@ -111,9 +164,10 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
     let mut reported = deployment
         .client_lists
         .iter()
-        .flat_map(|list| list.libraries.keys());
-    if preset_for(default_library(deployment), mode).ok()? != name
-        || reported.any(|library| reported_preset(library, mode) == Some(name))
+        .flat_map(|list| list.libraries.keys())
+        .filter_map(|library| library.nearest_preset(mode));
+    if preset_for(default_library(deployment), mode).ok()?.name != name
+        || reported.any(|(preset, _)| preset.name == name)
     {
         return None;
     }
@@ -137,19 +191,19 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
 }
 
 /// Returns the number of clients by the library that they report.
-fn connections<'d>(
-    deployment: &'d ImportedDeployment,
+fn connections(
+    deployment: &ImportedDeployment,
     options: &ImportOptions,
     notes: &mut ImportNotes,
-) -> BTreeMap<&'d str, u32> {
-    let mut counts = BTreeMap::<&str, u32>::new();
+) -> BTreeMap<ReportedLibrary, u32> {
+    let mut counts = BTreeMap::<ReportedLibrary, u32>::new();
     // A client connects to many nodes, so the lists do not add up.
     for (library, count) in deployment
         .client_lists
         .iter()
         .flat_map(|list| &list.libraries)
     {
-        let most = counts.entry(library).or_default();
+        let most = counts.entry(library.clone()).or_default();
         *most = (*most).max(*count).min(MAX_CLIENTS);
     }
     if counts.is_empty() {
@@ -168,7 +222,7 @@ fn connections<'d>(
         if options.clients.is_none() {
             notes.assume(format!("There are {count} clients{origin} (--clients)."));
         }
-        counts.insert("", count);
+        counts.insert(ReportedLibrary::default(), count);
     }
     counts
 }
@@ -246,17 +300,25 @@ pub fn probes(
     })
 }
 
-/// Returns the name of the preset that `library` has in `mode`.
-fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static str, String> {
-    let aliases = preset(library).into_iter();
-    let aliases = aliases.flat_map(|it| it.aliases.iter().copied().chain([it.name]));
-    let names = [library].into_iter().chain(aliases);
-    let mut presets = names.flat_map(|name| [preset(name), preset(&format!("{name}-{mode}"))]);
-    if let Some(found) =
-        presets.find_map(|it| it.filter(|it| DeploymentMode::of_preset(it) == mode))
-    {
-        return Ok(found.name);
+/// Returns the preset that `library` has in `mode`.
+fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibraryPreset, String> {
+    let mut names = vec![library];
+    if let Some(named) = preset(library) {
+        names.push(named.name);
+        names.extend(named.aliases);
     }
+
+    for name in names {
+        let in_mode = match name.strip_suffix("-recipe") {
+            Some(base) => format!("{base}-{mode}-recipe"),
+            None => format!("{name}-{mode}"),
+        };
+        let mut presets = [name, &in_mode].into_iter().filter_map(preset);
+        if let Some(found) = presets.find(|preset| DeploymentMode::of_preset(preset) == mode) {
+            return Ok(found);
+        }
+    }
+
     let suffix = format!("-{mode}");
     let fitting = PRESETS
         .iter()

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::directive::is_name;
+use crate::library::ReportedLibrary;
 use crate::source::{InputLine, is_listed};
 
 #[derive(Default)]
 pub struct ClientList {
-    /// The number of connections by library. The name is empty for a client that gives none.
-    pub libraries: BTreeMap<String, u32>,
+    /// The number of connections by library.
+    pub libraries: BTreeMap<ReportedLibrary, u32>,
     pub has_sentinels: bool,
 }
 
@@ -34,16 +34,8 @@ impl ClientList {
             } else if !field("flags=").contains(['S', 'M', 'O'])
                 && !is_listed(field("cmd="), "client client|list")
             {
-                // Frameworks add their own name in parentheses.
-                let library = field("lib-name=")
-                    .split('(')
-                    .next()
-                    .filter(|name| is_name(name))
-                    .unwrap_or_default();
-                let count = list
-                    .libraries
-                    .entry(library.to_ascii_lowercase())
-                    .or_default();
+                let library = ReportedLibrary::parse(field("lib-name="), field("lib-ver="));
+                let count = list.libraries.entry(library).or_default();
                 *count = count.saturating_add(field("count=").parse().unwrap_or(1).max(1));
             }
         }
@@ -58,8 +50,14 @@ impl fmt::Display for ClientList {
         if self.has_sentinels {
             f.write_str("\nid=0 addr= name=sentinel-0-cmd")?;
         }
-        self.libraries.iter().try_for_each(|(library, count)| {
-            write!(f, "\nid=0 addr= lib-name={library} count={count}")
-        })
+
+        for (library, count) in &self.libraries {
+            write!(f, "\nid=0 addr= lib-name={}", library.name)?;
+            if let Some(version) = library.version {
+                write!(f, " lib-ver={version}")?;
+            }
+            write!(f, " count={count}")?;
+        }
+        Ok(())
     }
 }
