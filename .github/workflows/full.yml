@@ -20,7 +20,7 @@ jobs:
         steps: >-
           ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["dist", "largest_exploration"]' || '[
             "slow_tests histories properties released_programs record_release",
-            "docs packages peers artefacts",
+            "docs packages peers artefacts presets",
             "instructions expectations reports profiles browser shards",
             "servers hosted conformance_report",
             "server_expectations known_bugs audits findings drills drill_matrix haproxy",

@@ -20,12 +20,6 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 PYTHON = "target/python/bin/python"
 VALKEY_PY = f"{PYTHON} python/valkey_py.py"
-# The scenario's clock runs while the JVM loads classes, so these options shorten its start.
-JAVA = (
-    "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions"
-    " -XX:-BytecodeVerificationRemote -cp target/java:target/java/*"
-)
-JAVA_START_MS = 5000
 
 SEEDS = range(1, 21)
 COUNT_TOLERANCE = 0.25
@@ -56,11 +50,8 @@ LIBRARIES = [
 ]
 # These join the trial once they are built, as README.md describes.
 OPTIONAL = {
-    "target/go-redis-9.17": Library("go-redis 9.17", "go-redis-9.17", ALL, "target/go-redis-9.17"),
     "target/go-redis": Library("go-redis", "go-redis", ALL, "target/go-redis"),
     "target/valkey-go": Library("valkey-go", "valkey-go", ALL, "target/valkey-go"),
-    "target/java/JedisExample.class": Library("jedis", "jedis", ALL, f"{JAVA} JedisExample"),
-    "target/java/LettuceExample.class": Library("lettuce", "lettuce", ALL, f"{JAVA} LettuceExample"),
 }
 
 # A variant of a scenario has a name, and replaces some of the scenario's fields.
@@ -111,21 +102,6 @@ CRASHES = [
 ]
 
 
-def postpone(scenario: dict, delay_ms: int) -> None:
-    """Moves a scenario's timed steps and its phases, so that a slow library is ready for them."""
-
-    def later(time: str) -> str:
-        ms = float(time[:-2]) if time.endswith("ms") else 1000 * float(time.removesuffix("s"))
-        return f"{round(ms) + delay_ms}ms"
-
-    scenario["timeline"] = [
-        step | {"at": later(step["at"])} if "at" in step else step for step in scenario["timeline"]
-    ]
-    scenario["phases"].setdefault("faults_until", "5s")
-    for phase in scenario["phases"].keys() & {"faults_until", "load_until"}:
-        scenario["phases"][phase] = later(scenario["phases"][phase])
-
-
 class Failed(Exception):
     """A run gave no result."""
 
@@ -139,7 +115,6 @@ class Case:
     failover: Failover
     preset: str
     observations: Path | None = None
-    real_time: bool = False
 
     def __str__(self):
         failover = self.failover
@@ -159,10 +134,8 @@ class Case:
         }
         changes = {"behaviour": self.failover.behaviour, "clients": [client]}
         scenario = json.loads(path.read_text()) | self.failover.changes | changes
-        # Lettuce's last command may wait for its timeout of 60 s.
+        # The last command may wait for a slot map, which go-redis reloads after 60 s.
         scenario["phases"] = scenario.get("phases", {}) | {"settle_within": "70s"}
-        if self.real_time and self.library.command.startswith(JAVA):
-            postpone(scenario, JAVA_START_MS)
         return scenario
 
     def rebound(self, command, seed, *options):
@@ -430,7 +403,7 @@ def main():
     cases = [
         Case(
             program, library, failover, options.preset or library.preset + failover.mode,
-            options.observations, options.real_time,
+            options.observations,
         )
         for library in libraries
         for failover in (CRASHES if options.crashes else PLANNED)

@@ -1,0 +1,92 @@
+"""The outages of presets in the failovers of the scorecard."""
+
+import json
+import re
+import statistics
+import subprocess
+import tempfile
+from collections import defaultdict
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from matrix import CLIENTS
+
+Json = dict[str, Any]
+
+# The outage of a client that was still not served when the run ended.
+ENDLESS = float("inf")
+# The pause of the drivers' workload `sequential`.
+PAUSE_MS = 250
+# A shorter wait at the end of a run is a call in progress.
+INTERRUPTION_SECONDS = 2
+CLIENTS_PER_PRESET = 3
+# Counters are numbered from the largest `keys` of any group. This one has the slot of the drivers' keys.
+FIRST_COUNTER = 14_998
+
+
+def with_presets(scenario: Json, presets: list[str]) -> Json:
+    """Adds a group for each preset. The first group remains that of the program."""
+    program = scenario["clients"][0]
+    pace = {"closed": {"workers": 1, "think": f"{PAUSE_MS}ms"}}
+    workload = {"mix": {"incr": 1}, "keys": 1, "pace": pace}
+
+    groups = [
+        program,
+        program | {"name": "keys", "workload": {"keys": FIRST_COUNTER, "commands": 1}},
+    ]
+    for name in presets:
+        groups.append(
+            program
+            | {"name": name, "policy": name, "count": CLIENTS_PER_PRESET, "workload": workload}
+        )
+    return scenario | {"clients": groups}
+
+
+def simulate(rebound: Path, scenario: Json, failover: str, presets: list[str]) -> dict[str, float]:
+    """Returns the median outage of each preset's clients, in seconds, on modelled servers."""
+    program = f"{scenario['clients'][0]['name']}=bash scorecard/with-failover {failover} sleep 3600"
+
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+        print(json.dumps(with_presets(scenario, presets)), file=file, flush=True)
+        command = [
+            str(rebound),
+            "replay",
+            file.name,
+            f"--program={program}",
+            "--seed=1",
+            "--all",
+            "--kind=command,log",
+            "--json",
+        ]
+        with subprocess.Popen(command, cwd=CLIENTS, stdout=subprocess.PIPE, text=True) as replay:
+            outages = longest_outages(json.loads(line) for line in replay.stdout or ())
+
+    if outages is None:
+        raise RuntimeError(f"the servers did not complete {scenario['name']}/{failover}")
+    return {
+        name: statistics.median_low(
+            outages[f"{name}/{index}"] for index in range(CLIENTS_PER_PRESET)
+        )
+        for name in presets
+    }
+
+
+def longest_outages(events: Iterable[Json]) -> dict[str, float] | None:
+    """Returns each client's longest time from a call until one was served, if the run completed."""
+    longest: dict[str, float] = defaultdict(float)
+    waiting_since: dict[str, float] = {}
+
+    for event in events:
+        client = event["who"]
+        now = event["at_ns"] / 1e9
+        if event["words"].startswith("issues INCR"):
+            waiting_since.setdefault(client, now)
+        elif re.match(r"INCR #\d+ is served", event["words"]):
+            longest[client] = max(longest[client], now - waiting_since.pop(client))
+        elif re.search(r"MARK \d+ end", event["words"]):
+            stuck = [
+                name for name, since in waiting_since.items() if now - since > INTERRUPTION_SECONDS
+            ]
+            return dict(longest) | dict.fromkeys(stuck, ENDLESS)
+    return None

@@ -1,0 +1,209 @@
+#!/usr/bin/env python3
+"""Compares each preset with the scorecard's measurements of its library.
+
+Exits with 1 if reports/presets.md lacks a difference, or if `rebound policies` marks the wrong
+presets as compared.
+"""
+
+import argparse
+import json
+import re
+import subprocess
+import sys
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import pairwise
+from pathlib import Path
+
+from matrix import HEALTHY, ROOT, list_cells, read_libraries
+from outcome import parse
+from page import table
+from preset_runs import ENDLESS, INTERRUPTION_SECONDS, PAUSE_MS, Json, simulate
+from runner import Runner
+
+PAGE = ROOT / "reports/presets.md"
+MEASUREMENTS = ROOT / "reports/presets.json"
+GENERATED = re.compile(r"(?<=<!-- generated: comparison -->\n).*?(?=<!-- end -->)", re.DOTALL)
+
+# Only a program's request can trigger these. They show whether a library repeats a write.
+LOST_REPLIES = ("lost-reply", "closed-connection")
+# The two runs have different elections, whose length varies by about this much.
+TOLERANCE_SECONDS = 1.5
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """An outage in seconds or, after a lost reply, the number of executions of a write."""
+
+    preset: str
+    failover: str
+    measured: float
+    predicted: float
+
+    @property
+    def agrees(self) -> bool:
+        tolerance = 0 if self.failover in LOST_REPLIES else TOLERANCE_SECONDS
+        return self.measured - tolerance <= self.predicted <= self.measured + tolerance
+
+    @property
+    def is_optimistic(self) -> bool:
+        return not self.agrees and self.predicted < self.measured
+
+    def __str__(self) -> str:
+        return f"{self.failover} ({self.describe(self.predicted)} / {self.describe(self.measured)})"
+
+    def describe(self, figure: float) -> str:
+        if self.failover in LOST_REPLIES:
+            return "twice" if figure > 1 else "once"
+        return "stuck" if figure == ENDLESS else f"{figure:.1f} s"
+
+
+def read_policies(rebound: Path) -> dict[str, Json]:
+    listed = json.loads(subprocess.check_output([rebound, "policies", "--json"]))
+    return {policy["name"]: policy for policy in listed["policies"]}
+
+
+def preset_name(library: str, mode: str, settings: str, policies: dict[str, Json]) -> str:
+    name = library if mode == "dns" else f"{library}-{mode}"
+    if settings == "recipe":
+        return f"{name}-recipe"
+    return f"{name}-plain" if f"{name}-plain" in policies else name
+
+
+def measure(failover: str, output: list[str]) -> float | None:
+    """Returns the figure of a driver's workload `sequential`, or None for an endless outage."""
+    marks, events = parse(output)
+    if failover in LOST_REPLIES:
+        # The fault strikes whichever workload sends the next INCR.
+        calls = events["sequential"] + events["overlapping"]
+        return max(int(call.detail) for call in calls if call.kind == "ok")
+
+    served = [event.time for event in events["sequential"] if event.kind == "ok"]
+    if marks["end"] - served[-1] > INTERRUPTION_SECONDS * 1000:
+        return None
+    longest = max(end - start for start, end in pairwise(served))
+    return round(float(longest - PAUSE_MS) / 1000, 1)
+
+
+def collect(runner: Runner, policies: dict[str, Json]) -> Json:
+    """Returns each mode's scenario and measurements, from the scorecard's cache."""
+    modes: Json = {}
+    for cell in list_cells(read_libraries(), 1):
+        preset = preset_name(cell.library.name, cell.mode, cell.settings, policies)
+        if cell.failover == HEALTHY or preset not in policies or not runner.file(cell).exists():
+            continue
+
+        report = json.loads(runner.file(cell).read_text())
+        mode = modes.setdefault(cell.mode, {"scenario": report["scenario"], "failovers": {}})
+        figures = mode["failovers"].setdefault(cell.failover, {})
+        figures[preset] = measure(cell.failover, report["output"])
+
+    if not modes:
+        sys.exit(f"--cache: {runner.cache} has no current results; run the scorecard first")
+    return modes
+
+
+def executions(policy: Json) -> float:
+    """Returns how often a preset's write is executed if its first reply is lost."""
+    values = {parameter["name"]: parameter["value"] for parameter in policy["parameters"]}
+    resends = values["timeout_resends"] != 0 and values["retry_commands"] == "all"
+    return 2 if resends else 1
+
+
+def compare(rebound: Path, modes: Json, policies: dict[str, Json]) -> dict[str, list[Comparison]]:
+    by_preset = defaultdict(list)
+    for mode in modes.values():
+        for failover, figures in mode["failovers"].items():
+            if failover in LOST_REPLIES:
+                predictions = {name: executions(policies[name]) for name in figures}
+            else:
+                predictions = simulate(rebound, mode["scenario"], failover, list(figures))
+
+            for name, figure in figures.items():
+                measured = ENDLESS if figure is None else figure
+                by_preset[name].append(Comparison(name, failover, measured, predictions[name]))
+    return dict(sorted(by_preset.items()))
+
+
+def render(by_preset: dict[str, list[Comparison]]) -> str:
+    rows = []
+    by_settings = defaultdict(list)
+    for name, cases in by_preset.items():
+        by_settings["Recipe" if name.endswith("-recipe") else "Defaults"] += cases
+        better = [str(case) for case in cases if case.is_optimistic]
+        worse = [str(case) for case in cases if not case.agrees and not case.is_optimistic]
+        rows.append([f"`{name}`", agreement(cases), ", ".join(better), ", ".join(worse)])
+
+    totals = []
+    for settings, cases in by_settings.items():
+        optimistic = [case for case in cases if case.is_optimistic]
+        missed = sum(case.measured == ENDLESS for case in optimistic)
+        totals.append([settings, agreement(cases), str(len(optimistic)), str(missed)])
+
+    summary = table(
+        ["Settings", "Agree", "The preset does better", "Of those, the library is stuck"], totals
+    )
+    details = table(["Preset", "Agree", "Does better (preset / library)", "Does worse"], rows)
+    return f"\n{summary}\n\n{details}\n\n"
+
+
+def agreement(cases: list[Comparison]) -> str:
+    return f"{sum(case.agrees for case in cases)} of {len(cases)}"
+
+
+def find_problems(
+    page: str, by_preset: dict[str, list[Comparison]], policies: dict[str, Json]
+) -> list[str]:
+    # A preset has been compared if a table of the page has a row for it.
+    rows: dict[str, str] = defaultdict(str)
+    for names, rest in re.findall(r"^\| (`.*?) \|(.*)", page, re.MULTILINE):
+        for name in re.findall(r"`(.*?)`", names):
+            rows[name] += rest
+
+    problems = [
+        f"{name}: sim/client/src/presets/compared.rs should {'list' if name in rows else 'omit'} it"
+        for name, policy in policies.items()
+        if policy["compared"] != (name in rows)
+    ]
+    for name, cases in by_preset.items():
+        for case in cases:
+            if not case.agrees and f" {case.failover} (" not in rows[name]:
+                problems.append(
+                    f"{name} differs in {case}: correct it, or record that with --write"
+                )
+    return problems
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("rebound", type=Path, help="the program")
+    parser.add_argument(
+        "--cache", type=Path, help="take new measurements from the scorecard's results"
+    )
+    parser.add_argument(
+        "--write", action="store_true", help="update reports/presets.md and presets.json"
+    )
+    options = parser.parse_args()
+
+    rebound = options.rebound.resolve()
+    policies = read_policies(rebound)
+    if options.cache:
+        modes = collect(Runner(rebound, Path("valkey-server"), options.cache), policies)
+    else:
+        modes = json.loads(MEASUREMENTS.read_text())
+
+    by_preset = compare(rebound, modes, policies)
+    tables = render(by_preset)
+    print(tables)
+    if options.write:
+        MEASUREMENTS.write_text(json.dumps(modes, indent=1) + "\n")
+        PAGE.write_text(GENERATED.sub(tables, PAGE.read_text()))
+
+    problems = find_problems(PAGE.read_text(), by_preset, policies)
+    for problem in problems:
+        print(problem, file=sys.stderr)
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
