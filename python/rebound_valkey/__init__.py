@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import socket
+import sys
+import warnings
 
 
 class ReboundError(Exception):
@@ -13,6 +16,18 @@ class ReboundError(Exception):
 def _addresses(variable: str) -> list[tuple[str, int]]:
     parts = (one.rpartition(":") for one in os.environ[variable].split(",") if one)
     return [(host, int(port)) for host, _, port in parts]
+
+
+def _is_in_event_loop() -> bool:
+    # The import is slow, and no loop can run without it.
+    if "asyncio" not in sys.modules:
+        return False
+
+    try:
+        sys.modules["asyncio"].get_running_loop()
+    except RuntimeError:
+        return False
+    return True
 
 
 class Rebound:
@@ -29,13 +44,19 @@ class Rebound:
     def send(self, *words: str | bytes) -> None:
         """Sends a command, and waits for its reply."""
         __tracebackhide__ = True
-        parts = [it.encode(errors="replace") if isinstance(it, str) else it for it in words]
-        request = b"".join(b"$%d\r\n%b\r\n" % (len(part), part) for part in parts)
-        with socket.create_connection(self._control, None) as link, link.makefile("rb") as replies:
-            link.sendall(b"*%d\r\n%b" % (len(parts), request))
-            reply = replies.readline().decode().strip()
-        if not reply.startswith("+"):
-            raise ReboundError(reply.removeprefix("-ERR "))
+        request = b"*%d\r\n" % len(words)
+        for word in words:
+            part = word.encode(errors="replace") if isinstance(word, str) else word
+            request += b"$%d\r\n%b\r\n" % (len(part), part)
+
+        reply = b""
+        with contextlib.closing(self._connect()) as link:
+            link.sendall(request)
+            while b"\n" not in reply and (received := link.recv(4096)):
+                reply += received
+
+        if not reply.startswith(b"+"):
+            raise ReboundError(reply.decode().strip().removeprefix("-ERR "))
 
     def failover(
         self,
@@ -58,9 +79,33 @@ class Rebound:
     def wait_recovered(self) -> None:
         """Blocks in virtual time until the servers can serve again."""
         __tracebackhide__ = True
+        if _is_in_event_loop():
+            self._report_blocked_loop(
+                "wait_recovered() blocks the event loop, so no task meets the outage: "
+                "use `await rebound.wait_recovered_async()`"
+            )
         self.send("WAIT-RECOVERED")
+
+    async def wait_recovered_async(self) -> None:
+        """Waits until the servers can serve again, while asyncio's other tasks run."""
+        __tracebackhide__ = True
+        import asyncio
+        from concurrent.futures import ThreadPoolExecutor
+
+        # The application may need every thread of the default executor, as for its DNS lookups.
+        executor = ThreadPoolExecutor(1)
+        try:
+            await asyncio.wrap_future(executor.submit(self.send, "WAIT-RECOVERED"))
+        finally:
+            executor.shutdown(wait=False)
 
     def reset(self) -> None:
         """Ends all faults, and deletes all data."""
         __tracebackhide__ = True
         self.send("RESET")
+
+    def _connect(self) -> socket.SocketType:
+        return socket.create_connection(self._control, None)
+
+    def _report_blocked_loop(self, message: str) -> None:
+        warnings.warn(message, RuntimeWarning, stacklevel=3)
