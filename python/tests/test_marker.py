@@ -180,7 +180,7 @@ def test_silent(rebound):
     shop.survive(rebound, "silent-host")
 """
     common = ["--cov=cart", "--cov-report=json", "--cov-fail-under=80", "--disable-socket"]
-    plugins = ["pytest_cov", "xdist", "timeout", "socket"]
+    plugins = ["pytest_cov", "xdist", "timeout", "pytest_socket"]
     result = run(source, *common, "--timeout=5", *options, plugins=plugins)
 
     result.assert_outcomes(passed=2, warnings=1)

@@ -47,7 +47,7 @@ class SingleTest:
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, None]:
         # pytest-socket guards the real network, which a simulated test cannot reach.
-        if item.config.pluginmanager.has_plugin("socket"):
+        if hasattr(item.config.option, "disable_socket"):
             item.add_marker("enable_socket")
 
         default = marker.DEFAULT_TIMEOUT if marker.is_marked(item) else marker.LONGEST_TIMEOUT
