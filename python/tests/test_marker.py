@@ -191,10 +191,10 @@ def test_silent(rebound):
     assert {name: file["missing_lines"] for name, file in files.items()} == {"cart.py": [6]}
 
 
-def test_pytest_timeout_counts_virtual_time(run):
-    result = run(SURVIVES + "    time.sleep(200)", "--timeout=100", plugins=["timeout"])
+def test_pytest_timeout_counts_virtual_time(run, pytester):
+    result = run(SURVIVES + "    time.sleep(200)", "--timeout=100", "--tb=line", plugins=["timeout"])
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines([">*time.sleep(200)", "E*Timeout*"])
+    result.stdout.fnmatch_lines([f"{pytester.path}/test_shop.py:6: *Timeout*"])
 
 
 def test_the_wrapper_and_the_options_of_the_project_reach_the_simulation(run, pytester):

@@ -76,6 +76,9 @@ def load(config: pytest.Config, result: SimulationResult) -> list[Any]:
         if isinstance(report.longrepr, list):
             path, line, reason = report.longrepr
             report.longrepr = (real_path(path, config), line, reason)
+        elif crash := getattr(report.longrepr, "reprcrash", None):
+            crash.path = real_path(crash.path, config)
+
         if isinstance(report, pytest.TestReport):
             path, line, name = report.location
             report.location = (path, line, name)

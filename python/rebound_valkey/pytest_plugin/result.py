@@ -75,6 +75,9 @@ class SimulationResult:
         document = self._document
         warnings = document["program"].get("warnings", [])
         notes = [warning for warning in warnings if "RDRAND" not in warning]
+        if notes:
+            notes.append("pytest takes options in rebound_args, and services in rebound_wrapper.")
+
         if self.has_failovers:
             notes += [remark["why"] for remark in document["remarks"] if remark["result"] == "ok"]
             if document["blind_spot_note"]:
