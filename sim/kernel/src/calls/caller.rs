@@ -8,7 +8,7 @@ use syscalls::Sysno;
 
 use super::futex::FutexWaiter;
 use super::log::CallLog;
-use super::machine::ResourceLimits;
+use super::machine::{MACHINE_MEMORY_BYTES, ResourceLimits};
 use super::time::{NEVER, simulated_time};
 use super::{CallDisposition, CallResult, SUCCESS, returning};
 use crate::entropy::SeededEntropy;
@@ -98,6 +98,11 @@ pub(crate) trait Caller: Sized {
         self.call_log().map_or(Ok(()), |log| {
             log.record(now, thread, number, arguments, result)
         })
+    }
+
+    /// Returns the size of the machine's memory, as the calling process sees it.
+    fn machine_memory_bytes(&self) -> u64 {
+        MACHINE_MEMORY_BYTES
     }
 
     /// Notes the use of an entry that the support table marks as approximate.

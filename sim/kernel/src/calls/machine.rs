@@ -11,6 +11,8 @@ use super::{CallHandler, CallResult, Caller, SUCCESS, returning, system_calls};
 use crate::error::unsupported;
 use crate::memory::{Address, words_to_bytes};
 
+pub(crate) const MACHINE_MEMORY_BYTES: u64 = 16 << 30;
+
 pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
     system_calls! { caller: C;
         getrandom(to, count: usize) => {
@@ -20,7 +22,7 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
         getrusage(_who: i32, to) => caller.succeed_with(to, &[0; size_of::<libc::rusage>()]),
         times(to) => caller.succeed_with(to, &[0; size_of::<libc::tms>()]),
         uname(to) => caller.succeed_with(to, &utsname_struct(caller.host_name())),
-        sysinfo(to) => caller.succeed_with(to, &sysinfo_struct()),
+        sysinfo(to) => caller.succeed_with(to, &sysinfo_struct(caller.machine_memory_bytes())),
         getrlimit(resource, old) => exchange_limit(caller, 0, resource, 0, old),
         setrlimit(resource, new) => exchange_limit(caller, 0, resource, new, 0),
         prlimit64(pid, resource, new, old) => exchange_limit(caller, pid, resource, new, old),
@@ -94,7 +96,7 @@ fn utsname_struct(host_name: &str) -> Vec<u8> {
     .collect()
 }
 
-/// Returns a `struct sysinfo` with 16 GiB of memory, all free.
-fn sysinfo_struct() -> Vec<u8> {
-    words_to_bytes(&[0, 0, 0, 0, 16 << 30, 16 << 30, 0, 0, 0, 0, 1, 0, 0, 1])
+/// Returns a `struct sysinfo` with this much memory, all free.
+fn sysinfo_struct(bytes: u64) -> Vec<u8> {
+    words_to_bytes(&[0, 0, 0, 0, bytes, bytes, 0, 0, 0, 0, 1, 0, 0, 1])
 }

@@ -21,6 +21,7 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
         sendmsg(fd, header, flags) => send_message(caller, fd, header, flags),
         sendmmsg(fd, headers, count, flags) => send_datagrams(caller, fd, headers, count, flags),
         recvmsg(fd, header, flags) => receive_message(caller, fd, header, flags),
+        recvmmsg(fd, headers, count, flags) => receive_first(caller, fd, headers, count, flags),
     }
 }
 
@@ -81,6 +82,32 @@ fn send_datagrams(
         }
     }
     returning(count)
+}
+
+/// Serves `recvmmsg`, with which Netty reads datagrams. Its caller must expect fewer messages than
+/// it has room for, so one at a time is enough.
+fn receive_first(
+    caller: &mut impl Caller,
+    fd: RawFd,
+    headers: Address,
+    count: u32,
+    flags: i32,
+) -> CallResult {
+    socket_at(caller, fd)?;
+    if count == 0 {
+        return returning(0);
+    }
+
+    let disposition = receive_message(caller, fd, headers, flags)?;
+    let CallDisposition::Return(length) = disposition else {
+        return Ok(disposition);
+    };
+
+    let field = headers + offset_of!(libc::mmsghdr, msg_len) as u64;
+    caller
+        .memory()
+        .write(field, &(length as u32).to_le_bytes())?;
+    returning(1)
 }
 
 fn receive_message(caller: &mut impl Caller, fd: RawFd, header: Address, flags: i32) -> CallResult {

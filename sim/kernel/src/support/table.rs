@@ -12,6 +12,7 @@ mod constants {
     pub(super) use libc::*;
 
     pub(super) const PR_GET_AUXV: i32 = 0x4155_5856;
+    pub(super) const SO_INCOMING_NAPI_ID: i32 = 56;
 }
 
 macro_rules! calls {
@@ -55,7 +56,7 @@ macro_rules! socket_options {
                 support: $support,
                 entries: &[$($((
                     stringify!($name),
-                    socket_option_key(libc::$level as u32, libc::$name as u32),
+                    socket_option_key(libc::$level as u32, constants::$name as u32),
                 ),)*)*],
             }),*],
         }
@@ -88,6 +89,7 @@ pub static TABLE: &[SupportSection] = &[
             of a Unix domain socket has no limit.") => listen;
         Approximate("A regular file that is passed with `SCM_RIGHTS` gets an offset of its own.")
             => sendmsg;
+        Approximate("It returns after the first message.") => recvmmsg;
     },
     calls! { "Files";
         Exact => open openat creat readlink readlinkat getdents64 getcwd chdir fchdir mkdir mkdirat
@@ -150,7 +152,8 @@ pub static TABLE: &[SupportSection] = &[
         Approximate("Segments have no permissions or times, and take at most 1 GiB together. \
             `shmctl` has only `IPC_STAT` and `IPC_RMID`.") => shmget shmat shmdt shmctl;
         Approximate("Nothing is locked.") => mlock munlock mlockall munlockall;
-        Approximate("The machine always has 16 GiB of free memory.") => sysinfo;
+        Approximate("All memory is always free: 16 GiB, or [less for a JVM](machine.md#the-jvm).")
+            => sysinfo;
         Absent(Errno::NOSYS) => pkey_alloc get_mempolicy mbind;
     },
     arguments! { "Socket families", Value(socket[0], ALL), AFNOSUPPORT;
@@ -177,13 +180,14 @@ pub static TABLE: &[SupportSection] = &[
             SOL_TCP(TCP_CORK TCP_QUICKACK TCP_MAXSEG TCP_DEFER_ACCEPT TCP_CONGESTION TCP_FASTOPEN
                 TCP_FASTOPEN_CONNECT TCP_NOTSENT_LOWAT TCP_LINGER2 TCP_WINDOW_CLAMP)
             SOL_IP(IP_TOS IP_TTL IP_BIND_ADDRESS_NO_PORT IP_RECVERR IP_MTU_DISCOVER IP_PKTINFO
-                IP_FREEBIND IP_MULTICAST_ALL IP_MULTICAST_TTL IP_MULTICAST_LOOP);
-        Absent(Errno::NOPROTOOPT) => SOL_IPV6(IPV6_V6ONLY IPV6_TCLASS) SOL_TCP(TCP_ULP);
+                IP_FREEBIND IP_MULTICAST_ALL IP_MULTICAST_TTL IP_MULTICAST_LOOP IP_RECVORIGDSTADDR);
+        Absent(Errno::NOPROTOOPT) => SOL_IPV6(IPV6_V6ONLY IPV6_TCLASS) SOL_TCP(TCP_ULP)
+            SOL_SOCKET(SO_INCOMING_NAPI_ID);
     },
     arguments! { "Flags of messages",
-        Bits(sendto[3] recvfrom[3] sendmsg[2] recvmsg[2] sendmmsg[3], ALL), OPNOTSUPP;
+        Bits(sendto[3] recvfrom[3] sendmsg[2] recvmsg[2] sendmmsg[3] recvmmsg[3], ALL), OPNOTSUPP;
         Exact => MSG_PEEK MSG_DONTWAIT MSG_WAITALL MSG_NOSIGNAL MSG_TRUNC MSG_CMSG_CLOEXEC MSG_EOR;
-        Approximate("It has no effect.") => MSG_MORE MSG_DONTROUTE MSG_CONFIRM;
+        Approximate("It has no effect.") => MSG_MORE MSG_DONTROUTE MSG_CONFIRM MSG_WAITFORONE;
         Absent(Errno::OPNOTSUPP) => MSG_FASTOPEN;
     },
     arguments! { "Flags of pipes", Bits(pipe2[1], ALL), INVAL;

@@ -12,7 +12,7 @@ use super::threads::TracedThreadState;
 use super::{TracedKernel, TracedOutput};
 use crate::calls::futex::FutexWaiter;
 use crate::calls::log::CallLog;
-use crate::calls::machine::ResourceLimits;
+use crate::calls::machine::{MACHINE_MEMORY_BYTES, ResourceLimits};
 use crate::calls::time::{DEFAULT_TIMER_SLACK, NEVER};
 use crate::calls::{
     AwaitedKernelEvent, BlockedCallProgress, CallDisposition, CallResult, Caller, PASS_TO_LINUX,
@@ -33,6 +33,14 @@ impl Caller for TracedKernel {
 
     fn memory(&self) -> &ProcessMemory {
         &self.processes[&self.current_pid].memory
+    }
+
+    fn machine_memory_bytes(&self) -> u64 {
+        if self.is_in_jvm() {
+            self.jvm_machine_bytes
+        } else {
+            MACHINE_MEMORY_BYTES
+        }
     }
 
     fn files(&mut self) -> &mut OpenFileTable {

@@ -12,6 +12,7 @@ mod exec;
 mod filesystem;
 mod injection;
 mod instructions;
+mod jvm;
 mod passing;
 mod processes;
 mod routing;
@@ -165,6 +166,7 @@ pub struct TracedKernel {
     schedule: ScheduleVariation,
     costs: CallCostMeter,
     host_name: String,
+    jvm_machine_bytes: u64,
     intercepted_programs: &'static [&'static str],
     pub server_profile: Option<&'static ServerProfile>,
     substitution: Option<Substitution>,
@@ -235,7 +237,7 @@ impl TracedKernel {
             entropy,
             costs: CallCostMeter::default(),
             host_name: options.host_name.to_owned(),
-
+            jvm_machine_bytes: jvm::machine_bytes_for_limit(options.memory_limit),
             intercepted_programs: options.intercepted_programs,
             server_profile: None,
             substitution: None,

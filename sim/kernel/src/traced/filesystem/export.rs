@@ -8,7 +8,7 @@ use super::{
     HOME_DIRECTORY, OverlayFileSystem, ResolvedPath, TEMPORARY_DIRECTORY, WORKING_DIRECTORY,
     machine_files,
 };
-use crate::traced::TracedKernel;
+use crate::traced::{TracedKernel, jvm};
 
 /// Virtual directories with the names of their copies. The first that contains a file applies.
 const COPIES: [(&str, &str); 4] = [
@@ -22,6 +22,9 @@ impl OverlayFileSystem {
     pub(in crate::traced) fn on_opened(&self, file: &ResolvedPath) {
         if !file.is_private && file.metadata().is_ok_and(fs::Metadata::is_file) {
             self.opened.borrow_mut().insert(file.host_path.clone());
+            if jvm::is_application_archive(&file.host_path) {
+                self.has_class_archive.set(true);
+            }
         }
     }
 

@@ -43,6 +43,16 @@ impl OverlayFileSystem {
         stat
     }
 
+    /// Returns whether a runtime compares the file's time with a cache. With the fixed time it would
+    /// reject the cache, and compile or load all its code in every run.
+    fn keeps_real_time(&self, path: &Path) -> bool {
+        match path.extension().and_then(OsStr::to_str) {
+            Some("py") => true,
+            Some("jar") => self.has_class_archive.get(),
+            _ => false,
+        }
+    }
+
     pub(super) fn stat_of_real_file(
         &self,
         path: &Path,
@@ -53,9 +63,7 @@ impl OverlayFileSystem {
         if real.is_dir() {
             return self.encode_stat(inode, libc::S_IFDIR | 0o755, 1, BLOCK_BYTES, FIXED_TIME);
         }
-        // Python would otherwise reject its bytecode cache, and compile every module in every run.
-        let keeps_time = !is_private && path.extension().is_some_and(|extension| extension == "py");
-        let modified = if keeps_time {
+        let modified = if !is_private && self.keeps_real_time(path) {
             real.mtime() as u64
         } else {
             FIXED_TIME

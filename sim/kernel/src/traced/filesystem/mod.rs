@@ -21,7 +21,7 @@ mod process_files;
 mod reopening;
 mod watches;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, FileType, Metadata};
@@ -124,6 +124,8 @@ pub(super) struct OverlayFileSystem {
     known_directories: RefCell<BTreeSet<OsString>>,
     /// The host paths of the user's files that the program has opened or executed.
     opened: RefCell<BTreeSet<PathBuf>>,
+    /// True if a JVM's class-data archive is among them.
+    has_class_archive: Cell<bool>,
     policy: &'static FilePolicy,
     inodes: InodeTable,
     locks: Vec<WholeFileLock>,
@@ -168,6 +170,7 @@ impl OverlayFileSystem {
             removed: BTreeSet::new(),
             known_directories: Default::default(),
             opened: Default::default(),
+            has_class_archive: Cell::new(false),
             policy: options.file_policy,
             inodes: InodeTable::default(),
             locks: Vec::new(),

@@ -54,6 +54,7 @@ impl TracedKernel {
             return Err(Errno::NOENT.into());
         }
         let path = self.substitute_own_oom_score(path);
+        let path = self.substitute_mount_table(path);
         self.refresh_process_files(&path)?;
         self.filesystem
             .resolve(&self.substitute_own_executable(path), last)

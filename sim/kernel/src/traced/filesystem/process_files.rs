@@ -171,6 +171,7 @@ impl TracedKernel {
         let text = match file {
             // Runtimes find the bounds of the main thread's stack here.
             "maps" => anonymize_mappings(&String::from_utf8_lossy(&real("maps")?)),
+            "mounts" => "/dev/root / ext4 rw 0 0\n".to_owned(),
             "stat" => format!(
                 "{pid} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 0 0 0 0 20 0 \
                  {threads} 0 0 {} {PAGES}{}\n",
