@@ -33,7 +33,8 @@ pub struct ProgramArguments {
     /// and "operator" adds a program beside them
     #[arg(long = "program", value_name = "GROUP=COMMAND", help_heading = HEADING)]
     programs: Vec<String>,
-    /// Pass a secret variable to programs and scripts. Every output shows ${NAME} in place of its value
+    /// Pass a secret variable to programs and scripts. Every output shows ${NAME} in place of its value.
+    /// '*' passes all other variables to programs, and neither records nor masks them
     #[arg(long = "env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
     variables: Vec<OsString>,
     /// Pass a variable that is no secret. Programs inherit only search paths such as PATH
@@ -276,10 +277,14 @@ pub(super) fn resolve_command(
         .secret
         .iter()
         .map(|(name, value)| (name.into(), value.clone()));
-    ProgramCommand::resolve(
+    let mut command = ProgramCommand::resolve(
         words.into_iter().map(OsString::from).collect(),
         secrets.collect(),
     )
-    .map(|command| command.with_plain_variables(variables.plain.clone()))
-    .map_err(|error| Failure::usage(format!("the program {name} {error}")))
+    .map_err(|error| Failure::usage(format!("the program {name} {error}")))?;
+
+    if variables.inherits_all {
+        command.inherit_environment();
+    }
+    Ok(command.with_plain_variables(variables.plain.clone()))
 }

@@ -7,6 +7,7 @@ use std::sync::Once;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use itertools::Itertools;
+use rebound_host::programs::ProgramCommand;
 use rebound_sim::text::{MIN_SECRET_BYTES, register_secret};
 
 use crate::exit::Failure;
@@ -72,6 +73,8 @@ impl Args for ScriptVariableArguments {
 pub(super) struct ProgramVariables {
     pub(super) secret: BTreeMap<String, OsString>,
     pub(super) plain: BTreeMap<String, String>,
+    /// True with `--env '*'`, which concerns only programs.
+    pub(super) inherits_all: bool,
 }
 
 impl ProgramVariables {
@@ -82,6 +85,11 @@ impl ProgramVariables {
     ) -> Result<ProgramVariables, Failure> {
         let mut variables = ProgramVariables::default();
         for argument in secret {
+            if argument == ProgramCommand::ALL_VARIABLES {
+                variables.inherits_all = true;
+                continue;
+            }
+
             let (name, value) = parse_variable("--env", argument)?;
             register_secret(&name, value.as_encoded_bytes());
             variables.secret.insert(name, value);

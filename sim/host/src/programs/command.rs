@@ -25,6 +25,10 @@ const SEARCH_PATH_VARIABLES: [&str; 9] = [
     "PYTHONUSERBASE",
 ];
 
+/// The variables that describe the real machine or the caller's shell. They would be wrong in the
+/// simulation, or differ between a run and its replay.
+const LOCAL_VARIABLES: [&str; 7] = ["HOME", "HOSTNAME", "OLDPWD", "PWD", "SHLVL", "TMPDIR", "_"];
+
 /// A program with its arguments, environment and working directory.
 #[derive(Clone)]
 pub struct ProgramCommand {
@@ -32,6 +36,8 @@ pub struct ProgramCommand {
     pub(super) executable: PathBuf,
     arguments: Vec<OsString>,
     pub(super) search_paths: BTreeMap<OsString, OsString>,
+    /// The caller's environment, if the program inherits it.
+    pub(super) inherited: Option<BTreeMap<OsString, OsString>>,
     pub(super) variables: BTreeMap<OsString, OsString>,
     pub(super) plain_variables: BTreeMap<String, String>,
     pub(super) directory: PathBuf,
@@ -40,6 +46,10 @@ pub struct ProgramCommand {
 }
 
 impl ProgramCommand {
+    /// The name that stands for the whole environment, in `--env` and in reports.
+    #[doc(hidden)]
+    pub const ALL_VARIABLES: &'static str = "*";
+
     /// Finds the program that the first of the `arguments` names. It will run in the current
     /// directory, with `variables` and the search paths of the current environment. The values of
     /// `variables` are secrets, which are masked from now on.
@@ -78,6 +88,7 @@ impl ProgramCommand {
                 .into_iter()
                 .filter_map(inherit)
                 .collect(),
+            inherited: None,
             variables: variables.into_iter().collect(),
             plain_variables: BTreeMap::new(),
             directory: std::env::current_dir()
@@ -99,6 +110,7 @@ impl ProgramCommand {
             executable: "/bin/sh".into(),
             arguments: shell.into_iter().chain(words.map(OsString::from)).collect(),
             search_paths: BTreeMap::new(),
+            inherited: None,
             variables,
             plain_variables: BTreeMap::new(),
             directory: "/".into(),
@@ -123,6 +135,16 @@ impl ProgramCommand {
         self
     }
 
+    /// Passes the current environment to the program. No report has its names or values.
+    #[doc(hidden)]
+    pub fn inherit_environment(&mut self) {
+        let variables = std::env::vars_os().filter(|(name, _)| {
+            let name = name.to_string_lossy();
+            !name.starts_with("REBOUND_") && !LOCAL_VARIABLES.contains(&&*name)
+        });
+        self.inherited = Some(variables.collect());
+    }
+
     /// Returns the variables whose values are not secrets.
     pub fn plain_variables(&self) -> &BTreeMap<String, String> {
         &self.plain_variables
@@ -138,11 +160,14 @@ impl ProgramCommand {
         secret.or(self.plain_variables.get(name).map(String::as_str))
     }
 
-    /// Returns the names of the secret variables, in order.
+    /// Returns the names of the secret variables in order, and then `*` if it inherits the others.
     pub fn variable_names(&self) -> Vec<String> {
-        (self.variables.keys())
-            .map(|name| name.display().to_string())
-            .collect()
+        let secrets = self.variables.keys();
+        let mut names: Vec<String> = secrets.map(|name| name.display().to_string()).collect();
+        if self.inherited.is_some() {
+            names.push(Self::ALL_VARIABLES.to_owned());
+        }
+        names
     }
 }
 

@@ -120,6 +120,7 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
     variables.extend(
         (fixed.into_iter().chain(simulated)).map(|(name, value)| (name.into(), value.into())),
     );
+    variables.extend(command.inherited.clone().unwrap_or_default());
     let plain = command.plain_variables.iter();
     variables.extend(plain.map(|(name, value)| (name.into(), value.into())));
     variables.extend(command.variables.clone());
