@@ -103,6 +103,8 @@ impl ControlCommand {
             ("attach", text @ [_]) => Self::Attach(join(text)),
             ("quit", []) => Self::Quit,
             ("ping", []) => reply(RespFrame::Status("PONG")),
+            // StackExchange.Redis ends its handshake with an ECHO of random bytes.
+            ("echo" | "ping", [message]) => reply(RespFrame::Bulk(message.clone())),
             ("auth" | "client" | "select", _) => reply(RespFrame::OK),
             ("command", _) => reply(RespFrame::array([])),
             ("info", _) => reply(RespFrame::text("loading:0\r\nrole:master\r\n")),
