@@ -141,6 +141,8 @@ pub enum TrialMiss {
     StillRecovering,
     /// A requested failover did not complete, for this reason.
     Incomplete(String),
+    /// The test had to use the servers, and did not.
+    NoDataRequest,
     OtherShards,
     /// Each request got an error that needs no failover.
     UnrelatedErrors,

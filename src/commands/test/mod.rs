@@ -114,7 +114,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             options.deployment.mode(),
         )?;
         if arguments.on_request.is_on_request {
-            return on_request::run(&options, &mut ci_report, out);
+            return on_request::run(&arguments.on_request, &options, &mut ci_report, out);
         }
         let (report, ended) = progress::trials("combinations", out, |listener| {
             suite::test(&options, listener)

@@ -17,20 +17,32 @@ pub struct OnRequestArguments {
     /// Run the command once, with only the failovers that it asks for at REBOUND_CONTROL
     #[arg(long = "on-request", conflicts_with_all = ["failover", "max_time", "duration", "resume", "shard", "programs", "accept", "since", "exit_zero_on_findings"])]
     pub is_on_request: bool,
+    /// With --on-request, do not pass a test that sends no data request
+    #[arg(long, requires = "is_on_request")]
+    require_data: bool,
 }
 
 pub fn run(
+    arguments: &OnRequestArguments,
     options: &TestOptions,
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let report = test_on_request(options)?;
+    let mut report = test_on_request(options, arguments.require_data)?;
+    add_explanation(&mut report, out);
     add_cases(ci_report, &report);
     out.report(&report, |out| words::text(out, &report))?;
     replay_files::save_or_warn([(report.file.as_str(), &report.scenario)]);
     let exit = report.verdict.into();
     ci_report.page = Some(Box::new(move || page(&report)));
     Ok(exit)
+}
+
+/// Renders the report without the program's output, which a test runner shows in its own way.
+fn add_explanation(report: &mut OnRequestReport, out: &Output) {
+    let output = std::mem::take(&mut report.output);
+    report.explanation = words::text(out, report);
+    report.output = output;
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {

@@ -1,6 +1,7 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
 pub mod actors;
+mod adapters;
 mod bounced_clients;
 mod check;
 mod effects;

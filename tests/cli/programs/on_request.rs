@@ -8,7 +8,7 @@ use crate::program::Lab;
 
 const MODEL: &str = "--behaviour 9.1";
 
-fn lab() -> Lab {
+pub(super) fn lab() -> Lab {
     let lab = Lab::empty();
     lab.write("asks.py", include_str!("asks.py"));
     lab.write(
@@ -18,7 +18,7 @@ fn lab() -> Lab {
     lab
 }
 
-fn command(options: &str, arguments: &str) -> String {
+pub(super) fn command(options: &str, arguments: &str) -> String {
     format!("test --on-request {options} -- python3 -S asks.py {arguments}")
 }
 
@@ -35,7 +35,7 @@ fn column(result: &Value, pointer: &str) -> Value {
 }
 
 #[track_caller]
-fn assert_prints(options: &str, arguments: &str, code: i32, parts: &[&str]) {
+pub(super) fn assert_prints(options: &str, arguments: &str, code: i32, parts: &[&str]) {
     let command = command(&format!("{MODEL} {options}"), arguments);
     assert_in_order(&output(&lab(), &command, code), parts);
 }

@@ -34,6 +34,8 @@ pub struct OnRequestReport {
     /// The build of the real servers, or the modelled version.
     pub behaviour: &'static str,
     pub real_servers: bool,
+    /// True if the model has rejected a command that real servers have.
+    pub needs_real_servers: bool,
     /// The seed, as a decimal string.
     pub seed: String,
     pub trace_hash: String,
@@ -42,6 +44,8 @@ pub struct OnRequestReport {
     pub output: Vec<String>,
     /// The arguments of `ATTACH`.
     pub attachments: Vec<String>,
+    /// The text report without the program's output, for a test runner to show with a failure.
+    pub explanation: String,
     pub failovers: Vec<RequestResult>,
     /// The remarks that concern no single failover.
     pub remarks: Vec<RequestRemark>,
@@ -79,11 +83,15 @@ impl Sink for FullTally<'_> {
     }
 }
 
-/// Executes the first program once.
+/// Executes the first program once. With `requires_data`, each test must send a data request.
+/// The caller renders the report's `explanation`.
 ///
 /// # Errors
 /// If the program or a real server cannot continue.
-pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> {
+pub fn test_on_request(
+    options: &TestOptions,
+    requires_data: bool,
+) -> Result<OnRequestReport, Error> {
     let mut scenario = options.deployment.control();
     scenario["on_request"] = true.into();
     scenario["phases"] =
@@ -125,6 +133,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
             .collect(),
         bounces: tally.bounces,
         dials: tally.dials,
+        requires_data,
     };
 
     let policy = TrialPolicy::on_request(options.limits);
@@ -145,11 +154,13 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         mode: options.deployment.mode(),
         behaviour: case.behaviour.name,
         real_servers: case.behaviour.binaries().is_some(),
+        needs_real_servers: controlled.lacks_command(),
         seed: run.report.seed,
         trace_hash: run.report.trace_hash,
         program: run.extensions.programs.swap_remove(0),
         output: log.output.clone(),
         attachments: log.attachments.clone(),
+        explanation: String::new(),
         failovers,
         remarks,
         scenario,

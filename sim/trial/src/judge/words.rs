@@ -252,6 +252,10 @@ impl fmt::Display for TrialMiss {
                 "the timeline disturbed nothing: add a fault, or select others with --failover"
             }
             Self::StillRecovering => "the run ended before the servers had recovered",
+            Self::NoDataRequest => {
+                "the test sent no data request: check that the application uses the simulated \
+                 servers, and not a mock or a cache in memory"
+            }
             Self::OtherShards => {
                 "the test used only other shards: pass one of its keys to FAILOVER, with any prefix"
             }

@@ -39,6 +39,12 @@ fn has_unrelated_error(request: &ProgramRequest) -> bool {
     })
 }
 
+/// Returns whether a request shows that the application uses the servers. One that has fallen back
+/// to a cache in memory survives any failover, and its suite may still empty the servers first.
+fn uses_data(request: &ProgramRequest) -> bool {
+    !matches!(&*request.command, "FLUSHALL" | "FLUSHDB")
+}
+
 impl FailoverPeriod<'_> {
     /// Returns the reason why the failover did not meet its test, given its outages.
     pub(super) fn miss(&self, outages: &[ExplainedOutage]) -> Option<TrialMiss> {
@@ -47,6 +53,9 @@ impl FailoverPeriod<'_> {
             None => return Some(TrialMiss::StillRecovering),
             Some(Err(why)) => return Some(TrialMiss::Incomplete(why.clone())),
             Some(Ok(())) => {}
+        }
+        if self.session.requires_data && !self.requests_since(Time::ZERO).any(uses_data) {
+            return Some(TrialMiss::NoDataRequest);
         }
         if self.uses_only_other_shards() {
             return Some(TrialMiss::OtherShards);

@@ -38,8 +38,13 @@ impl ControlledRun<'_> {
             .collect()
     }
 
+    /// Returns whether the model has rejected a command that real servers have.
+    pub fn lacks_command(&self) -> bool {
+        self.run.count(Cause::UnsimulatedCommand) > 0
+    }
+
     fn failures(&self) -> Vec<SessionProblem> {
-        let lacks_command = self.run.count(Cause::UnsimulatedCommand) > 0;
+        let lacks_command = self.lacks_command();
         let mut problems = Vec::new();
 
         if let Some(message) = &self.log.failure {
