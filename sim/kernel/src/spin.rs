@@ -86,12 +86,13 @@ fn park_in_cycle(tracee: Tracee, memory: &ProcessMemory) -> Result<(), ProbeEnd>
         }
         seen.push(registers);
     };
+
+    // A loop that counts in memory can repeat its registers at one instruction. Another round rules
+    // that out before the hash, which reads the whole process.
+    repeat_cycle(tracee, memory, cycle)?;
+
     let before = hash_of_state(tracee, memory)?;
-    for expected in cycle[1..].iter().chain(&cycle[..1]) {
-        if step(tracee, memory)? != *expected {
-            return Err(ProbeEnd::Progressing);
-        }
-    }
+    repeat_cycle(tracee, memory, cycle)?;
     if hash_of_state(tracee, memory)? != before {
         return Err(ProbeEnd::Progressing);
     }
@@ -100,6 +101,20 @@ fn park_in_cycle(tracee: Tracee, memory: &ProcessMemory) -> Result<(), ProbeEnd>
         .min_by_key(|index| cycle[*index])
         .unwrap_or(0);
     (0..distance).try_for_each(|_| step(tracee, memory).map(drop))
+}
+
+/// Steps through one round from the cycle's start, and fails unless all registers repeat.
+fn repeat_cycle(
+    tracee: Tracee,
+    memory: &ProcessMemory,
+    cycle: &[Registers],
+) -> Result<(), ProbeEnd> {
+    for expected in cycle[1..].iter().chain(&cycle[..1]) {
+        if step(tracee, memory)? != *expected {
+            return Err(ProbeEnd::Progressing);
+        }
+    }
+    Ok(())
 }
 
 /// Hashes the vector registers, and every writable page that is in memory or swapped out.
