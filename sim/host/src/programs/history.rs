@@ -9,7 +9,7 @@ use rebound_kernel::traced::ProcessChange;
 use rebound_sim::scenario::programs::{FailedChild, ProgramExecution};
 use rebound_sim::text::{mask_secret_bytes, mask_secrets, shell_word, truncate};
 
-use super::output_lines::{is_quotable, reports_test_failure, states_error};
+use super::output_lines::{is_quotable, reports_test_failure, states_error, without_colours};
 
 const TAIL_LINES: usize = 20;
 const MAX_LINE_CHARS: usize = 300;
@@ -70,8 +70,9 @@ impl ProgramHistory {
     pub(super) fn on_line(&mut self, pid: u32, bytes: &[u8]) -> String {
         let line = String::from_utf8_lossy(mask_secret_bytes(bytes).trim_ascii_end()).into_owned();
         self.output.extend([&line, "\n"]);
-        if is_quotable(&line) {
-            line.clone_into(self.messages.entry(pid).or_default());
+        let message = without_colours(&line);
+        if is_quotable(&message) {
+            self.messages.insert(pid, message);
         }
         line
     }
@@ -121,8 +122,9 @@ impl ProgramHistory {
 
     /// Returns the last line of any process that is not part of a stack trace.
     pub(super) fn last_message(&self) -> Option<String> {
-        let line = self.output.lines().rfind(|line| is_quotable(line))?;
-        Some(truncate(line, MAX_LINE_CHARS))
+        let mut lines = self.output.lines().map(without_colours);
+        let line = lines.rfind(|line| is_quotable(line))?;
+        Some(truncate(&line, MAX_LINE_CHARS))
     }
 
     /// Returns the first line that reports a failed test, with the next, which often gives the reason.

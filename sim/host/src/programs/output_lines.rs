@@ -1,5 +1,19 @@
 //! The kinds of line in a program's output, from which a report selects the one to quote.
 
+/// Removes the escape sequences with which tools such as Maven colour their output, even in a pipe.
+pub(super) fn without_colours(line: &str) -> String {
+    let mut parts = line.split("\x1b[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|char: char| char.is_ascii_digit() || char == ';');
+        match rest.strip_prefix('m') {
+            Some(text) => plain.push_str(text),
+            None => plain.extend(["\x1b[", part]),
+        }
+    }
+    plain
+}
+
 /// Returns false for the lines with which runtimes follow an uncaught error: stack frames, the
 /// error's fields and a closing note. A report quotes the error itself.
 pub(super) fn is_quotable(line: &str) -> bool {
