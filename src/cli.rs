@@ -298,7 +298,10 @@ mod tests {
                 let role = role(name, option)
                     .unwrap_or_else(|| panic!("add {name} {flag} to arguments/paths/roles.rs"));
 
-                if matches!(role, PathRole::Input | PathRole::Words) {
+                if matches!(
+                    role,
+                    PathRole::Input | PathRole::Words | PathRole::ProgramOutput
+                ) {
                     let help = option.get_help().unwrap().to_string();
                     let writes = ["Write", "Save", "Keep"]
                         .iter()

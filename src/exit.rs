@@ -11,24 +11,25 @@ use rebound_sim::results::{Cause, Causes, CheckId, RunReport, Verdict};
 
 /// The exit codes. They are part of the interface: scripts and CI rely on them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-#[repr(u8)]
 pub enum Exit {
     /// Nothing was found, or the command has nothing to find.
-    Clean = 0,
+    Clean,
     /// A run was flagged, or an expectation failed.
-    Flagged = 1,
+    Flagged,
     /// Bad usage, bad input, or an output that cannot be written.
-    Usage = 2,
+    Usage,
     /// A budget ran out, or the sweep was stopped, before the answer was known.
-    Inconclusive = 3,
+    Inconclusive,
     /// There was nothing to run, or a client did nothing that could be judged.
-    NothingRan = 4,
+    NothingRan,
     /// The same run gave two different results. On the model, this is a bug in Rebound.
-    Nondeterminism = 5,
+    Nondeterminism,
     /// A regression seed has the expected result, but a different trace hash.
-    Drifted = 6,
+    Drifted,
     /// Rebound panicked.
-    Internal = 70,
+    Internal,
+    /// The command of `test --transparent` failed with this code, and asked for no failover.
+    Program(u8),
 }
 
 impl Exit {
@@ -42,6 +43,7 @@ impl Exit {
         const SKIP: u8 = 125;
         match self {
             Exit::Clean | Exit::Flagged => self.into(),
+            Exit::Program(_) => Exit::Flagged.into(),
             Exit::Usage
             | Exit::Inconclusive
             | Exit::NothingRan
@@ -63,7 +65,17 @@ pub fn idle_programs<T>(causes: &Causes<T>) -> Option<&T> {
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> ExitCode {
-        ExitCode::from(exit as u8)
+        ExitCode::from(match exit {
+            Exit::Clean => 0,
+            Exit::Flagged => 1,
+            Exit::Usage => 2,
+            Exit::Inconclusive => 3,
+            Exit::NothingRan => 4,
+            Exit::Nondeterminism => 5,
+            Exit::Drifted => 6,
+            Exit::Internal => 70,
+            Exit::Program(code) => code,
+        })
     }
 }
 

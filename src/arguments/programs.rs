@@ -8,7 +8,7 @@ use std::sync::{Arc, Once};
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_host::programs::ProgramCommand;
+use rebound_host::programs::{ProgramCommand, ProgramListener};
 use rebound_serve::ProgramSet;
 use rebound_sim::scenario::programs::{
     ALL_CLIENTS, NO_SCENARIO, PASSWORD_VARIABLE, ProgramLauncher,
@@ -50,7 +50,10 @@ pub struct ProgramArguments {
     program_hash: Vec<String>,
     /// Run this program in virtual time, in place of the scenario's clients
     #[arg(id = ProgramArguments::TRAILING, last = true, value_name = "PROGRAM", help_heading = HEADING)]
-    trailing: Vec<String>,
+    pub trailing: Vec<String>,
+    /// The receiver of the programs' output and files.
+    #[arg(skip)]
+    pub listener: Option<Arc<dyn ProgramListener>>,
     /// The directory for the programs' files, for the commands that have `--keep-files`.
     #[arg(skip)]
     pub(super) kept_files: Option<PathBuf>,
@@ -69,6 +72,18 @@ impl ProgramArguments {
     pub fn set_password(&mut self, password: &str) {
         self.variables
             .push(format!("{PASSWORD_VARIABLE}={password}").into());
+    }
+
+    /// Adds `--env '*'`, and a `--plain-env` for each of `plain` that the user has not set.
+    pub fn inherit_environment(&mut self, plain: Vec<(String, String)>) {
+        self.variables.push(ProgramCommand::ALL_VARIABLES.into());
+
+        for (name, value) in plain {
+            let mut given = self.variables.iter().chain(&self.plain_variables);
+            if !given.any(|option| option.to_string_lossy().split('=').next() == Some(&*name)) {
+                self.plain_variables.push(format!("{name}={value}").into());
+            }
+        }
     }
 
     /// Returns the client groups that get a program.
@@ -173,7 +188,7 @@ impl ProgramArguments {
             set.push(
                 group,
                 &variables.conceal(&text),
-                resolve_command(&text, &variables)?,
+                resolve_command(&text, &variables)?.with_listener(self.listener.clone()),
             );
         }
         set.map_addresses(&self.address_map);

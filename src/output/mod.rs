@@ -5,7 +5,7 @@ mod options;
 pub mod sanitize;
 mod spinner;
 
-use std::io::{self, BufWriter, ErrorKind, IsTerminal, Stdout, Write};
+use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
 use std::sync::{LazyLock, OnceLock};
 
@@ -24,7 +24,7 @@ pub use options::{ColorMode, GlobalOptions, OutputFormat};
 /// If the reader closes the pipe, further output is dropped and the command still ends with its
 /// usual exit code.
 pub struct Output {
-    stdout: BufWriter<Stdout>,
+    stream: BufWriter<Box<dyn Write + Send + Sync>>,
     /// The file of `--out` and its contents, which replace it at the end.
     file: Option<(PathBuf, OutputKind, Vec<u8>)>,
     global: GlobalOptions,
@@ -80,7 +80,7 @@ const STYLE_CODES: [&str; 6] = [
 impl Output {
     pub fn new(global: &GlobalOptions) -> Output {
         Output {
-            stdout: BufWriter::new(std::io::stdout()),
+            stream: BufWriter::new(Box::new(io::stdout())),
             global: global.clone(),
             file: None,
             color: global.color.applies(io::stdout().is_terminal()),
@@ -92,6 +92,19 @@ impl Output {
     pub fn redirect(&mut self, file: PathBuf, kind: OutputKind) {
         self.color = self.global.color.applies(false);
         self.file = Some((file, kind, Vec::new()));
+    }
+
+    /// Leaves standard output to a program, and prints to standard error instead.
+    pub fn use_standard_error(&mut self) {
+        if !self.is_redirected() {
+            self.color = self.global.color.applies(io::stderr().is_terminal());
+            self.stream = BufWriter::new(Box::new(io::stderr()));
+        }
+    }
+
+    /// Returns whether `--out` was given.
+    pub fn is_redirected(&self) -> bool {
+        self.file.is_some()
     }
 
     /// Flushes the output, or writes its file. A command that failed without output leaves the file alone.
@@ -107,7 +120,7 @@ impl Output {
     fn writer(&mut self) -> &mut dyn Write {
         match &mut self.file {
             Some((_, _, contents)) => contents,
-            None => &mut self.stdout,
+            None => &mut self.stream,
         }
     }
 
@@ -213,7 +226,7 @@ impl Output {
         if self.closed {
             return Ok(());
         }
-        let flushed = self.stdout.flush();
+        let flushed = self.stream.flush();
         self.check_write(flushed)
     }
 

@@ -2,6 +2,7 @@
 
 mod recognition;
 
+use std::fs;
 use std::path::Path;
 
 use rebound_batch::files;
@@ -28,6 +29,10 @@ pub enum OutputKind {
     /// The replies of a deployment.
     SavedReplies,
     CompletionScript,
+    /// A file that the user's program would have written itself outside the simulation.
+    ProgramFile,
+    /// The executable of a replay command.
+    TestBinary,
 }
 
 impl OutputKind {
@@ -47,6 +52,10 @@ impl OutputKind {
     /// Results can be computed again, so any output may replace them. A file that Rebound has
     /// written as an input for later gives way only to another of its kind.
     pub fn may_replace(self, content: FileContent) -> bool {
+        if self == Self::ProgramFile {
+            return true;
+        }
+
         match content {
             FileContent::Nothing
             | FileContent::Report
@@ -60,10 +69,10 @@ impl OutputKind {
             FileContent::Reproducer => matches!(self, Self::Reproducer | Self::Scenario),
             FileContent::BuiltInScenario => matches!(self, Self::BuiltInScenario | Self::Scenario),
             FileContent::Scenario => self == Self::Scenario,
+            FileContent::Program => self == Self::TestBinary,
             FileContent::Regressions
             | FileContent::Deployment
             | FileContent::Configuration
-            | FileContent::Program
             | FileContent::Unreadable => false,
         }
     }
@@ -98,6 +107,27 @@ pub fn write_json(path: &Path, kind: OutputKind, value: &impl Serialize) -> Resu
     let text = serde_json::to_string_pretty(value)
         .map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))?;
     write(path, kind, text + "\n")
+}
+
+/// Like [`write()`], for a copy of `source`. It gets the same permissions, and its folder is created.
+pub fn write_copy(
+    source: &Path,
+    path: &Path,
+    kind: OutputKind,
+    contents: &[u8],
+) -> Result<(), Failure> {
+    if let Some(folder) = path.parent() {
+        files::prepare_folder(folder)?;
+    }
+    write(path, kind, contents)?;
+
+    // The path may name a device, whose permissions are not ours to change.
+    if !path.is_file() {
+        return Ok(());
+    }
+    fs::metadata(source)
+        .and_then(|metadata| fs::set_permissions(path, metadata.permissions()))
+        .map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))
 }
 
 /// Saves a generated scenario, and creates its folder.

@@ -68,7 +68,7 @@ impl<'a> CommandPaths<'a> {
                         path,
                         kind,
                     }),
-                    None => {}
+                    Some(PathRole::ProgramOutput) | None => {}
                 }
             }
         }

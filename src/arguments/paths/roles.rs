@@ -13,6 +13,8 @@ pub enum PathRole {
     Words,
     Output(OutputKind),
     OutputFolder,
+    /// A file or folder that only the user's program writes, and in which it may replace anything.
+    ProgramOutput,
 }
 
 /// Returns the role of an argument of the subcommand `command`.
@@ -31,6 +33,7 @@ pub fn role(command: &str, argument: &Arg) -> Option<PathRole> {
         | (_, "keep" | "keep-files" | "logs" | "corpus" | "export-scripts") => {
             PathRole::OutputFolder
         }
+        ("test", "write") => PathRole::ProgramOutput,
         ("init", "out") => PathRole::Output(OutputKind::Scenario),
         ("init", "save") => PathRole::Output(OutputKind::SavedReplies),
         ("shrink", "out") => PathRole::Output(OutputKind::Reproducer),

@@ -3,6 +3,7 @@
 mod known;
 mod on_request;
 mod output;
+mod runner;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -30,6 +31,7 @@ use crate::render::ci::CiReport;
 use crate::render::text::{executions, programs};
 pub use known::{AcceptArgument, KnownFailures};
 pub use output::print;
+use runner::{TestRunnerArguments, WrappedCommand};
 
 /// The folder for the scenarios of failures.
 pub const DEFAULT_FOLDER: &str = "rebound-test";
@@ -56,6 +58,8 @@ pub struct Arguments {
     mode: DiscoveryMode,
     #[command(flatten)]
     on_request: on_request::OnRequestArguments,
+    #[command(flatten)]
+    runner: TestRunnerArguments,
     /// Run only these failovers [default: all that the deployment can have, except split-brain]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = one_of(FailoverKind::all_of(Test), |failover| failover.name().into()))]
     failover: Vec<FailoverKind>,
@@ -107,14 +111,20 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         "rebound test",
         arguments.drill.clone().unwrap_or(".".into()),
     );
-    let outcome = test_options(arguments).and_then(|options| {
+    let outcome = test_options(arguments).and_then(|(options, command)| {
         let known = KnownFailures::load(
             &arguments.accept,
             &arguments.since,
             options.deployment.mode(),
         )?;
         if arguments.on_request.is_on_request {
-            return on_request::run(&arguments.on_request, &options, &mut ci_report, out);
+            return on_request::run(
+                &arguments.on_request,
+                &command,
+                &options,
+                &mut ci_report,
+                out,
+            );
         }
         let (report, ended) = progress::trials("combinations", out, |listener| {
             suite::test(&options, listener)
@@ -126,7 +136,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
+fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), Failure> {
     if !arguments.programs.is_given() {
         return Err(Failure::usage(
             "there is no program to test: put its command after --, as in `rebound test --mode sentinel -- python3 worker.py`",
@@ -157,7 +167,8 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         .unwrap_or(plan.behaviour);
     // Several binaries are for the drill's own upgrade.
     check_runnable(behaviour.binaries().map_or(&idle, |_| &plan), behaviour)?;
-    let programs = programs.each_alone(&idle)?;
+    let command = WrappedCommand::new(&arguments.runner, programs)?;
+    let programs = command.programs.each_alone(&idle)?;
     let deployment = TestDeployment {
         plan,
         behaviour,
@@ -186,7 +197,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         .as_deref()
         .map(files::prepare_folder)
         .transpose()?;
-    Ok(TestOptions {
+    let options = TestOptions {
         deployment,
         programs,
         failovers,
@@ -204,7 +215,8 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
             .or(arguments.shard.is_none().then_some(DEFAULT_TIME)),
         shard: arguments.shard,
         resume: arguments.resume.clone(),
-    })
+    };
+    Ok((options, command))
 }
 
 /// Prints what a failed control run shows, and returns the failure with its remedy.

@@ -5,12 +5,13 @@ use rebound_batch::suite::{OnRequestReport, TestOptions, test_on_request};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 
+use super::runner::WrappedCommand;
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, print_multiline};
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation, markdown, trial};
 use crate::render::report::on_request::page;
-use crate::render::text::on_request as words;
+use crate::render::text::{on_request as words, programs};
 
 #[derive(Args)]
 pub struct OnRequestArguments {
@@ -24,18 +25,58 @@ pub struct OnRequestArguments {
 
 pub fn run(
     arguments: &OnRequestArguments,
+    command: &WrappedCommand,
     options: &TestOptions,
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let mut report = test_on_request(options, arguments.require_data)?;
-    add_explanation(&mut report, out);
+
+    let mut own_exit = None;
+    if command.is_transparent() {
+        out.use_standard_error();
+        if report.is_ordinary_run {
+            own_exit = command.exit();
+        }
+    }
+
+    // A runner wraps all test binaries of a project, and most have nothing to report.
+    let is_report_wanted = out.json_wanted() || out.is_redirected() || out.verbose();
+    if own_exit.is_none() || is_report_wanted {
+        print(command, options, &mut report, out)?;
+    } else if own_exit != Some(Exit::Clean) {
+        // The simulation may be the reason for the failure.
+        for warning in programs::warnings(std::slice::from_ref(&report.program)) {
+            print_multiline(warning.trim());
+        }
+    }
+
     add_cases(ci_report, &report);
-    out.report(&report, |out| words::text(out, &report))?;
-    replay_files::save_or_warn([(report.file.as_str(), &report.scenario)]);
-    let exit = report.verdict.into();
+    let exit = own_exit.unwrap_or(report.verdict.into());
     ci_report.page = Some(Box::new(move || page(&report)));
+    command.check_delivery()?;
     Ok(exit)
+}
+
+/// Prints the report, and saves the files that its replay command needs.
+fn print(
+    command: &WrappedCommand,
+    options: &TestOptions,
+    report: &mut OnRequestReport,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    command.detach_replay(options, report);
+    add_explanation(report, out);
+
+    out.report(&*report, |out| {
+        if command.is_transparent() {
+            report.explanation.clone()
+        } else {
+            words::text(out, report)
+        }
+    })?;
+    replay_files::save_or_warn([(report.file.as_str(), &report.scenario)]);
+    Ok(())
 }
 
 /// Renders the report without the program's output, which a test runner shows in its own way.

@@ -9,6 +9,7 @@ mod explanations;
 mod failures;
 mod files;
 mod judging;
+mod jvm;
 mod known_failures;
 pub mod network;
 pub mod observing;
@@ -20,6 +21,7 @@ mod rows;
 pub mod secrets;
 mod suite;
 mod test_suites;
+mod transparent;
 mod trials;
 
 use serde_json::{Value, json};

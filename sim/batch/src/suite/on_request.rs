@@ -49,6 +49,9 @@ pub struct OnRequestReport {
     pub failovers: Vec<RequestResult>,
     /// The remarks that concern no single failover.
     pub remarks: Vec<RequestRemark>,
+    /// True if the command asked for no failover, and its exit code tells the whole result.
+    #[serde(skip)]
+    pub is_ordinary_run: bool,
     pub scenario: Value,
     /// The file in which `replay` expects the scenario.
     pub file: String,
@@ -141,6 +144,7 @@ pub fn test_on_request(
         remedies::sentences(remark, &run, outages, None)
     });
     let remarks = controlled.remarks(&policy);
+    let is_ordinary_run = controlled.is_ordinary(&remarks);
 
     let results = failovers
         .iter()
@@ -161,6 +165,7 @@ pub fn test_on_request(
         output: log.output.clone(),
         attachments: log.attachments.clone(),
         explanation: String::new(),
+        is_ordinary_run,
         failovers,
         remarks,
         scenario,

@@ -5,10 +5,11 @@ use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rebound_sim::text::register_secret;
 
-use super::ProgramError;
+use super::{ProgramError, ProgramListener};
 use crate::program::{binary_hash, find};
 
 /// The variables through which runtimes find their code. Any other variable could change a run
@@ -43,6 +44,7 @@ pub struct ProgramCommand {
     pub(super) directory: PathBuf,
     pub(super) home: Option<PathBuf>,
     hash: String,
+    pub(super) listener: Option<Arc<dyn ProgramListener>>,
 }
 
 impl ProgramCommand {
@@ -96,6 +98,7 @@ impl ProgramCommand {
             home: std::env::home_dir().and_then(|home| home.canonicalize().ok()),
             hash: format!("{:032x}", xxhash_rust::xxh3::xxh3_128(hashes.as_bytes())),
             arguments,
+            listener: None,
         })
     }
 
@@ -116,7 +119,15 @@ impl ProgramCommand {
             directory: "/".into(),
             home: None,
             hash: String::new(),
+            listener: None,
         }
+    }
+
+    /// Passes the output and the files of every execution to `listener`.
+    #[doc(hidden)]
+    pub fn with_listener(mut self, listener: Option<Arc<dyn ProgramListener>>) -> ProgramCommand {
+        self.listener = listener;
+        self
     }
 
     /// Returns the command line, starting with the program's name.

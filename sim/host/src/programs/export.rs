@@ -40,7 +40,8 @@ pub(super) fn export_files(
     let log = directory.join("output.log");
     let logged = write_masked(&log, output.as_bytes());
     let mut failures = Vec::from_iter(logged.err().map(|error| (log, error)));
-    for (name, source) in kernel.written_files() {
+    for (path, source) in kernel.written_files() {
+        let name = kernel.name_of_copy(&path);
         let copy = directory.join(OsStr::from_bytes(&mask_secret_bytes(
             name.as_os_str().as_bytes(),
         )));

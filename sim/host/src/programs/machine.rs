@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fs, io};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::{
     FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerProfile, ServerSubstitute,
-    TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
+    StandardStream, TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions, TracedOutput,
+    WORKING_DIRECTORY,
 };
 use rebound_kernel::{FileId, KernelError, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
@@ -17,8 +19,8 @@ use rebound_sim::scenario::programs::ProgramExecution;
 
 use super::history::ProgramHistory;
 use super::{
-    ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramMachineOptions,
-    ProgramOutput, ProgramSocket,
+    ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramListener,
+    ProgramMachineOptions, ProgramOutput, ProgramSocket,
 };
 
 const SERVER_NAMES: &[&str] = &[
@@ -132,6 +134,13 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
         .collect()
 }
 
+/// Returns the real directory that `--plain-env PWD` names. A test runner needs that, because it
+/// writes absolute paths into its reports.
+fn chosen_directory(command: &ProgramCommand) -> Option<PathBuf> {
+    let directory = fs::canonicalize(command.plain_variables.get("PWD")?).ok()?;
+    directory.is_dir().then_some(directory)
+}
+
 /// A simulated host that runs one program with its descendants. Dropping it kills them.
 ///
 /// Linux ties a traced process to one thread, so only the thread that has started a machine can use
@@ -139,6 +148,7 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
 pub struct ProgramMachine {
     kernel: TracedKernel,
     history: ProgramHistory,
+    listener: Option<Arc<dyn ProgramListener>>,
     /// The sockets that the caller knows from [`ProgramOutput::Connect`] or from `accept`.
     connections: BTreeSet<FileId>,
     /// The socket whose close, which is the next output, sends a reset.
@@ -200,11 +210,15 @@ impl ProgramMachine {
         if let Some(substitute) = substitute {
             kernel.substitute_servers(substitute);
         }
+        if let Some(directory) = chosen_directory(command) {
+            kernel.start_in(&directory);
+        }
         kernel.follow_file(super::CALLS_FILE.as_ref());
         kernel.call_log = crate::call_logs::create(&options.host_name)?;
         Ok(ProgramMachine {
             kernel,
             history: ProgramHistory::default(),
+            listener: command.listener.clone(),
             connections: BTreeSet::new(),
             resetting: None,
         })
@@ -252,8 +266,12 @@ impl ProgramMachine {
                         outputs.push(ProgramActivity::TimeLimits(ProgramSocket(socket.0), limits));
                     }
                 }
-                TracedOutput::Line { process, bytes } => {
-                    outputs.push(ProgramOutput::Line(self.history.on_line(process, &bytes)).into())
+                TracedOutput::Line {
+                    process,
+                    stream,
+                    bytes,
+                } => {
+                    outputs.push(ProgramOutput::Line(self.on_line(process, stream, &bytes)).into())
                 }
                 TracedOutput::Appended { process, bytes } => {
                     outputs.push(ProgramActivity::CallLine { process, bytes })
@@ -269,6 +287,9 @@ impl ProgramMachine {
                     } else {
                         ProgramExit::Signal(libc::WTERMSIG(status))
                     };
+                    if let Some(listener) = &self.listener {
+                        listener.on_exit(exit);
+                    }
                     outputs.push(ProgramOutput::Exited(exit).into());
                 }
             }
@@ -281,8 +302,13 @@ impl ProgramMachine {
         let turn = self.kernel.run(self.next_turn());
         let outputs = turn.map_err(|error| self.with_output(&error))?;
         for output in &outputs {
-            if let TracedOutput::Line { process, bytes } = output {
-                self.history.on_line(*process, bytes);
+            if let TracedOutput::Line {
+                process,
+                stream,
+                bytes,
+            } = output
+            {
+                self.on_line(*process, *stream, bytes);
             }
         }
         Ok(outputs)
@@ -464,10 +490,26 @@ impl ProgramMachine {
         self.kernel.is_mounted(path.as_ref())
     }
 
+    /// Records a line of output, and returns it as masked text.
+    fn on_line(&mut self, process: u32, stream: StandardStream, bytes: &[u8]) -> String {
+        if let Some(listener) = &self.listener {
+            match stream {
+                StandardStream::Output => listener.on_standard_output(bytes),
+                StandardStream::Error => listener.on_standard_error(bytes),
+            }
+        }
+        self.history.on_line(process, bytes)
+    }
+
     fn record_remaining_lines(&mut self) {
         for output in self.kernel.take_remaining_output() {
-            if let TracedOutput::Line { process, bytes } = output {
-                self.history.on_line(process, &bytes);
+            if let TracedOutput::Line {
+                process,
+                stream,
+                bytes,
+            } = output
+            {
+                self.on_line(process, stream, &bytes);
             }
         }
     }
@@ -500,6 +542,16 @@ impl ProgramMachine {
         let mut execution = self.history.summarize();
         execution.dependencies.files = self.kernel.opened_files();
         execution
+    }
+
+    /// Passes the files that it has written to its listener. Call this after its last turn.
+    #[doc(hidden)]
+    pub fn report_written_files(&self) {
+        if let Some(listener) = &self.listener {
+            for (path, private_copy) in self.kernel.written_files() {
+                listener.on_written_file(&path, private_copy);
+            }
+        }
     }
 
     /// Copies its output and the files that it has written to `directory`, with secrets masked. Returns

@@ -8,6 +8,7 @@ mod command;
 mod export;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod history;
+mod listener;
 #[cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64")),
     path = "unavailable.rs"
@@ -26,6 +27,8 @@ use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
 
 pub use command::ProgramCommand;
+#[doc(hidden)]
+pub use listener::ProgramListener;
 pub use machine::ProgramMachine;
 
 /// The path on a program's machine to which it may append a line for each start and end of a call.

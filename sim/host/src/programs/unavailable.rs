@@ -52,6 +52,7 @@ impl ProgramMachine {
         last_message() -> Option<String>;
         first_test_failure() -> Option<String>;
         summarize() -> ProgramExecution;
+        report_written_files() -> ();
         export_files(&Path) -> Vec<(PathBuf, std::io::Error)>;
         unsupported_calls() -> Vec<String>;
         approximations() -> Vec<String>;

@@ -48,6 +48,7 @@ use self::processes::{ExitedChild, TracedProcess};
 use self::scheduler::CallCostMeter;
 use self::shared_segments::SharedSegments;
 use self::standard_output::StandardOutputReader;
+pub use self::standard_output::StandardStream;
 use self::substitution::Substitution;
 pub use self::substitution::{ServerProfile, ServerSubstitute, SubstituteEvent};
 use self::threads::TracedThread;
@@ -100,6 +101,7 @@ pub enum TracedOutput {
     /// A process has completed a line of standard output or standard error.
     Line {
         process: u32,
+        stream: StandardStream,
         bytes: Vec<u8>,
     },
     /// A process has added a line, or a part of one, to the [followed](TracedKernel::follow_file) file.
@@ -249,10 +251,7 @@ impl TracedKernel {
             _pin: pin,
         };
         if let Some(container) = options.container {
-            kernel
-                .process_mut()
-                .working_directory
-                .clone_from(&container.working_directory);
+            kernel.start_in(&container.working_directory);
         }
         kernel.output.push(TracedOutput::Process(
             pid,
@@ -260,6 +259,11 @@ impl TracedKernel {
         ));
         kernel.prepare_image(options.program, image.path)?;
         Ok(kernel)
+    }
+
+    /// Sets the working directory, by its canonical path. Call this before the first turn.
+    pub fn start_in(&mut self, directory: &Path) {
+        self.process_mut().working_directory = directory.to_owned();
     }
 
     fn thread(&mut self) -> &mut TracedThread {

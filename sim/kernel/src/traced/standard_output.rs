@@ -11,6 +11,16 @@ use crate::files::{FileId, OpenFileTable};
 const MAX_MEBIBYTES: usize = 8;
 const MAX_LINES: usize = 100_000;
 
+/// One of the two streams to which a program prints.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum StandardStream {
+    Output,
+    Error,
+}
+
+/// The streams in the order of their pipes.
+const STREAMS: [StandardStream; 2] = [StandardStream::Output, StandardStream::Error];
+
 /// The read ends of the two pipes.
 pub(super) struct StandardOutputReader {
     /// Each pipe with its incomplete last line.
@@ -38,16 +48,16 @@ impl StandardOutputReader {
     fn read_lines(
         &mut self,
         files: &mut OpenFileTable,
-        output: &mut Vec<Vec<u8>>,
+        output: &mut Vec<(StandardStream, Vec<u8>)>,
     ) -> Result<(), KernelError> {
-        for (pipe, line) in &mut self.pipes {
+        for ((pipe, line), stream) in self.pipes.iter_mut().zip(STREAMS) {
             let bytes = files.read(*pipe, usize::MAX).unwrap_or_default();
             self.total_bytes += bytes.len();
             for part in bytes.split_inclusive(|byte| *byte == b'\n') {
                 line.extend_from_slice(part);
                 if part.ends_with(b"\n") {
                     self.total_lines += 1;
-                    output.push(std::mem::take(line));
+                    output.push((stream, std::mem::take(line)));
                 }
             }
         }
@@ -72,21 +82,23 @@ impl TracedKernel {
 
     /// Reports the last lines, which have no line feed.
     pub(super) fn flush_standard_output(&mut self) {
-        let rests = self.standard_output.pipes.iter_mut().map(|(_, line)| line);
-        let lines = rests
-            .filter(|line| !line.is_empty())
-            .map(std::mem::take)
-            .collect();
+        let mut lines = Vec::new();
+        for ((_, line), stream) in self.standard_output.pipes.iter_mut().zip(STREAMS) {
+            if !line.is_empty() {
+                lines.push((stream, std::mem::take(line)));
+            }
+        }
         self.report_lines(lines);
     }
 
-    fn report_lines(&mut self, lines: Vec<Vec<u8>>) {
+    fn report_lines(&mut self, lines: Vec<(StandardStream, Vec<u8>)>) {
         let process = self.current_pid;
-        self.output.extend(
-            lines
-                .into_iter()
-                .map(|bytes| TracedOutput::Line { process, bytes }),
-        );
+        self.output
+            .extend(lines.into_iter().map(|(stream, bytes)| TracedOutput::Line {
+                process,
+                stream,
+                bytes,
+            }));
     }
 
     /// Returns the output that no turn has returned, such as that of a failed one.

@@ -34,6 +34,7 @@ impl EndedExecutions {
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         summaries.push(machine.summarize());
+        machine.report_written_files();
         let Some(parent) = &self.kept_files else {
             return Vec::new();
         };

@@ -4,6 +4,7 @@
 //! its test. The [judge](crate::judge) then treats their facts like those of any other trial.
 
 mod coverage;
+mod ordinary;
 mod period;
 mod rows;
 mod session;

@@ -27,15 +27,6 @@ impl OverlayFileSystem {
             }
         }
     }
-
-    /// Returns the relative path for the copy of a file.
-    fn name_of_copy(&self, host_path: &Path) -> PathBuf {
-        let name = COPIES.iter().find_map(|(directory, name)| {
-            let rest = host_path.strip_prefix(self.host_path(directory.as_ref()));
-            Some(Path::new(name).join(rest.ok()?))
-        });
-        name.expect("a host path is absolute")
-    }
 }
 
 impl TracedKernel {
@@ -44,13 +35,21 @@ impl TracedKernel {
         self.filesystem.opened.borrow().clone()
     }
 
-    /// Returns a relative name and the real path for each new or changed regular file. A directory
+    /// Returns the relative path for the copy of a file.
+    pub fn name_of_copy(&self, host_path: &Path) -> PathBuf {
+        let name = COPIES.iter().find_map(|(directory, name)| {
+            let rest = host_path.strip_prefix(self.filesystem.host_path(directory.as_ref()));
+            Some(Path::new(name).join(rest.ok()?))
+        });
+        name.expect("a host path is absolute")
+    }
+
+    /// Returns the host path and the real path for each new or changed regular file. A directory
     /// that cannot be listed has an error. A link could lead anywhere, so it is left out.
     pub fn written_files(&self) -> Vec<(PathBuf, io::Result<PathBuf>)> {
         let (mut pending, mut files) = (vec![PathBuf::from("/")], Vec::new());
         while let Some(host_path) = pending.pop() {
             let source = self.filesystem.private_path(&host_path);
-            let name = self.filesystem.name_of_copy(&host_path);
             match source.symlink_metadata() {
                 Ok(metadata) if metadata.is_dir() => match fs::read_dir(source) {
                     Ok(entries) => pending.extend(
@@ -58,10 +57,10 @@ impl TracedKernel {
                             .flatten()
                             .map(|entry| host_path.join(entry.file_name())),
                     ),
-                    Err(error) => files.push((name, Err(error))),
+                    Err(error) => files.push((host_path, Err(error))),
                 },
                 Ok(metadata) if !metadata.is_file() || machine_files::is_generated(&host_path) => {}
-                result => files.push((name, result.map(|_| source))),
+                result => files.push((host_path, result.map(|_| source))),
             }
         }
         files

@@ -1,0 +1,109 @@
+//! The options with which `test --on-request` stands between a test runner and its tests.
+
+mod copies;
+mod relay;
+mod toolchains;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+use rebound_batch::suite::{OnRequestReport, TestOptions};
+
+use self::copies::CopiedPaths;
+use self::relay::ProgramRelay;
+use crate::arguments::ProgramArguments;
+use crate::exit::{Exit, Failure};
+use crate::output::print_message;
+
+#[derive(Args)]
+pub struct TestRunnerArguments {
+    /// With --on-request, give the command your environment, pass its output through, and report on
+    /// standard error. If it asks for no failover, exit with its code
+    #[arg(long, requires = "is_on_request")]
+    transparent: bool,
+    /// With --on-request, copy what the command writes to this file or folder out of the simulation
+    #[arg(long, value_name = "PATH", requires = "is_on_request")]
+    write: Vec<PathBuf>,
+}
+
+/// The command of `test --on-request`, with its connections to the world outside the simulation.
+pub struct WrappedCommand {
+    pub programs: ProgramArguments,
+    relay: Arc<ProgramRelay>,
+}
+
+impl WrappedCommand {
+    pub fn new(
+        arguments: &TestRunnerArguments,
+        mut programs: ProgramArguments,
+    ) -> Result<WrappedCommand, Failure> {
+        let coverage = toolchains::go_coverage_paths(&programs.trailing);
+        let copies = CopiedPaths::new(&arguments.write, coverage)?;
+        let relay = Arc::new(ProgramRelay::new(arguments.transparent, copies));
+
+        programs.listener = Some(relay.clone());
+        if arguments.transparent {
+            programs.inherit_environment(toolchains::replayed_variables());
+        }
+        Ok(WrappedCommand { programs, relay })
+    }
+
+    pub fn is_transparent(&self) -> bool {
+        self.relay.is_transparent
+    }
+
+    /// Returns the command's own exit code, if it has ended by itself.
+    pub fn exit(&self) -> Option<Exit> {
+        self.relay.exit()
+    }
+
+    /// Fails if any of the command's output or files has not reached its place.
+    pub fn check_delivery(&self) -> Result<(), Failure> {
+        self.relay.check_delivery()
+    }
+
+    /// Makes the report's replay command work from any directory, and after the runner has deleted
+    /// its test binary. Go and Cargo start each binary in the directory of its package.
+    pub fn detach_replay(&self, options: &TestOptions, report: &mut OnRequestReport) {
+        let is_temporary = toolchains::is_temporary(&self.programs.trailing[0]);
+        if !is_temporary && !self.is_transparent() {
+            return;
+        }
+
+        match self.detached_replay(options, report, is_temporary) {
+            Ok(replay) => report.replay = replay,
+            Err(failure) => print_message(&format!(
+                "warning: {}; the replay command may not work",
+                failure.message
+            )),
+        }
+    }
+
+    fn detached_replay(
+        &self,
+        options: &TestOptions,
+        report: &OnRequestReport,
+        is_temporary: bool,
+    ) -> Result<String, Failure> {
+        let mut programs = self.programs.clone();
+        if is_temporary {
+            let folder = absolute(&options.folder)?;
+            programs.trailing = toolchains::keep_binary(&programs.trailing, &folder)?;
+        }
+
+        let (_, plan) = &options.programs[0];
+        let plan = programs.apply(Arc::clone(plan.without_programs()))?;
+        Ok(format!(
+            "rebound replay {} --seed {} {}",
+            plan.arguments_of_variant(&absolute(report.file.as_ref())?),
+            options.seed,
+            options.deployment.behaviour.options()
+        ))
+    }
+}
+
+fn absolute(path: &Path) -> Result<PathBuf, Failure> {
+    std::path::absolute(path)
+        .map_err(|error| Failure::usage(format!("cannot resolve {}: {error}", path.display())))
+}

@@ -1,0 +1,73 @@
+//! The conventions with which `go test -exec` and Cargo's runner start a test binary.
+
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use crate::exit::Failure;
+use crate::writer::{self, OutputKind};
+
+/// The flags through which `go test -cover` names files in its temporary directory.
+const GO_COVERAGE_FLAGS: [&str; 2] = ["-test.coverprofile=", "-test.gocoverdir="];
+
+/// The starts of the names of the directories that Go and rustdoc delete after a test.
+const TEMPORARY_DIRECTORIES: [&str; 2] = ["go-build", "rustdoctest"];
+
+/// The starts of the names of the variables that describe a package. Other variables of Cargo can
+/// hold a registry's token.
+const CARGO_VARIABLES: [&str; 3] = ["CARGO_BIN_EXE_", "CARGO_MANIFEST_", "CARGO_PKG_NAME"];
+
+fn go_coverage_path(word: &str) -> Option<&str> {
+    GO_COVERAGE_FLAGS
+        .iter()
+        .find_map(|flag| word.strip_prefix(flag))
+}
+
+pub fn go_coverage_paths(command: &[String]) -> Vec<PathBuf> {
+    let paths = command.iter().filter_map(|word| go_coverage_path(word));
+    paths
+        .filter(|path| !path.is_empty())
+        .map(PathBuf::from)
+        .collect()
+}
+
+/// Returns the variables that a replay command must state, because the user's shell lacks them.
+pub fn replayed_variables() -> Vec<(String, String)> {
+    let mut variables: Vec<_> = env::vars_os()
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
+        .filter(|(name, _)| CARGO_VARIABLES.iter().any(|start| name.starts_with(start)))
+        .collect();
+
+    if let Ok(directory) = env::current_dir()
+        && let Some(directory) = directory.to_str()
+    {
+        variables.push(("PWD".to_owned(), directory.to_owned()));
+    }
+    variables
+}
+
+/// Returns whether the runner will delete this executable. Go's is `go-build123/b001/NAME.test`.
+pub fn is_temporary(executable: &str) -> bool {
+    let parents = Path::new(executable).iter().rev().skip(1).take(2);
+    parents.filter_map(OsStr::to_str).any(|name| {
+        TEMPORARY_DIRECTORIES
+            .iter()
+            .any(|start| name.starts_with(start))
+    })
+}
+
+/// Copies a command's executable to `folder`, and returns a command that needs no temporary file.
+pub fn keep_binary(command: &[String], folder: &Path) -> Result<Vec<String>, Failure> {
+    let executable = Path::new(&command[0]);
+    let contents = fs::read(executable).map_err(|error| {
+        Failure::usage(format!("cannot read {}: {error}", executable.display()))
+    })?;
+
+    let copy = folder.join(executable.file_name().unwrap_or_default());
+    writer::write_copy(executable, &copy, OutputKind::TestBinary, &contents)?;
+
+    let mut kept = command.to_vec();
+    kept[0] = copy.to_string_lossy().into_owned();
+    kept.retain(|word| go_coverage_path(word).is_none());
+    Ok(kept)
+}
