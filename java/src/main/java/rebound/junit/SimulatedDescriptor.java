@@ -1,0 +1,80 @@
+package rebound.junit;
+
+import java.lang.annotation.Annotation;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.platform.commons.support.AnnotationSupport;
+import org.junit.platform.engine.TestDescriptor;
+import org.junit.platform.engine.TestSource;
+import org.junit.platform.engine.TestTag;
+import org.junit.platform.engine.UniqueId;
+import org.junit.platform.engine.support.descriptor.AbstractTestDescriptor;
+import org.junit.platform.engine.support.descriptor.ClassSource;
+import org.junit.platform.engine.support.descriptor.MethodSource;
+
+/** A class, method or invocation with Jupiter's names and tags, so that filters work as usual. */
+final class SimulatedDescriptor extends AbstractTestDescriptor {
+    private final String reportingName;
+    private final Set<TestTag> tags;
+
+    SimulatedDescriptor(TestDescriptor original) {
+        this(original, original.getUniqueId(), original.getDisplayName(), "");
+    }
+
+    private SimulatedDescriptor(TestDescriptor original, UniqueId id, String name, String suffix) {
+        super(id, name, original.getSource().orElse(null));
+        reportingName = original.getLegacyReportingName() + suffix;
+        tags = original.getTags();
+    }
+
+    SimulatedDescriptor addInvocation(int number, String displayName) {
+        UniqueId id = JupiterIds.invocation(getUniqueId(), number);
+        var invocation = new SimulatedDescriptor(this, id, displayName, "[" + number + "]");
+        addChild(invocation);
+        return invocation;
+    }
+
+    boolean isMethod() {
+        return getSource().orElse(null) instanceof MethodSource;
+    }
+
+    MethodSource method() {
+        return (MethodSource) getSource().orElseThrow();
+    }
+
+    /** Finds an annotation here, or else on the nearest enclosing class. */
+    <A extends Annotation> Optional<A> find(Class<A> type) {
+        TestSource source = getSource().orElse(null);
+        Optional<A> own = Optional.empty();
+        if (source instanceof MethodSource method) {
+            own = AnnotationSupport.findAnnotation(method.getJavaMethod(), type);
+        } else if (source instanceof ClassSource testClass) {
+            own = AnnotationSupport.findAnnotation(testClass.getJavaClass(), type);
+        }
+
+        if (own.isEmpty() && getParent().orElse(null) instanceof SimulatedDescriptor parent) {
+            return parent.find(type);
+        }
+        return own;
+    }
+
+    @Override
+    public Type getType() {
+        return isMethod() && !mayRegisterTests() ? Type.TEST : Type.CONTAINER;
+    }
+
+    @Override
+    public boolean mayRegisterTests() {
+        return JupiterIds.isTemplate(getUniqueId());
+    }
+
+    @Override
+    public String getLegacyReportingName() {
+        return reportingName;
+    }
+
+    @Override
+    public Set<TestTag> getTags() {
+        return tags;
+    }
+}

@@ -1,0 +1,83 @@
+package sample;
+
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Disabled;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import rebound.junit.Rebound;
+import rebound.junit.ReboundTest;
+
+/** None of these tests may pass. */
+@ReboundTest
+class VerdictTest {
+    private static Counter counter;
+
+    @BeforeAll
+    static void runsOnlyInside(Rebound rebound) {
+        assertNotNull(System.getenv("REBOUND_CONTROL"));
+        counter = new Counter(rebound.host(), rebound.port());
+    }
+
+    @ReboundTest(maxOutage = "1ms")
+    @Test
+    void exceedsLimit(Rebound rebound) throws Exception {
+        counter.increment();
+        rebound.failoverAfter("crash", "INCR visits");
+        counter.increment();
+        rebound.waitRecovered();
+    }
+
+    @Test
+    void sendsNothing(Rebound rebound) {
+        rebound.failover("crash");
+        rebound.waitRecovered();
+    }
+
+    @Test
+    void asksForNothing() throws Exception {
+        counter.increment();
+    }
+
+    @ReboundTest(timeoutSeconds = 20)
+    @Test
+    void hangs() throws Exception {
+        counter.send("BLPOP empty 0");
+    }
+
+    @Test
+    void exits() {
+        System.exit(0);
+    }
+
+    @ReboundTest(maxOutage = "soon")
+    @Test
+    void hasBadLimit() {}
+
+    @Test
+    void assumes() {
+        assumeTrue(false, "not today");
+    }
+
+    @Disabled("not ready")
+    @Test
+    void isDisabled() {}
+
+    @Nested
+    @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+    class Inner {
+        @AfterAll
+        void cleanUp() {
+            throw new IllegalStateException("in the clean-up");
+        }
+
+        @Test
+        void failsAfterwards(Rebound rebound) throws Exception {
+            new MixedTest().counts("crash", ":2", rebound);
+        }
+    }
+}
