@@ -13,7 +13,8 @@ public class Client {
             socket.setSoTimeout(200);
             var request = "SET " + UUID.randomUUID() + " " + new Object().hashCode() + "\r\n";
             socket.getOutputStream().write(request.getBytes());
-            System.out.println(new BufferedReader(new InputStreamReader(socket.getInputStream())).readLine());
+            System.out.println(
+                    new BufferedReader(new InputStreamReader(socket.getInputStream())).readLine());
         } catch (IOException error) {
             System.out.println(error);
         }
