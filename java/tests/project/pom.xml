@@ -34,6 +34,12 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.4</version>
+        <configuration>
+          <!-- The JVM would keep the old primary's address for 30 s. -->
+          <systemPropertyVariables>
+            <sun.net.inetaddr.ttl>0</sun.net.inetaddr.ttl>
+          </systemPropertyVariables>
+        </configuration>
       </plugin>
       <plugin>
         <groupId>org.jacoco</groupId>
