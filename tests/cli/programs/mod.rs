@@ -11,6 +11,7 @@ pub mod extended;
 mod failures;
 mod files;
 mod judging;
+mod jvm;
 mod known_failures;
 pub mod network;
 pub mod observing;
@@ -22,6 +23,7 @@ mod rows;
 pub mod secrets;
 mod suite;
 mod test_suites;
+mod transparent;
 mod trials;
 
 use serde_json::{Value, json};

@@ -56,6 +56,9 @@ pub struct OnRequestReport {
     /// The recipes of the program's libraries, if it failed or a remedy refers to them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recipes: Vec<RecipeExcerpt>,
+    /// True if the command asked for no failover, and its exit code tells the whole result.
+    #[serde(skip)]
+    pub is_ordinary_run: bool,
     pub scenario: Value,
     /// The file in which `replay` expects the scenario.
     pub file: String,
@@ -181,6 +184,7 @@ pub fn test_on_request(
     let policy = TrialPolicy::on_request(options.limits);
     let (failovers, recipes) = judge_failovers(&controlled, &policy, options.deployment.mode());
     let remarks = controlled.remarks(&policy);
+    let is_ordinary_run = controlled.is_ordinary(&remarks);
 
     let results = failovers
         .iter()
@@ -201,6 +205,7 @@ pub fn test_on_request(
         output: log.output.clone(),
         attachments: log.attachments.clone(),
         explanation: String::new(),
+        is_ordinary_run,
         failovers,
         remarks,
         recipes,

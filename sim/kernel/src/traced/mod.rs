@@ -12,6 +12,7 @@ mod exec;
 mod filesystem;
 mod injection;
 mod instructions;
+mod jvm;
 mod passing;
 mod processes;
 mod routing;
@@ -47,6 +48,7 @@ use self::processes::{ExitedChild, TracedProcess};
 use self::scheduler::CallCostMeter;
 use self::shared_segments::SharedSegments;
 use self::standard_output::StandardOutputReader;
+pub use self::standard_output::StandardStream;
 use self::substitution::Substitution;
 pub use self::substitution::{ServerProfile, ServerSubstitute, SubstituteEvent};
 use self::threads::TracedThread;
@@ -99,6 +101,7 @@ pub enum TracedOutput {
     /// A process has completed a line of standard output or standard error.
     Line {
         process: u32,
+        stream: StandardStream,
         bytes: Vec<u8>,
     },
     /// A process has added a line, or a part of one, to the [followed](TracedKernel::follow_file) file.
@@ -165,6 +168,7 @@ pub struct TracedKernel {
     schedule: ScheduleVariation,
     costs: CallCostMeter,
     host_name: String,
+    jvm_machine_bytes: u64,
     intercepted_programs: &'static [&'static str],
     pub server_profile: Option<&'static ServerProfile>,
     substitution: Option<Substitution>,
@@ -235,7 +239,7 @@ impl TracedKernel {
             entropy,
             costs: CallCostMeter::default(),
             host_name: options.host_name.to_owned(),
-
+            jvm_machine_bytes: jvm::machine_bytes_for_limit(options.memory_limit),
             intercepted_programs: options.intercepted_programs,
             server_profile: None,
             substitution: None,
@@ -247,10 +251,7 @@ impl TracedKernel {
             _pin: pin,
         };
         if let Some(container) = options.container {
-            kernel
-                .process_mut()
-                .working_directory
-                .clone_from(&container.working_directory);
+            kernel.start_in(&container.working_directory);
         }
         kernel.output.push(TracedOutput::Process(
             pid,
@@ -258,6 +259,11 @@ impl TracedKernel {
         ));
         kernel.prepare_image(options.program, image.path)?;
         Ok(kernel)
+    }
+
+    /// Sets the working directory, by its canonical path. Call this before the first turn.
+    pub fn start_in(&mut self, directory: &Path) {
+        self.process_mut().working_directory = directory.to_owned();
     }
 
     fn thread(&mut self) -> &mut TracedThread {
