@@ -7,7 +7,7 @@ use rebound_server::valkey::{Behaviour, NodeId};
 
 use crate::catalogue::FailoverKind;
 use crate::rollout::Rollout;
-use crate::site::{FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy};
+use crate::site::{FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, replicas_of};
 
 /// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
 pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
@@ -17,14 +17,15 @@ pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
     detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)
 }
 
-/// Returns the first node that replicates from a primary at the start.
-pub fn first_replica(plan: &Plan) -> Option<NodeId> {
-    let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
-    Some(
-        nodes
-            .find(|(id, node)| node.replica_of == Some(plan.root_of(*id)))?
-            .0,
-    )
+/// Returns the name of the successor in steps. `request/replica` is the first replica of a shard,
+/// whatever its priority. A cluster ignores priorities, and only the request shows its shard.
+fn successor_name(plan: &Plan, successor: NodeId) -> &str {
+    let first = replicas_of(plan, plan.root_of(successor)).next();
+    if plan.cluster.is_some() || first == Some(successor) {
+        "request/replica"
+    } else {
+        plan.node_name(successor)
+    }
 }
 
 impl<'a> FailoverSite<'a> {
@@ -47,7 +48,7 @@ impl<'a> FailoverSite<'a> {
             plan,
             behaviour,
             primary: REQUEST_PRIMARY,
-            replica: replica.map(|id| (id, "request/replica")),
+            replica: replica.map(|id| (id, successor_name(plan, id))),
             companions: Vec::new(),
             zone: None,
             has_one_host: false,

@@ -25,6 +25,29 @@ pub fn failover_time(plan: &Plan) -> Option<Duration> {
     })
 }
 
+/// Returns the replica that an operator would promote: the first with the best `replica-priority`.
+/// A priority of 0 asks for no promotion, so such a replica is the last resort.
+pub fn successor_among(plan: &Plan, replicas: impl Iterator<Item = NodeId>) -> Option<NodeId> {
+    replicas.min_by_key(|id| {
+        let priority = plan.nodes[usize::from(id.0)].config.replica_priority;
+        (priority == 0, priority)
+    })
+}
+
+/// Returns the direct replicas of a node at the start.
+pub fn replicas_of(plan: &Plan, primary: NodeId) -> impl Iterator<Item = NodeId> {
+    let nodes = (0..).map(NodeId).zip(&plan.nodes);
+    nodes
+        .filter(move |(_, node)| node.replica_of == Some(primary))
+        .map(|(id, _)| id)
+}
+
+/// Returns the successor in the first shard that has a replica at the start.
+pub fn first_successor(plan: &Plan) -> Option<NodeId> {
+    let member = plan.nodes.iter().find_map(|node| node.replica_of)?;
+    successor_among(plan, replicas_of(plan, plan.root_of(member)))
+}
+
 /// The facts from which the [catalogue](crate::catalogue) builds the steps of a failover.
 pub struct FailoverSite<'a> {
     pub plan: &'a Plan,

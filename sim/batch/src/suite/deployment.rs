@@ -8,8 +8,8 @@ use rebound_sim::scenario::{Plan, StepTiming, parse};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::observation::stops_sentinel;
-use rebound_trial::request_site::{fault_length, first_replica};
-use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time};
+use rebound_trial::request_site::fault_length;
+use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -132,7 +132,7 @@ impl TestDeployment {
             &self.plan,
             self.behaviour,
             failover,
-            first_replica(&self.plan),
+            first_successor(&self.plan),
         )
         .script(failover)
     }

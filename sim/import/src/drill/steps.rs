@@ -5,7 +5,9 @@ use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::NodeId;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
-use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time};
+use rebound_trial::site::{
+    DEMOTION_TIME, FailoverSite, failover_time, replicas_of, successor_among,
+};
 
 use super::error::DrillError;
 use crate::drill::rollout;
@@ -62,7 +64,8 @@ pub fn timeline(
     plan: &Plan,
     parameters: &DrillParameters,
 ) -> Result<DrillTimeline, DrillError> {
-    let (primary, replica) = (NodeId(0), successor(plan));
+    let primary = NodeId(0);
+    let replica = successor_among(plan, replicas_of(plan, primary));
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
     let failover = failover_time(plan).map_or(0, seconds);
     let containers = &parameters.containers;
@@ -143,14 +146,6 @@ pub fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
     plan.sentinels()
         .count()
         .saturating_sub(parameters.sentinels_down)
-}
-
-/// Returns the first node's replica that is preferred for promotion.
-fn successor(plan: &Plan) -> Option<NodeId> {
-    let nodes = (0..).map(NodeId).zip(&plan.nodes);
-    let replicas = nodes.filter(|(_, node)| node.replica_of == Some(NodeId(0)));
-    let ranked = replicas.map(|(id, node)| (id, node.config.replica_priority));
-    Some(ranked.min_by_key(|(_, it)| (*it == 0, *it))?.0)
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.

@@ -12,8 +12,7 @@ use rebound_sim::scenario::steps::StepSpec;
 use rebound_sim::valkey::{HashSlot, NodeId};
 use rebound_sim::world::control::{ControlEffect, ControlView};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript, TrialCommand};
-use rebound_trial::request_site::first_replica;
-use rebound_trial::site::{FailoverSite, failover_time};
+use rebound_trial::site::{FailoverSite, failover_time, first_successor, successor_among};
 
 use super::{ControlError, ControlResult, FailoverController};
 
@@ -90,7 +89,7 @@ impl FailoverController {
 
     /// Returns the failover with this name, if the deployment can have it.
     pub(super) fn find(&self, name: &str) -> ControlResult<FailoverKind> {
-        let replica = first_replica(&self.plan);
+        let replica = first_successor(&self.plan);
         let kind = offered()
             .find(|it| it.name() == name)
             .ok_or("is not available");
@@ -142,7 +141,7 @@ impl FailoverController {
         let owner = slot.and_then(|slot| self.plan.cluster.as_ref()?.initial_owner(slot));
         owner
             .or(node)
-            .or(first_replica(&self.plan))
+            .or(first_successor(&self.plan))
             .unwrap_or(NodeId(0))
     }
 
@@ -167,7 +166,7 @@ impl FailoverController {
         let current = |node| run.service.current_primary(node).unwrap_or(node);
         let member = self.shard_member(node, slot);
         let primary = current(member);
-        let replica = run.service.linked_replicas(primary).next();
+        let replica = successor_among(&self.plan, run.service.linked_replicas(primary));
         let names =
             RequestNames::with_roles(&self.plan, node.unwrap_or(member), slot, current, |_| {
                 replica

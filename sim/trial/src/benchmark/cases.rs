@@ -10,8 +10,7 @@ use serde_json::Value;
 
 use crate::catalogue::FailoverKind::{self, *};
 use crate::measure::Trial;
-use crate::request_site::first_replica;
-use crate::site::{DEMOTION_TIME, FailoverSite, failover_time};
+use crate::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
 
 /// The client's pause between two writes.
 pub(super) const THINK_TIME: Duration = Duration::millis(50);
@@ -165,7 +164,7 @@ impl BenchmarkCase {
         builds: &[&'static Behaviour],
         path: &str,
     ) -> Result<Vec<Trial>, ScenarioError> {
-        let replica = first_replica(deployment);
+        let replica = first_successor(deployment);
         let primaries = deployment.nodes.iter().filter(|it| it.replica_of.is_none());
         let victims = Vec::from_iter(primaries.take(self.victims).map(|it| &*it.name));
         let sites = builds.iter().map(|build| FailoverSite {
