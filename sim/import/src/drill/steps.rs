@@ -19,6 +19,8 @@ use crate::process::ContainerFacts;
 pub const START: u64 = 10;
 /// The seconds for which a fault continues after the primary could have been replaced.
 const OVERRUN: u64 = 15;
+/// The seconds in which a client can show that it has recovered.
+const SPARE: u64 = 5;
 /// The name through which the clients of standalone servers reach the primary.
 pub const SERVICE: &str = "primary-service";
 
@@ -133,13 +135,32 @@ pub fn timeline(
             startup_seconds(node),
         )
     };
+
+    // A client may send a request to a failed node until that node is replaced.
+    let last_failure = if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
+        length
+    } else {
+        failover
+    };
+    let client_recovery = (last_failure + longest_timeout(plan) + SPARE).saturating_sub(length);
+
     Ok(DrillTimeline {
         script,
         steps,
         ends_at: START + length,
-        recovery: delay + recovery_seconds(plan, node),
+        recovery: client_recovery.max(delay + recovery_seconds(plan, node)),
         moves_service,
     })
+}
+
+/// Returns the most seconds after which a client gives up on a command. A load that ends earlier
+/// would show that client as one that never recovers.
+fn longest_timeout(plan: &Plan) -> u64 {
+    let timeouts = plan
+        .groups
+        .iter()
+        .filter_map(|group| group.policy.command_timeout);
+    timeouts.max().map_or(0, seconds)
 }
 
 pub fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
@@ -161,5 +182,5 @@ pub fn resync_seconds(node: &NodePlan) -> u64 {
 
 /// Returns the seconds in which a former primary becomes a replica, with some to spare for clients.
 fn recovery_seconds(plan: &Plan, node: &NodePlan) -> u64 {
-    plan.sentinel.as_ref().map_or(0, |_| seconds(DEMOTION_TIME)) + resync_seconds(node) + 5
+    plan.sentinel.as_ref().map_or(0, |_| seconds(DEMOTION_TIME)) + resync_seconds(node) + SPARE
 }
