@@ -3,6 +3,8 @@
 //! A new failover needs a variant of [`FailoverKind`], its names in [`FailoverKind::name_in`], and
 //! an arm in [`FailoverSite::script`].
 
+mod managed;
+
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Accepted, Primary, Ready, Replica, Stopped};
 use rebound_scenario::scenario::programs::requests::RequestStage;
@@ -47,6 +49,7 @@ const MIGRATE_KEYS: &str = "local host, port = redis.call('CLUSTER', 'NODES'):ma
 pub enum FailoverKind {
     Planned,
     PlannedFailover,
+    PlannedReadonly,
     SlowHandOver,
     Crash,
     SilentHost,
@@ -87,7 +90,7 @@ impl FailoverKind {
             Crash => [own, Some("primary-crash")],
             SilentHost => [own, Some("host-loss")],
             SplitBrain => [own, Some("partition")],
-            LaggingReplica => [own, own],
+            LaggingReplica | PlannedReadonly => [own, own],
             Planned
             | SlowHandOver
             | SilentHostAndSentinel
@@ -130,7 +133,13 @@ impl FailoverKind {
     pub fn is_ambiguous(self) -> bool {
         matches!(
             self,
-            Planned | PlannedFailover | Partition | SplitBrain | SlotMigration | Drill
+            Planned
+                | PlannedFailover
+                | PlannedReadonly
+                | Partition
+                | SplitBrain
+                | SlotMigration
+                | Drill
         )
     }
 
@@ -211,6 +220,10 @@ fn in_seconds(time: Duration) -> String {
 impl FailoverSite<'_> {
     /// Returns the script of a failover, unless it does not fit.
     pub fn script(&self, kind: FailoverKind) -> ScriptOrMisfit {
+        if let Some(script) = self.managed_script(kind) {
+            return script;
+        }
+
         let (plan, primary, lasts) = (self.plan, self.primary, self.fault_length);
         let is_automatic = failover_time(plan).is_some();
         let (span, node) = (in_seconds(lasts), primary.to_owned());
@@ -221,6 +234,7 @@ impl FailoverSite<'_> {
         Ok(match kind {
             Planned => self.planned()?,
             PlannedFailover => self.planned_as_usual()?,
+            PlannedReadonly => return Err("needs --platform"),
             SlowHandOver if is_automatic => return Err("needs standalone servers"),
             SlowHandOver => self.slow_hand_over()?,
             Crash => self.crash(self.restart_policy),
@@ -307,11 +321,15 @@ impl FailoverSite<'_> {
         let length = action.length_mut().copied();
         let mut steps = vec![first(action)];
         if let (true, Ok((replica, address))) = (self.has_operator, self.successor()) {
-            steps.push(after(OPERATOR_DELAY, command(replica, "REPLICAOF NO ONE")));
+            steps.push(after(
+                self.operator_delay(),
+                command(replica, "REPLICAOF NO ONE"),
+            ));
             steps.extend(self.repoint(replica));
             let demote = command(self.primary, format!("REPLICAOF {address}"));
             steps.extend(length.map(|_| once(self.primary, Ready, demote)));
         }
+        steps.extend(self.service_repairs());
         let mut script = FailoverScript::new(format!("The {} {predicate}.", self.subject()), steps);
         script.intent.arbitrary_length = length;
         script.moving_primary(

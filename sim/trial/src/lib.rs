@@ -2,7 +2,7 @@
 //!
 //! `rebound test` varies the program, and `rebound init` the settings. Both take these stages:
 //!
-//! 1. `catalogue` gives the steps of a failover at a `site`.
+//! 1. `catalogue` gives the steps of a failover at a `site`, which may be on a managed `platform`.
 //! 2. `measure` has the scenario executed, and `observation` collects what the run shows. If an
 //!    outage lasts as long as its fault, `prolong` gives a second scenario with a longer fault.
 //! 3. `whole_run` collects the `facts`, whose `figures` come from a `tally`.
@@ -31,6 +31,8 @@ pub mod measure;
 pub mod observation;
 #[doc(hidden)]
 pub mod on_request;
+#[doc(hidden)]
+pub mod platform;
 mod prolong;
 #[doc(hidden)]
 pub mod request_site;

@@ -6,11 +6,16 @@ use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::{Behaviour, NodeId};
 
 use crate::catalogue::FailoverKind;
+use crate::platform::endpoint_failover_time;
 use crate::rollout::Rollout;
 use crate::site::{FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, replicas_of};
 
 /// Returns the length of a temporary fault. It outlasts a failover and common client timeouts.
 pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
+    if let Some(time) = endpoint_failover_time(plan) {
+        return time + Duration::secs(10);
+    }
+
     let lost = (failover == FailoverKind::SilentHostAndSentinel)
         .then_some(InstanceId::Sentinel(SentinelId(0)));
     let detection = plan.detection_time_among(|it| Some(it) != lost);

@@ -6,6 +6,7 @@ use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{AddressBook, Behaviour, NodeId};
 
+use crate::platform::Platform;
 use crate::rollout::Rollout;
 
 /// The name of the primary to which a program's request goes.
@@ -91,6 +92,13 @@ impl FailoverSite<'_> {
     /// Returns whether something should replace a primary that stays down.
     pub(crate) fn can_fail_over(&self) -> bool {
         self.replica.is_some() && (self.has_operator || failover_time(self.plan).is_some())
+    }
+
+    /// Returns the time after which the operator or the managed service replaces a failed primary.
+    pub(crate) fn operator_delay(&self) -> Duration {
+        Platform::of(self.plan).map_or(OPERATOR_DELAY, |platform| {
+            platform.profile().repair_time.value
+        })
     }
 
     /// Returns the replica's name, and its host and port as the arguments of a command.

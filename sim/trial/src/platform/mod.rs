@@ -1,0 +1,162 @@
+//! Managed services, imitated with ordinary servers and steps.
+//!
+//! `profiles` has the facts about each service, and `report` puts them into words. A scenario belongs
+//! to a service through its `dns.domain`, so a drill or a kept run needs no option to stay on it.
+
+mod profiles;
+mod report;
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::{Plan, ScenarioOverride};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use strum::{IntoStaticStr, VariantArray};
+
+pub(crate) use profiles::PlatformProfile;
+pub use report::{PlatformFact, PlatformFactBasis, PlatformReport};
+
+/// A managed service.
+#[derive(
+    Copy,
+    Clone,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
+pub enum Platform {
+    ElastiCache,
+    Azure,
+    Memorystore,
+}
+
+impl Platform {
+    pub fn all() -> impl Iterator<Item = Platform> {
+        Self::VARIANTS.iter().copied()
+    }
+
+    /// Returns the service that a scenario imitates.
+    pub fn of(plan: &Plan) -> Option<Platform> {
+        let domain = plan.written["dns"]["domain"].as_str()?;
+        Self::all().find(|platform| platform.domain() == domain)
+    }
+
+    /// Returns the service whose servers report this `os` in `INFO`.
+    pub fn with_os(os: &str) -> Option<Platform> {
+        Self::all().find(|platform| platform.profile().os == Some(os))
+    }
+
+    /// Returns the service to which a host name belongs. A port may follow the name.
+    pub fn with_host(address: &str) -> Option<Platform> {
+        let host = address.split(':').next()?.to_ascii_lowercase();
+        Self::all().find(|platform| {
+            let suffix = platform.profile().host_suffix;
+            suffix.is_some_and(|suffix| host.ends_with(suffix))
+        })
+    }
+
+    /// Returns the value of `--platform`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns the vendor's name for the service.
+    pub fn title(self) -> &'static str {
+        self.profile().title
+    }
+
+    /// Returns the input from which `init` learns the settings of the service.
+    pub fn settings_input(self) -> &'static str {
+        self.profile().settings_input
+    }
+
+    pub(crate) fn profile(self) -> &'static PlatformProfile {
+        match self {
+            Platform::ElastiCache => &profiles::ELASTICACHE,
+            Platform::Azure => &profiles::AZURE,
+            Platform::Memorystore => &profiles::MEMORYSTORE,
+        }
+    }
+
+    fn domain(self) -> String {
+        format!("{}.rebound", self.name())
+    }
+
+    /// Moves a scenario to the service. Without a cluster, its clients start at the name `endpoint`,
+    /// which leads to its first node. A cluster keeps the settings that it states.
+    pub fn host(self, scenario: &mut Value, endpoint: &str) {
+        let profile = self.profile();
+        scenario["dns"] = json!({"domain": self.domain()});
+
+        if scenario["cluster"].is_object() {
+            for (name, default) in [
+                ("cluster-node-timeout", json!(profile.node_timeout.value)),
+                (
+                    "cluster-require-full-coverage",
+                    json!(profile.requires_full_coverage.value),
+                ),
+            ] {
+                if scenario["config"][name].is_null() {
+                    scenario["config"][name] = default;
+                }
+            }
+            return;
+        }
+
+        scenario["names"] = json!([{"name": endpoint, "leads_to": scenario["nodes"][0]["name"]}]);
+        if let Some(ttl) = profile.record_ttl.value {
+            scenario["dns"]["records"] = json!([{"name": endpoint, "ttl": ttl}]);
+        }
+        for group in scenario["clients"].as_array_mut().into_iter().flatten() {
+            group["start"] = endpoint.into();
+        }
+    }
+
+    /// Returns whether a customer can change this setting of the servers.
+    pub fn lets_customers_set(self, setting: &str) -> bool {
+        self.profile().customer_settings.contains(&setting)
+    }
+
+    /// Returns whether a customer can make a change to `plan` that is written as for `--set`.
+    pub fn permits(self, plan: &Plan, change: &str) -> bool {
+        let Ok(change) = change.parse::<ScenarioOverride>() else {
+            return false;
+        };
+        if self.lets_customers_set(change.key()) {
+            return true;
+        }
+
+        // Anything else must leave all but the clients as it is.
+        let mut changed = Value::clone(&plan.written);
+        if change.apply(&mut changed).is_err() {
+            return false;
+        }
+        changed["clients"] = plan.written["clients"].clone();
+        changed == *plan.written
+    }
+}
+
+/// Returns the longest time from the failure of a primary until a service's endpoint leads every
+/// client to the successor. It is `None` for a cluster, and for servers that no service manages.
+pub fn endpoint_failover_time(plan: &Plan) -> Option<Duration> {
+    if plan.cluster.is_some() {
+        return None;
+    }
+
+    let repair = Platform::of(plan)?.profile().repair_time.value;
+    Some(repair + endpoint_ttl(plan).unwrap_or_default())
+}
+
+/// Returns the TTL of the clients' endpoint, which the user may have changed, if its record moves.
+fn endpoint_ttl(plan: &Plan) -> Option<Duration> {
+    plan.written["dns"]["records"].as_array()?;
+    let record = plan.dns().record_at(plan.groups.first()?.start[0])?;
+    Some(plan.dns().records[record].ttl)
+}
