@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use rebound_batch::baseline::{
     FindingBaselineStatus, FindingWithStatus, FindingsOfReport, check_scenario, follow,
 };
-use rebound_batch::suite::{DiscoveryMode, TestReport};
+use rebound_batch::suite::TestReport;
 use rebound_sim::results::SweepReport;
 
 use super::input::{ReportInput, read_expecting};
@@ -62,18 +62,19 @@ impl BaselineArguments {
     /// Reads the `--since` reports of a test.
     ///
     /// # Errors
-    /// If a file is not a test in `mode`, or `=known` is given without `--since`.
-    pub fn load_tests(&self, mode: DiscoveryMode) -> Result<Vec<TestReport>, Failure> {
+    /// If a file is not a test of `deployment`, or `=known` is given without `--since`.
+    pub fn load_tests(&self, deployment: &str) -> Result<Vec<TestReport>, Failure> {
         let expected = "expected the output of `rebound test --format json`";
         let read = |path: &PathBuf| match read_expecting(path, expected)? {
-            ReportInput::Document(ReportDocument::Test(report)) if report.mode == mode => {
+            ReportInput::Document(ReportDocument::Test(report))
+                if report.deployment() == deployment =>
+            {
                 Ok(*report)
             }
             ReportInput::Document(_) | ReportInput::Scenario | ReportInput::Folder => {
                 Err(Failure::usage(format!(
-                    "--since {}: {expected} in {} mode",
-                    path.display(),
-                    mode.name()
+                    "--since {}: {expected} in {deployment} mode",
+                    path.display()
                 )))
             }
         };

@@ -9,6 +9,7 @@ mod load;
 mod overrides;
 mod owners;
 pub mod paths;
+pub mod platform;
 mod programs;
 mod run;
 mod scripts;

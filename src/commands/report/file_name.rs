@@ -34,7 +34,7 @@ pub fn default_stem(document: &ReportDocument) -> String {
                 compare.seeds.from, compare.seeds.to
             )
         }
-        ReportDocument::Test(test) => format!("test-{}", test.mode.name()),
+        ReportDocument::Test(test) => format!("test-{}", test.deployment().replace(' ', "-")),
         ReportDocument::Audit(audit) => format!("audit-{}", audit.server),
         ReportDocument::Check(_) => "check".to_owned(),
     };

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_batch::suite::{AcceptedFailure, DiscoveryMode, TestReport};
+use rebound_batch::suite::{AcceptedFailure, TestReport};
 use rebound_sim::results::Verdict;
 
 use crate::arguments::baseline::BaselineArguments;
@@ -34,12 +34,12 @@ impl<'a> KnownFailures<'a> {
     pub fn load(
         accept: &'a AcceptArgument,
         baseline: &'a BaselineArguments,
-        mode: DiscoveryMode,
+        deployment: &str,
     ) -> Result<Self, Failure> {
         Ok(KnownFailures {
             accepted: &accept.accept,
             baseline,
-            earlier: baseline.load_tests(mode)?,
+            earlier: baseline.load_tests(deployment)?,
         })
     }
 

@@ -1,5 +1,6 @@
 //! `rebound test`: finds out which failovers a program survives.
 
+mod deployment;
 mod known;
 mod on_request;
 mod output;
@@ -19,9 +20,10 @@ use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
+use crate::arguments::platform::PlatformArgument;
 use crate::arguments::{
-    JobsArgument, ModelOrServerArguments, ProgramArguments, check_runnable, load_plan, one_of,
-    parse_shard, parse_wall_time,
+    JobsArgument, ModelOrServerArguments, ProgramArguments, check_runnable, one_of, parse_shard,
+    parse_wall_time,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
@@ -54,6 +56,8 @@ pub struct Arguments {
     /// The way in which the program finds the primary; standalone is a pair that sends REDIRECT
     #[arg(long, default_value = "dns", value_parser = one_of(DiscoveryMode::ALL, |mode| mode.name().into()))]
     mode: DiscoveryMode,
+    #[command(flatten)]
+    managed: PlatformArgument,
     #[command(flatten)]
     on_request: on_request::OnRequestArguments,
     /// Run only these failovers [default: all that the deployment can have, except split-brain]
@@ -111,7 +115,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let known = KnownFailures::load(
             &arguments.accept,
             &arguments.since,
-            options.deployment.mode(),
+            &options.deployment.label(),
         )?;
         if arguments.on_request.is_on_request {
             return on_request::run(&options, &mut ci_report, out);
@@ -136,10 +140,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
         return Err(Failure::usage("--duration: expected 5s to 20m"));
     }
     let overrides = &arguments.behaviour.overrides;
-    let mut plan = match &arguments.drill {
-        Some(path) => load_plan(path, overrides)?,
-        None => Arc::new(overrides.apply(&arguments.mode.plan())?),
-    };
+    let mut plan = deployment::plan(arguments)?;
     let mut programs = arguments.programs.clone();
     if let Some(password) = overrides.password() {
         // The replicas must log in too, unless a later --set says otherwise.
@@ -172,7 +173,7 @@ fn test_options(arguments: &Arguments) -> Result<TestOptions, Failure> {
     {
         return Err(Failure::usage(format!(
             "--failover: this {} deployment cannot have {}: expected {}",
-            deployment.mode().name(),
+            deployment.label(),
             missing.name(),
             failovers.iter().map(|failover| failover.name()).join(", ")
         )));

@@ -34,7 +34,7 @@ pub fn run(
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
-    ci_report.series = format!("rebound test --on-request {}", report.mode.name());
+    ci_report.series = format!("rebound test --on-request {}", report.deployment());
     ci_report.heading = words::headline(report);
 
     let table = words::table(report, false);

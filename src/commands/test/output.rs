@@ -49,7 +49,7 @@ fn save_scenarios(report: &TestReport, exit: Exit) -> Result<(), Failure> {
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
-    ci_report.series = format!("rebound test {}", report.mode.name());
+    ci_report.series = format!("rebound test {}", report.deployment());
     ci_report.heading = format!("{}, {}", suite::title(report), suite::headline(report));
     ci_report.table = suite::table(report);
 
@@ -77,7 +77,7 @@ fn case(
         None => default_location.clone(),
     };
     CiCase {
-        scenario: format!("{} ({})", program.name, report.mode.name()),
+        scenario: format!("{} ({})", program.name, report.deployment()),
         status: match (result.verdict, report.verdict) {
             (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
             (verdict, _) => verdict.into(),

@@ -29,7 +29,7 @@ pub fn headline(report: &OnRequestReport) -> String {
     } else {
         "the model of "
     };
-    let (command, mode) = (&report.program.command, report.mode.name());
+    let (command, mode) = (&report.program.command, report.deployment());
     escape(&format!(
         "{command} in {mode} mode, on {model}{}{result}",
         report.behaviour
@@ -63,6 +63,7 @@ pub fn table(report: &OnRequestReport, verbose: bool) -> TrialTable {
                 .as_deref()
                 .map(escape)
                 .into_iter()
+                .chain(suite::platform_note(report.platform.as_ref()))
                 .collect(),
             ..suite::row(label(row), row.figures, row.result, outcome(row))
         }
@@ -118,6 +119,7 @@ pub fn notes(report: &OnRequestReport) -> Vec<String> {
         .map(|it| escape(&it.why))
         .unique()
         .chain(report.blind_spot_note.as_deref().map(escape))
+        .chain(suite::platform_note(report.platform.as_ref()))
         .chain(warnings)
         .collect()
 }

@@ -8,6 +8,7 @@ use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
+use rebound_trial::platform::PlatformReport;
 
 use super::failed_run::FailedRun;
 use super::format::{count, grouped, in_verdict_colour, wrap};
@@ -76,6 +77,7 @@ pub fn program_table(report: &TestReport, program: &TestedProgram, verbose: bool
             notes: blind_spot_note(program)
                 .into_iter()
                 .chain(repeats)
+                .chain(platform_note(report.platform.as_ref()))
                 .collect(),
             ..row(name, result.worst, result.result(), outcome(result))
         }
@@ -114,6 +116,11 @@ fn explain_miss(
 
 fn describe_miss(reason: &str, runs: u64) -> String {
     format!("{} proved nothing, because {reason}.", count(runs, "run"))
+}
+
+/// Returns the account of an imitated service as one paragraph.
+pub(super) fn platform_note(platform: Option<&PlatformReport>) -> Option<String> {
+    Some(escape(&platform?.sentences().join(" ")))
 }
 
 fn blind_spot_note(program: &TestedProgram) -> Option<String> {
@@ -173,7 +180,7 @@ pub fn title(report: &TestReport) -> String {
     };
     format!(
         "{subject} in {} mode, on {model}{}",
-        report.mode.name(),
+        report.deployment(),
         escape(&report.behaviour)
     )
 }
@@ -305,6 +312,7 @@ pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
     let rows = report.programs.iter().take(1).flat_map(|it| &it.failovers);
     rows.filter(|it| it.failover.is_ambiguous() && !it.description.is_empty())
         .map(|it| format!("{}: {}", it.failover.name(), it.description))
+        .chain(report.platform.iter().flat_map(PlatformReport::sentences))
         .chain(not_judged)
         .chain(unjudged_repeats(report))
         .map(|line| escape(&line))

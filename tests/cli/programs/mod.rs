@@ -9,6 +9,7 @@ mod failures;
 mod files;
 mod judging;
 mod known_failures;
+pub mod managed;
 pub mod network;
 pub mod observing;
 pub mod on_request;

@@ -88,6 +88,7 @@ pub fn check_every_failover(servers: &str, step: usize) {
         let mode = match failover {
             "slot-migration" | "retired-node" | "split-brain" => "cluster",
             "silent-host-and-sentinel" => "sentinel",
+            "planned-readonly" => "dns --platform memorystore",
             _ => "dns",
         };
         same_harm(&lab, &format!("{servers} --mode {mode}"), failover);

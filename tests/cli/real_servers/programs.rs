@@ -177,6 +177,13 @@ fn failovers_on_request_can_be_repeated_and_their_losses_are_counted() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn managed_services_have_the_outages_that_a_program_measures() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    crate::programs::managed::check_outages(&servers);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn every_failover_has_the_same_harm_on_request() {
     let servers = format!("--server '{}'", super::server("9.1.0").display());
     crate::programs::one_judge::check_every_failover(&servers, 6);

@@ -8,6 +8,7 @@ use rebound_sim::scenario::{Plan, StepTiming, parse};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::observation::stops_sentinel;
+use rebound_trial::platform::Platform;
 use rebound_trial::request_site::fault_length;
 use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
 use schemars::JsonSchema;
@@ -96,6 +97,32 @@ impl DiscoveryMode {
         parse(&scenario.to_string(), self.name()).expect("a built-in deployment is valid")
     }
 
+    /// Returns the built-in deployment on a managed service, unless services lack this mode.
+    pub fn plan_on(self, platform: Platform) -> Option<Plan> {
+        if matches!(self, Self::Standalone | Self::Sentinel) {
+            return None;
+        }
+
+        let mut fields = self.plan().runnable_fields();
+        // The service has its own detection time.
+        fields.remove("config");
+
+        let name = self.label(Some(platform));
+        let mut scenario = Value::Object(fields);
+        scenario["name"] = name.as_str().into();
+        platform.host(&mut scenario, "db");
+        Some(parse(&scenario.to_string(), &name).expect("a built-in deployment is valid"))
+    }
+
+    /// Returns the name by which reports tell deployments apart, such as `azure cluster`.
+    pub fn label(self, platform: Option<Platform>) -> String {
+        match platform {
+            None => self.name().to_owned(),
+            Some(platform) if self == Self::Dns => platform.name().to_owned(),
+            Some(platform) => format!("{} {}", platform.name(), self.name()),
+        }
+    }
+
     /// Returns the sentence that tells a user how a program connects.
     pub fn instructions(self) -> &'static str {
         match self {
@@ -124,6 +151,11 @@ pub struct TestDeployment {
 impl TestDeployment {
     pub fn mode(&self) -> DiscoveryMode {
         DiscoveryMode::of(&self.plan)
+    }
+
+    /// Returns the [label](DiscoveryMode::label) of its mode and platform.
+    pub fn label(&self) -> String {
+        self.mode().label(Platform::of(&self.plan))
     }
 
     /// Returns a failover of the primary of a request, or what the deployment lacks for it.

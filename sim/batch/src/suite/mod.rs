@@ -29,6 +29,7 @@ use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
+use rebound_trial::platform::PlatformReport;
 use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
@@ -258,6 +259,7 @@ impl TestOptions {
                 model: MODEL.to_owned(),
                 verdict: Verdict::Inconclusive,
                 mode: self.deployment.mode(),
+                platform: PlatformReport::of(&self.deployment.plan),
                 behaviour: behaviour.name.to_owned(),
                 real_servers: behaviour.binaries().is_some(),
                 seed: self.seed.to_string(),

@@ -12,6 +12,7 @@ use rebound_sim::valkey::NodeId;
 use rebound_trial::judge::{TrialPolicy, TrialResult};
 use rebound_trial::observation::TrialObserver;
 use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
+use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -31,6 +32,9 @@ pub struct OnRequestReport {
     pub model: &'static str,
     pub verdict: Verdict,
     pub mode: DiscoveryMode,
+    /// The managed service that the servers imitate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub platform: Option<PlatformReport>,
     /// The build of the real servers, or the modelled version.
     pub behaviour: &'static str,
     pub real_servers: bool,
@@ -53,6 +57,14 @@ pub struct OnRequestReport {
     pub blind_spots: Vec<BlindSpot>,
     /// The same as a sentence, for test runners.
     pub blind_spot_note: Option<String>,
+}
+
+impl OnRequestReport {
+    /// Returns the [label](DiscoveryMode::label) of its deployment.
+    pub fn deployment(&self) -> String {
+        self.mode
+            .label(self.platform.as_ref().map(|platform| platform.name))
+    }
 }
 
 /// A sink that has every finding kept, and notes the times of bounces and of the program's dials.
@@ -143,6 +155,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
         model: MODEL,
         verdict: results.fold(TrialResult::Ok, Ord::max).verdict(),
         mode: options.deployment.mode(),
+        platform: PlatformReport::of(&options.deployment.plan),
         behaviour: case.behaviour.name,
         real_servers: case.behaviour.binaries().is_some(),
         seed: run.report.seed,

@@ -11,6 +11,7 @@ use rebound_sim::scenario::scenario_arguments;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -33,6 +34,9 @@ pub struct TestReport {
     pub verdict: Verdict,
     /// The kind of deployment.
     pub mode: DiscoveryMode,
+    /// The managed service that the servers imitate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub platform: Option<PlatformReport>,
     /// The build of the real servers, or the modelled version.
     pub behaviour: String,
     /// False if the servers were modelled.
@@ -262,6 +266,12 @@ impl TestFinding {
 
 impl TestReport {
     pub const SCHEMA: &str = "rebound.test/1";
+
+    /// Returns the [label](DiscoveryMode::label) of its deployment.
+    pub fn deployment(&self) -> String {
+        self.mode
+            .label(self.platform.as_ref().map(|platform| platform.name))
+    }
 
     /// Returns the verdict of the rows that have not failed.
     pub fn verdict_without_failures(&self) -> Verdict {

@@ -1,0 +1,43 @@
+//! The servers that the arguments of `rebound test` select.
+
+use std::sync::Arc;
+
+use rebound_sim::scenario::Plan;
+use rebound_trial::platform::Platform;
+
+use super::Arguments;
+use crate::arguments::load_plan;
+use crate::exit::Failure;
+
+/// Returns the user's drill or a built-in deployment, with the changes of `--set`.
+pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
+    let overrides = &arguments.behaviour.overrides;
+    let platform = arguments.managed.platform;
+
+    if let Some(path) = &arguments.drill {
+        let plan = load_plan(path, overrides)?;
+        if let Some(asked) = platform
+            && Platform::of(&plan) != platform
+        {
+            return Err(Failure::usage(format!(
+                "--platform {0}: {1} is not a drill of that service: remove the option, or write \
+                 the drill with `rebound init --platform {0}`",
+                asked.name(),
+                path.display()
+            )));
+        }
+        return Ok(plan);
+    }
+
+    let built_in = match platform {
+        None => arguments.mode.plan(),
+        Some(platform) => arguments.mode.plan_on(platform).ok_or_else(|| {
+            Failure::usage(format!(
+                "--mode {}: {} has one endpoint or a cluster: expected dns or cluster",
+                arguments.mode.name(),
+                platform.title()
+            ))
+        })?,
+    };
+    Ok(Arc::new(overrides.apply(&built_in)?))
+}
