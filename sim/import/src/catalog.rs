@@ -74,6 +74,9 @@ const RELEVANT: &[(&str, &str)] = &[
     ("tls-replication", "no"),
 ];
 
+/// The parameter of ElastiCache that selects the steps of a planned failover.
+pub const CLOSE_ON_REPLICA_WRITE: &str = "close-on-replica-write";
+
 const OF_ELASTICACHE: &str = "exists only in ElastiCache";
 
 /// The settings that can change a failover and that Rebound itself leaves out, with the reason.
@@ -88,7 +91,6 @@ const UNSUPPORTED: &[(&str, &str)] = &[
         "sentinel notification-script",
         "runs a program, which may move the clients",
     ),
-    ("close-on-replica-write", OF_ELASTICACHE),
     ("replica-allow-chaining", OF_ELASTICACHE),
     ("reserved-memory", OF_ELASTICACHE),
     ("reserved-memory-percent", OF_ELASTICACHE),
@@ -139,6 +141,10 @@ pub fn is_known(written: &str) -> bool {
 
 /// Returns the treatment of a setting that the model lacks, and the reason if it is unsupported.
 pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static str>) {
+    if name == CLOSE_ON_REPLICA_WRITE {
+        return (SettingTreatment::Simulated, None);
+    }
+
     let find = |table: &[(&str, &'static str)]| Some(table.iter().find(|it| it.0 == name)?.1);
     if let Some(default) = find(RELEVANT) {
         let is_same_size = parse_bytes(value).is_some_and(|it| Some(it) == parse_bytes(default));

@@ -14,6 +14,7 @@ use rebound_trial::limits::HarmLimits;
 
 use super::evidence;
 use crate::arguments::ci::CiArguments;
+use crate::arguments::platform::PlatformArgument;
 use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, one_of};
 use crate::exit::Failure;
 
@@ -52,6 +53,8 @@ pub struct Arguments {
     /// The kind of deployment, if the files do not show it
     #[arg(long, value_name = "MODE")]
     pub(super) mode: Option<DeploymentMode>,
+    #[command(flatten)]
+    managed: PlatformArgument,
     /// The number of replicas of each primary, unless CLUSTER NODES lists them
     #[arg(long, value_name = "N")]
     pub(super) replicas: Option<u8>,
@@ -196,6 +199,7 @@ impl Arguments {
             from: self.from.clone(),
             to: self.to.clone(),
             mode: self.mode,
+            platform: self.managed.platform,
             replicas: self.replicas,
             service: self.service.clone(),
             has_scripts: self.export_scripts.is_some() || self.servers.scripts.folder.is_some(),

@@ -7,6 +7,7 @@ mod connectivity;
 mod containers;
 mod export;
 mod formats;
+mod managed;
 mod mistakes;
 mod observed;
 mod platforms;

@@ -84,3 +84,19 @@ fn a_ci_format_repeats_no_password() {
     let text = ended.stderr + &lab.read("j.xml");
     assert!(ended.code == 2 && !text.contains("hunter22"), "{text}");
 }
+
+#[test]
+fn the_load_outlasts_the_timeout_of_the_clients() {
+    let (code, report) = super::table(
+        &super::lab(),
+        "nodes --client lettuce --clients 1 --drill primary-crash --max-outage 70s --seeds 1 \
+         --no-advice",
+    );
+
+    let figures = &report["drills"][0]["figures"];
+    assert_eq!(code, 0, "{figures}");
+    assert!(
+        figures["outage_ns"].as_u64() >= Some(60_000_000_000),
+        "{figures}"
+    );
+}

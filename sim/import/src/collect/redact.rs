@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::{is_access_setting, quote_config_word, setting_name};
+use rebound_trial::platform::Platform;
 
 use crate::catalog::{self, TOPOLOGY};
 use crate::directive::{ConfigDirective, MASK};
@@ -21,8 +22,10 @@ pub fn info(reply: &str) -> String {
         .lines()
         .map(str::trim)
         .filter(|line| {
-            line.split_once(':')
-                .is_some_and(|(name, _)| is_listed(name, INFO_FIELDS))
+            line.split_once(':').is_some_and(|(name, value)| {
+                let names_service = name == "os" && Platform::with_os(value).is_some();
+                names_service || is_listed(name, INFO_FIELDS)
+            })
         })
         .join("\n")
 }

@@ -1,6 +1,7 @@
 //! Stage 2: merges the parsed files into one description of the user's deployment.
 
 pub(crate) mod access;
+mod managed;
 mod passwords;
 pub(crate) mod sentinel;
 pub(crate) mod service;
@@ -9,6 +10,7 @@ pub(crate) mod topology;
 
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{is_sentinel_setting, setting_name};
+use rebound_trial::platform::Platform;
 
 use crate::catalog::is_modelled;
 use crate::files::containers::{ClusterCreation, PodSpec};
@@ -47,6 +49,10 @@ pub struct ImportedDeployment {
     pub cluster_replicas: Option<usize>,
     /// The addresses by which replies know the current primary.
     pub observed_primary: Vec<String>,
+    /// The managed service that runs the servers.
+    pub platform: Option<Platform>,
+    /// True if that service is set not to disconnect the clients of a demoted primary.
+    pub keeps_writers_connected: bool,
     has_sentinels: bool,
     has_server_file: bool,
 }
@@ -58,9 +64,16 @@ impl ImportedDeployment {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> ImportedDeployment {
+        let platform = managed::platform(&inputs, options, notes);
+        managed::report_refusals(&inputs, platform, options, notes);
+
         access::mask_command_names(&mut inputs.processes);
         let mut deployment = ImportedDeployment {
             passwords: passwords::collect(&inputs.processes),
+            platform,
+            keeps_writers_connected: platform == Some(Platform::ElastiCache)
+                && managed::keeps_writers_connected(&inputs),
+            has_sentinels: inputs.has_sentinels(),
             ..ImportedDeployment::default()
         };
         passwords::match_unknown(&mut inputs.processes, notes);
@@ -81,10 +94,6 @@ impl ImportedDeployment {
                 .observed
                 .push(ImportedSettings::read(&process, notes));
         }
-        deployment.has_sentinels = inputs.processes.iter().any(|it| it.is_sentinel)
-            || !inputs.sentinel_replies.is_empty()
-            || inputs.client_lists.iter().any(|list| list.has_sentinels)
-            || !deployment.sentinel_infos.is_empty();
         deployment.pods = inputs.pods;
         deployment.client_lists = inputs.client_lists;
         deployment.proxy = inputs.proxy;
@@ -139,7 +148,15 @@ impl ImportedDeployment {
                 .then_some("sentinel.conf");
         }
         let is_read = self.has_server_file || self.servers().chain(&self.observed).any(shows);
-        (is_modelled(name) && !is_read).then_some("valkey.conf or the output of CONFIG GET *")
+        (is_modelled(name) && !is_read).then_some(self.settings_input())
+    }
+
+    /// Returns the input that shows the settings of the servers.
+    pub fn settings_input(&self) -> &'static str {
+        self.platform.map_or(
+            "valkey.conf or the output of CONFIG GET *",
+            Platform::settings_input,
+        )
     }
 
     /// Returns whether a reply shows a replica that is connected.
@@ -198,7 +215,17 @@ impl ImportedDeployment {
         let of_client = (client.map(DeploymentMode::of_preset))
             .filter(|mode| *mode != DeploymentMode::Standalone);
         if let Some(mode) = shown.or(options.mode).or(of_client) {
-            return Ok(mode);
+            return match self.platform {
+                Some(platform) if mode == DeploymentMode::Sentinel => Err(format!(
+                    "--client: {} has no Sentinels: expected a client of one endpoint or a cluster",
+                    platform.title()
+                )),
+                Some(_) | None => Ok(mode),
+            };
+        }
+        if self.platform.is_some() {
+            notes.assume("The service has one endpoint, and is no cluster (--mode).");
+            return Ok(DeploymentMode::Standalone);
         }
         let (mode, assumption) = if notes.inputs.is_empty() {
             let text = "No file was given, so this is a starter with Sentinels and default \

@@ -85,12 +85,13 @@ pub fn groups(
     Ok(groups)
 }
 
-/// A library that follows redirects would bypass a proxy.
+/// A library that follows redirects would bypass a proxy, or the endpoint of a managed service.
 fn default_library(deployment: &ImportedDeployment) -> &'static str {
-    deployment
-        .proxy
-        .as_ref()
-        .map_or(DEFAULT_LIBRARY, |_| "go-redis")
+    if deployment.proxy.is_some() || deployment.platform.is_some() {
+        "go-redis"
+    } else {
+        DEFAULT_LIBRARY
+    }
 }
 
 fn reported_preset(reported: &str, mode: DeploymentMode) -> Option<&'static str> {

@@ -16,6 +16,7 @@ use itertools::Itertools;
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{Plan, escape, mask_passwords, parse, truncate};
 use rebound_trial::catalogue::FailoverIntent;
+use rebound_trial::platform::PlatformReport;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
@@ -56,6 +57,7 @@ pub fn build(
     notes: &mut ImportNotes,
 ) -> Result<ImportedDrill, DrillError> {
     let mode = deployment.mode(options, notes)?;
+    steps::check_platform(deployment.platform, mode, drill)?;
     let mut servers = DrillServers::new(deployment, mode, options, notes)?;
     let positions = servers.arrange(deployment, drill, options, notes);
     if options.position >= positions {
@@ -107,6 +109,7 @@ pub fn build(
         rolled_sentinels: servers.rolled_sentinels(),
         sentinels_down: deployment.service.sentinels_down,
         has_one_host: servers.has_one_host(),
+        keeps_writers_connected: deployment.keeps_writers_connected,
         pace: options.pace,
         has_scripts: options.has_scripts,
     };
@@ -130,6 +133,9 @@ pub fn build(
         }
     }
     document["clients"] = groups.into();
+    if let Some(platform) = deployment.platform {
+        steps::move_to_platform(&mut document, platform);
+    }
     let plan = load(&document)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
@@ -308,6 +314,10 @@ fn add_drill(
     timeline: DrillTimeline,
     notes: &mut ImportNotes,
 ) {
+    if let Some(platform) = PlatformReport::of(plan) {
+        notes.warn(platform.sentences().join(" "));
+    }
+
     // A command that is open when the load ends may have to wait for its timeout.
     let settle = 30
         + plan

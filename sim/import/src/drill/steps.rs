@@ -5,14 +5,16 @@ use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::NodeId;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::platform::{Platform, endpoint_failover_time};
 use rebound_trial::site::{
     DEMOTION_TIME, FailoverSite, failover_time, replicas_of, successor_among,
 };
+use serde_json::{Value, json};
 
 use super::error::DrillError;
 use crate::drill::rollout;
 use crate::drill::servers::ZONES;
-use crate::options::RolloutPace;
+use crate::options::{DeploymentMode, RolloutPace};
 use crate::process::ContainerFacts;
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
@@ -34,6 +36,8 @@ pub struct DrillParameters {
     pub sentinels_down: usize,
     pub has_one_host: bool,
     pub has_scripts: bool,
+    /// True if a managed service is set not to disconnect the clients of a demoted primary.
+    pub keeps_writers_connected: bool,
     pub pace: Option<RolloutPace>,
     /// The container of each process that has one.
     pub containers: Vec<(String, ContainerFacts)>,
@@ -60,6 +64,32 @@ pub fn seconds(span: Duration) -> u64 {
     span.as_nanos().div_ceil(1_000_000_000)
 }
 
+/// Refuses a drill that a managed service does not have, before it asks for further inputs.
+pub fn check_platform(
+    platform: Option<Platform>,
+    mode: DeploymentMode,
+    drill: FailoverKind,
+) -> Result<(), DrillError> {
+    let is_cluster = mode == DeploymentMode::Cluster;
+    match platform.and_then(|platform| drill.misfit_on(platform, is_cluster)) {
+        Some(why) => Err(DrillError::DoesNotFit(drill, why)),
+        None => Ok(()),
+    }
+}
+
+/// Puts the servers and clients of a scenario on a managed service.
+pub fn move_to_platform(document: &mut Value, platform: Platform) {
+    platform.host(document, SERVICE);
+
+    // A record that was cached at time 0 would expire just as the failover ends, which is the best
+    // case. Clients that arrive shortly before the fault wait for most of the TTL.
+    if document["dns"].get("records").is_some() {
+        for group in document["clients"].as_array_mut().into_iter().flatten() {
+            group["arrive"] = json!(Duration::secs(START - 2));
+        }
+    }
+}
+
 /// Returns the steps of `drill` for the servers of `plan`.
 pub fn timeline(
     drill: FailoverKind,
@@ -69,7 +99,9 @@ pub fn timeline(
     let primary = NodeId(0);
     let replica = successor_among(plan, replicas_of(plan, primary));
     let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
-    let failover = failover_time(plan).map_or(0, seconds);
+    let endpoint_time = endpoint_failover_time(plan);
+    let has_endpoint = endpoint_time.is_some();
+    let failover = endpoint_time.or(failover_time(plan)).map_or(0, seconds);
     let containers = &parameters.containers;
     let own = (containers.iter()).find_map(|(process, facts)| (process == name).then_some(facts));
     let ends_too = |other: &ContainerFacts| {
@@ -84,6 +116,9 @@ pub fn timeline(
     let moves_service =
         drill == FailoverKind::PlannedFailover && failover == 0 && plan.names.is_empty();
     let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
+
+    // A managed service builds a new replica, which takes longer than a drill.
+    let returns = !has_endpoint || replica.is_none();
     let site = FailoverSite {
         plan,
         behaviour: plan.behaviour,
@@ -93,13 +128,22 @@ pub fn timeline(
         zone: zone.or(Some(ZONES[0])),
         has_one_host: parameters.has_one_host,
         fault_length: Duration::secs(failover + OVERRUN),
-        downtime: Some(Duration::secs(failover + OVERRUN)),
+        downtime: returns.then_some(Duration::secs(failover + OVERRUN)),
         restart_policy: own.map(|facts| facts.restart).unwrap_or_default(),
-        name: moves_service.then_some(SERVICE),
-        has_operator: false,
+        name: (moves_service || has_endpoint).then_some(SERVICE),
+        has_operator: has_endpoint,
         rollout,
     };
-    let script = (site.script(drill)).map_err(|why| DrillError::DoesNotFit(drill, why))?;
+
+    let is_planned = drill == FailoverKind::PlannedFailover;
+    let kind = if is_planned && has_endpoint && parameters.keeps_writers_connected {
+        FailoverKind::PlannedReadonly
+    } else {
+        drill
+    };
+    let script = site
+        .script(kind)
+        .map_err(|why| DrillError::DoesNotFit(drill, why))?;
     let at = |second, action| StepSpec {
         at: Some(Duration::secs(second)),
         action,
@@ -112,7 +156,7 @@ pub fn timeline(
     }));
     steps.extend(script.timeline(&at(START, None)));
     let config = &node.config;
-    let (length, delay) = if drill == FailoverKind::PlannedFailover {
+    let (length, delay) = if is_planned && !has_endpoint {
         (7, 0)
     } else if drill.is_rolling() {
         // A primary may wait for its replicas before it exits, or hand over first.

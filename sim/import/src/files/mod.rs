@@ -17,6 +17,7 @@ mod terminal;
 use std::cell::Cell;
 
 use rebound_sim::scenario::truncate;
+use rebound_trial::platform::Platform;
 
 use crate::directive::{self, ConfigDirective};
 use crate::notes::ImportNotes;
@@ -48,11 +49,18 @@ pub struct InitInputs {
     pub cluster_nodes: Vec<ClusterNodesEntry>,
     /// The replicas per shard with which a manifest creates its cluster.
     pub cluster_replicas: Option<usize>,
+    /// The managed service that a parameter group or a prompt belongs to.
+    pub platform: Option<Platform>,
+    /// A message for each request that got an error or no reply.
+    pub refusals: Vec<InputLine>,
 }
 
 impl InitInputs {
     /// Parses the `given` files, and those that they mount.
     pub fn parse(given: Vec<InputText>, notes: &mut ImportNotes) -> InitInputs {
+        let platform = given
+            .iter()
+            .find_map(|text| terminal::prompted_platform(&text.lines));
         let (manifests, mut texts, refusals) = separate_manifests(given, notes);
         texts.extend(containers::embedded_files(&manifests));
         let ServerPods {
@@ -63,6 +71,7 @@ impl InitInputs {
         } = ServerPods::read(&manifests, &texts, notes);
         let created = cluster_creation.as_ref().map(|creation| creation.replicas);
         let mut inputs = InitInputs {
+            platform,
             pods,
             proxy,
             processes,
@@ -98,14 +107,22 @@ impl InitInputs {
         }
         inputs.processes.extend(files);
         inputs.apply_observations(replies, notes);
-        for InputLine { text, place } in refusals {
-            if manifests.is_empty() && texts.is_empty() {
-                notes.errors.push(format!("{text}: {EXPECTED}"));
-            } else {
-                inputs.report_refusal(&text, place.server.as_deref(), notes);
+        if manifests.is_empty() && texts.is_empty() {
+            for refusal in refusals {
+                notes.errors.push(format!("{}: {EXPECTED}", refusal.text));
             }
+        } else {
+            inputs.refusals = refusals;
         }
         inputs
+    }
+
+    /// Returns whether any input shows a Sentinel.
+    pub fn has_sentinels(&self) -> bool {
+        self.processes.iter().any(|process| process.is_sentinel)
+            || !self.sentinel_replies.is_empty()
+            || self.client_lists.iter().any(|list| list.has_sentinels)
+            || self.infos.iter().any(InfoOutput::is_sentinel)
     }
 
     /// Parses an entry of a ConfigMap, if it is a configuration file that the containers lack.
@@ -188,12 +205,8 @@ impl InitInputs {
                 return settings.into_iter().filter_map(reply).collect();
             }
             InitInputContent::ParameterGroup(directives) => {
-                notes.warn(
-                    "ElastiCache's own failover logic is not simulated, and neither are \
-                    the parameters that depend on the node type. The drill shows plain servers \
-                    with your parameters. Measure the service with `aws elasticache \
-                    test-failover`.",
-                );
+                self.platform = Some(Platform::ElastiCache);
+                notes.assume("The parameters that depend on the node type have Valkey's defaults.");
                 (InitInputFormat::Elasticache, reply(directives))
             }
             InitInputContent::Clients(list) => {

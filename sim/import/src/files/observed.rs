@@ -104,7 +104,7 @@ impl InitInputs {
     }
 
     /// Notes a request that `server` did not answer, unless no drill depends on the reply.
-    pub(super) fn report_refusal(&self, text: &str, server: Option<&str>, notes: &mut ImportNotes) {
+    pub(crate) fn report_refusal(&self, text: &str, server: Option<&str>, notes: &mut ImportNotes) {
         let failed = self
             .cluster_nodes
             .iter()

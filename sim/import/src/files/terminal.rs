@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use itertools::Itertools;
+use rebound_trial::platform::Platform;
 
 use super::concatenation::split_lines;
 use super::detect::resembles_yaml;
@@ -82,6 +83,14 @@ pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
 fn server_of(prompt: &str) -> Option<Arc<str>> {
     let (host, port) = prompt.trim().split_once('>')?.0.rsplit_once(':')?;
     node_name(host.trim_matches(['[', ']']), port).map(Arc::from)
+}
+
+/// Returns the managed service whose host name is in a prompt of `valkey-cli`.
+pub fn prompted_platform(lines: &[InputLine]) -> Option<Platform> {
+    lines
+        .iter()
+        .filter_map(|line| server_of(&line.text))
+        .find_map(|server| Platform::with_host(&server))
 }
 
 fn indentation(line: &InputLine) -> usize {

@@ -53,7 +53,8 @@ impl DrillServers {
             deployment.servers().any(|it| it.is_observed),
             &self.nodes[0].settings,
         );
-        if has_replies && !first.server_config.contains_key("user") {
+        if has_replies && deployment.platform.is_none() && !first.server_config.contains_key("user")
+        {
             notes.assume(
                 "No ACL rule or renamed command hinders a failover. Replies show neither, so pass \
                  valkey.conf and the output of ACL LIST for yours.",

@@ -65,10 +65,10 @@ impl DrillServers {
             ));
         }
         if deployment.servers().next().is_none() && !notes.inputs.is_empty() {
-            notes.assume(
-                "Settings that the files do not show have their defaults. Pass \
-                valkey.conf or the output of CONFIG GET * for yours.",
-            );
+            notes.assume(format!(
+                "Settings that the files do not show have their defaults. Pass {} for yours.",
+                deployment.settings_input()
+            ));
         }
         for node in servers
             .nodes

@@ -5,6 +5,7 @@ pub mod acl;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_trial::platform::Platform;
 
 use rebound_view::{count, short_span};
 
@@ -74,7 +75,8 @@ fn of_sentinel_settings(plan: &Plan) -> Vec<String> {
 /// Returns the first mistake of each kind among the primaries and their replicas.
 fn of_shards(plan: &Plan) -> Vec<String> {
     let is_cluster = plan.cluster.is_some();
-    let fails_over = is_cluster || plan.sentinel.is_some();
+    let is_managed = Platform::of(plan).is_some();
+    let fails_over = is_managed || is_cluster || plan.sentinel.is_some();
     let primaries = plan
         .nodes
         .iter()
@@ -125,14 +127,14 @@ fn of_shards(plan: &Plan) -> Vec<String> {
             .save
             .as_ref()
             .is_some_and(|it| it.to_string().is_empty());
-        if never_saves && !primary.config.appendonly && !replicas.is_empty() {
+        if never_saves && !is_managed && !primary.config.appendonly && !replicas.is_empty() {
             no_files = Some(format!(
                 "{name} saves nothing. If it restarts before a failover, its replicas lose their data too. \
                  Set appendonly yes, or delay its restart."
             ));
         }
     }
-    let no_majority = (is_cluster && primaries.count() < 3).then(|| "A cluster with fewer than 3 primaries has no majority once one fails, so it never fails over. Add shards.".to_owned());
+    let no_majority = (is_cluster && !is_managed && primaries.count() < 3).then(|| "A cluster with fewer than 3 primaries has no majority once one fails, so it never fails over. Add shards.".to_owned());
     [no_majority, no_candidate, too_few, no_files]
         .into_iter()
         .flatten()
