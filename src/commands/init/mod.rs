@@ -24,6 +24,7 @@ use rebound_batch::Error;
 use rebound_import::drill::DrillError;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
 use rebound_trial::measure::why_real_servers;
+use rebound_trial::platform::PlatformReport;
 use serde_json::Value;
 
 use crate::exit::{Exit, Failure};
@@ -132,6 +133,8 @@ fn build(
         Ok((rehearsal.prepare(built), ranges))
     };
     let all = FailoverKind::all_of(Init).filter(|drill| drill.is_default_in(Init));
+    let all = all
+        .filter(|drill| *drill != FailoverKind::PlannedReadonly || deployment.platform.is_some());
     let (first, selected) = match selection {
         Some(DrillSelection::One(drill)) => (prepare(drill), vec![drill]),
         Some(DrillSelection::All) => (prepare(FailoverKind::Crash), all.collect()),
@@ -183,6 +186,7 @@ fn build(
             .collect(),
         assumptions: name_drills(notes.assumptions, &fixed_assumptions),
         scenario: Value::clone(&plan.written),
+        platform: PlatformReport::of(&plan),
         needs_real_servers: why_real_servers(&plan)
             .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,

@@ -7,6 +7,7 @@ use rebound_sim::scenario::{escape, shell_path};
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::is_probe;
+use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -51,6 +52,9 @@ pub struct InitReport {
     pub(super) assumptions: Vec<String>,
     /// The scenario. With `--drill all`, that of `primary-crash`.
     pub(super) scenario: Value,
+    /// The managed service that the drills imitate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) platform: Option<PlatformReport>,
     /// The results of `--drill all`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) drills: Vec<DrillOutcome>,
@@ -206,7 +210,11 @@ impl InitReport {
                     .map_or(CiCaseStatus::NotJudged, |result| result.verdict().into()),
                 ..CiCase::broken(subject, ci_report.default_location.clone(), String::new())
             };
-            ci_report.cases.push(case.with_row(row));
+            let mut case = case.with_row(row);
+            if let Some(platform) = &self.platform {
+                case.details.push(("note", platform.sentences().join(" ")));
+            }
+            ci_report.cases.push(case);
         }
         if self.is_only_flagged() {
             let (place, why) = (ci_report.default_location.clone(), ONLY_FLAGGED.to_owned());
