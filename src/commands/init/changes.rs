@@ -119,6 +119,7 @@ pub fn candidates(
     let hash = |variations: &[Variation]| Some(rehearsal.vary(drill, variations)?.plan.hash);
     let structural = (structural_changes(plan)
         .into_iter()
+        .filter(|(_, variation)| variation.is_possible_in(plan))
         .map(DrillChange::structural))
     .filter(|it| hash(&it.variations).is_some_and(|own| Some(own) != hash(&[])))
     .collect_vec();

@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::RunReport;
+use rebound_trial::platform::Platform;
 
 use super::metrics::{Metric, RunMetrics};
 use super::report::{CompareReport, ScenarioComparison};
@@ -142,6 +143,15 @@ fn all_candidates(
     candidates.extend(settings::persistence_change(&baseline.plan, reports));
     let following_phases = phases::candidate_changes(baseline, seed, &candidates)?;
     candidates.extend(following_phases);
+
+    // The steps of a failover and most settings belong to the service.
+    if let Some(platform) = Platform::of(&baseline.plan) {
+        candidates.retain(|CandidateChange { change, .. }| {
+            let mut settings = change.overrides.iter();
+            change.timeline.is_empty()
+                && settings.all(|text| platform.permits(&baseline.plan, text))
+        });
+    }
     Ok(candidates)
 }
 
