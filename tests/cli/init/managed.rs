@@ -11,7 +11,7 @@ const CLI: &str = r#"case "$*" in
 *-h*) echo "Could not connect" >&2 ;;
 *INFO) printf 'redis_version:7.2.4\nos:%s\nrole:master\nslave0:ip=replica,port=6379\n' "$1" ;;
 *LIST) echo "id=1 addr=app:1 flags=N lib-name=ioredis" ;;
-*) echo "ERR unknown command '$2'" ;;
+*CONFIG*) echo "ERR unknown command 'CONFIG'" ;;
 esac"#;
 
 fn row<'a>(report: &'a Value, drill: &str) -> &'a Value {
@@ -64,7 +64,7 @@ fn elasticache_is_recognised_and_gets_only_advice_that_a_customer_can_follow() {
 fn a_server_without_config_gets_a_question_and_no_verdict() {
     let lab = lab();
     lab.write("cli", CLI);
-    let command = format!("--cli 'sh cli Linux' --drill all --no-advice {LOAD}");
+    let command = format!("--cli '/bin/sh cli Linux' --drill all --no-advice {LOAD}");
 
     let (code, report) = table(&lab, &command);
     assert_eq!(code, 3);

@@ -174,6 +174,10 @@ fn every_format_names_the_imitation_and_results_of_platforms_do_not_mix() {
     test("--platform azure --since earlier.json", 0);
     assert!(test("--since earlier.json", 2).contains("in dns mode"));
     assert!(test("--platform memorystore --resume state", 2).contains("deployment"));
+
+    // Only a finished checkpoint can be merged.
+    let rest = "--behaviour 9.1 --failover planned --platform azure --resume state --max-time 1h";
+    output(&lab, &format!("test {rest} {TALLY} follows"), 0);
     assert!(
         lab.shell("rebound merge state --format json")
             .stdout
