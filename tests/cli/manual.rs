@@ -55,6 +55,7 @@ pages! {
     run_in_ci: "docs/how-to/run-in-ci.md",
     run_on_many_machines: "docs/how-to/run-on-many-machines.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
+    test_on_a_managed_service: "docs/how-to/test-on-a-managed-service.md",
     write_a_scenario: "docs/how-to/write-a-scenario.md",
     checks: "docs/checks/README.md",
 }
