@@ -183,6 +183,8 @@ pub fn timeline(
     // A client may send a request to a failed node until that node is replaced.
     let last_failure = if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
         length
+    } else if is_planned && !has_endpoint {
+        0
     } else {
         failover
     };
