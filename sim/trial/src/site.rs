@@ -6,6 +6,7 @@ use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{AddressBook, Behaviour, NodeId};
 
+use crate::platform::Platform;
 use crate::rollout::Rollout;
 
 /// The name of the primary to which a program's request goes.
@@ -23,6 +24,29 @@ pub fn failover_time(plan: &Plan) -> Option<Duration> {
         Some(_) => detection + Duration(detection.0 / 2) + Duration::secs(2),
         None => detection + ELECTION_TIME,
     })
+}
+
+/// Returns the replica that an operator would promote: the first with the best `replica-priority`.
+/// A priority of 0 asks for no promotion, so such a replica is the last resort.
+pub fn successor_among(plan: &Plan, replicas: impl Iterator<Item = NodeId>) -> Option<NodeId> {
+    replicas.min_by_key(|id| {
+        let priority = plan.nodes[usize::from(id.0)].config.replica_priority;
+        (priority == 0, priority)
+    })
+}
+
+/// Returns the direct replicas of a node at the start.
+pub fn replicas_of(plan: &Plan, primary: NodeId) -> impl Iterator<Item = NodeId> {
+    let nodes = (0..).map(NodeId).zip(&plan.nodes);
+    nodes
+        .filter(move |(_, node)| node.replica_of == Some(primary))
+        .map(|(id, _)| id)
+}
+
+/// Returns the successor in the first shard that has a replica at the start.
+pub fn first_successor(plan: &Plan) -> Option<NodeId> {
+    let member = plan.nodes.iter().find_map(|node| node.replica_of)?;
+    successor_among(plan, replicas_of(plan, plan.root_of(member)))
 }
 
 /// The facts from which the [catalogue](crate::catalogue) builds the steps of a failover.
@@ -68,6 +92,13 @@ impl FailoverSite<'_> {
     /// Returns whether something should replace a primary that stays down.
     pub(crate) fn can_fail_over(&self) -> bool {
         self.replica.is_some() && (self.has_operator || failover_time(self.plan).is_some())
+    }
+
+    /// Returns the time after which the operator or the managed service replaces a failed primary.
+    pub(crate) fn operator_delay(&self) -> Duration {
+        Platform::of(self.plan).map_or(OPERATOR_DELAY, |platform| {
+            platform.profile().repair_time.value
+        })
     }
 
     /// Returns the replica's name, and its host and port as the arguments of a command.

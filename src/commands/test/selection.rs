@@ -55,7 +55,7 @@ pub fn resolve(
         {
             return Err(Failure::usage(format!(
                 "--failover: this {} deployment cannot have {}: expected {}",
-                deployment.mode().name(),
+                deployment.label(),
                 named.name(),
                 fitting.iter().map(|kind| kind.name()).join(", ")
             )));

@@ -8,6 +8,7 @@ mod containers;
 mod export;
 mod formats;
 mod libraries;
+mod managed;
 mod mistakes;
 mod observed;
 mod platforms;

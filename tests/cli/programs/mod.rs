@@ -13,6 +13,7 @@ mod files;
 mod judging;
 mod jvm;
 mod known_failures;
+pub mod managed;
 pub mod network;
 pub mod observing;
 pub mod on_request;
