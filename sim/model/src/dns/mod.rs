@@ -112,24 +112,31 @@ impl DnsResolver {
     /// Returns the addresses behind a record at `time`, or before the run.
     fn addresses_at(&self, record: usize, time: Option<Time>) -> Vec<Addr> {
         let record = &self.plan.dns().records[record];
+        let mut processes: Vec<InstanceId> = match record.target {
+            DnsTarget::Processes(ref all) => all.clone(),
+            DnsTarget::Name(name) => {
+                let nodes = self.name_targets.value_at(name, time);
+                let nodes = nodes.unwrap_or(&self.plan.names[name]).iter().copied();
+                nodes.map(InstanceId::Node).collect()
+            }
+            DnsTarget::LoadBalancer(address) => return vec![address],
+        };
+
+        let is_running =
+            |process: &InstanceId| self.is_running.value_at(*process, time) != Some(&false);
+        let keeps_all = record.always_resolves && !processes.iter().any(is_running);
+        if record.vanishes && !keeps_all {
+            processes.retain(is_running);
+        }
+
         let address_of = |process| {
             let initial = match process {
                 InstanceId::Node(node) => AddressBook::of(node),
                 InstanceId::Sentinel(sentinel) => self.plan.sentinel_address(sentinel),
             };
-            let is_gone =
-                record.vanishes && self.is_running.value_at(process, time) == Some(&false);
-            (!is_gone).then(|| *self.addresses.value_at(process, time).unwrap_or(&initial))
+            *self.addresses.value_at(process, time).unwrap_or(&initial)
         };
-        match record.target {
-            DnsTarget::Processes(ref all) => all.iter().copied().filter_map(address_of).collect(),
-            DnsTarget::Name(name) => {
-                let nodes = self.name_targets.value_at(name, time);
-                let nodes = nodes.unwrap_or(&self.plan.names[name]).iter().copied();
-                nodes.map(InstanceId::Node).filter_map(address_of).collect()
-            }
-            DnsTarget::LoadBalancer(address) => vec![address],
-        }
+        processes.into_iter().map(address_of).collect()
     }
 
     /// Returns the answer for a name before the scenario's time zero.
@@ -171,9 +178,13 @@ impl DnsResolver {
 
     /// Like [`look_up`](Self::look_up), but leaves the addresses in the scenario's order.
     fn answer(&mut self, now: Time, name: &str) -> Option<DnsAnswer> {
-        let latency = self.latency()?;
+        let mut latency = self.latency()?;
         let record = self.plan.dns().find(name);
         let (expiry, addresses) = record.map_or((now, Vec::new()), |it| self.cached(now, it));
+        if addresses.is_empty() {
+            latency = latency.max(self.plan.dns().failure_latency);
+        }
+
         Some(DnsAnswer {
             addresses,
             ttl: expiry.since(now),

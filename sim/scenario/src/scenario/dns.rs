@@ -20,6 +20,8 @@ pub struct DnsPlan {
     pub uses_hostnames: bool,
     /// `true` if the scenario has a `dns` section, or a server announces a name.
     pub is_configured: bool,
+    /// The time that a lookup takes if the name does not resolve.
+    pub failure_latency: Duration,
 }
 
 /// A name and its A records.
@@ -39,6 +41,8 @@ pub struct DnsRecord {
     pub delay: Duration,
     /// `true` if the record omits a process that is not running.
     pub vanishes: bool,
+    /// `true` if it omits no process while none of them is running.
+    pub always_resolves: bool,
 }
 
 /// The source of a record's addresses.

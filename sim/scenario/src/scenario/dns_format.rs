@@ -24,6 +24,8 @@ pub struct DnsSection {
     pub delay: Option<Duration>,
     /// Removes a process from its records while it is not running. Default false.
     pub vanish: bool,
+    /// The time that a lookup takes if the name does not resolve. Default 0.
+    pub failure_latency: Option<Duration>,
     /// Further names, and other settings for existing ones. At most 1,000.
     pub records: Vec<DnsRecordSpec>,
 }
@@ -43,6 +45,9 @@ pub struct DnsRecordSpec {
     pub delay: Option<Duration>,
     /// Overrides `dns.vanish`.
     pub vanish: Option<bool>,
+    /// Keeps all addresses while `vanish` would leave none, as for a ClusterIP Service. Default false.
+    #[serde(default)]
+    pub always_resolves: bool,
 }
 
 /// The health check of a proxy. The defaults of its timing are those of HAProxy.

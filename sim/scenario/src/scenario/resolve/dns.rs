@@ -27,6 +27,8 @@ pub(super) fn plan(
 ) -> Result<DnsPlan> {
     let section = &scenario.dns.clone().unwrap_or_default();
     check_times("dns", section.ttl, section.delay)?;
+    let failure_latency = section.failure_latency.unwrap_or_default();
+    check::not_longer_than_a_run("dns.failure_latency".to_owned(), failure_latency)?;
     check::between("dns.records", section.records.len() as u64, 0, MAX_RECORDS)?;
     let mut builder = DnsPlanBuilder {
         section,
@@ -53,6 +55,7 @@ pub(super) fn plan(
     builder.add_announced(real);
     let mut plan = builder.plan;
     plan.uses_hostnames = section.hostnames;
+    plan.failure_latency = failure_latency;
     plan.is_configured = scenario.dns.is_some() || !plan.announcing.is_empty();
     if plan.is_configured {
         add_addresses(&mut plan, addresses)?;
@@ -83,6 +86,7 @@ impl DnsPlanBuilder<'_> {
             ttl: self.section.ttl.unwrap_or_default(),
             delay: self.section.delay.unwrap_or_default(),
             vanishes: self.section.vanish,
+            always_resolves: false,
         });
         self.plan.records.len() - 1
     }
@@ -146,6 +150,7 @@ impl DnsPlanBuilder<'_> {
         record.ttl = written.ttl.unwrap_or(record.ttl);
         record.delay = written.delay.unwrap_or(record.delay);
         record.vanishes = written.vanish.unwrap_or(record.vanishes);
+        record.always_resolves = written.always_resolves;
         Ok(index)
     }
 
