@@ -7,6 +7,7 @@ use rebound_sim::scenario::{Plan, parse};
 use serde_json::{Value, json};
 
 use super::pods::DrillPod;
+use crate::files::containers::PodAlias;
 use crate::network::is_host_name;
 
 /// The seconds that a drill allows for the scripts of one pod.
@@ -63,17 +64,17 @@ pub(super) fn adapt(plan: &Plan, pods: &[DrillPod<'_>]) -> Result<Plan, String> 
 
 /// Returns a record for each pod and Service. A Service of several pods leads only to the ready ones.
 fn dns_records(plan: &Plan, pods: &[DrillPod<'_>]) -> Vec<Value> {
-    let mut targets: BTreeMap<(String, bool), Vec<&str>> = BTreeMap::new();
+    let mut targets: BTreeMap<PodAlias, Vec<&str>> = BTreeMap::new();
     for pod in pods {
         let spec = pod.spec;
         let own = spec
             .dns_name
             .iter()
             .chain((!spec.facts.is_pod).then_some(&spec.host_name))
-            .map(|name| (name.clone(), false));
+            .map(|name| PodAlias::direct(name));
         let names = spec.service_names.iter().cloned().chain(own).unique();
         // The names of nodes resolve anyway.
-        for key in names.filter(|(name, _)| {
+        for key in names.filter(|PodAlias { name, .. }| {
             is_host_name(name) && (spec.facts.is_pod || plan.dns().find(name).is_none())
         }) {
             targets.entry(key).or_default().push(&pod.members[0].0);
@@ -81,9 +82,13 @@ fn dns_records(plan: &Plan, pods: &[DrillPod<'_>]) -> Vec<Value> {
     }
     targets
         .into_iter()
-        .map(|((name, needs_readiness), all)| {
-            let vanish = needs_readiness && all.len() > 1;
-            json!({"name": name, "leads_to": all, "vanish": vanish})
+        .map(|(alias, all)| {
+            let vanish = alias.needs_readiness && all.len() > 1;
+            let mut record = json!({"name": alias.name, "leads_to": all, "vanish": vanish});
+            if vanish && alias.has_cluster_ip {
+                record["always_resolves"] = true.into();
+            }
+            record
         })
         .collect()
 }

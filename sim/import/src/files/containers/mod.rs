@@ -31,7 +31,7 @@ pub use kubernetes::{DEFAULT_GRACE, embedded_files};
 pub use manifest::Manifest;
 pub use requests::ClusterCreation;
 pub use shell::patterns::compile_glob;
-pub use spec::{ContainerSpec, PodSpec};
+pub use spec::{ContainerSpec, PodAlias, PodSpec};
 
 /// The pods that run a server or a Sentinel.
 #[derive(Default)]

@@ -16,14 +16,35 @@ pub struct PodSpec {
     pub host_name: String,
     /// The result of `hostname -f`, if that differs.
     pub dns_name: Option<String>,
-    /// The other names that lead to it, each with whether the pod must be ready.
-    pub service_names: Vec<(String, bool)>,
+    /// The other names that lead to it.
+    pub service_names: Vec<PodAlias>,
     /// The init containers come first.
     pub containers: Vec<ContainerSpec>,
     /// The contents of its mounts before the first start.
     pub volumes: ContainerEntries,
     /// The values that it gets from Secrets, other than whole configuration files.
     pub secrets: Vec<String>,
+}
+
+/// A DNS name that leads to a pod.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct PodAlias {
+    pub name: String,
+    /// Whether it leads to the pod only while that is ready.
+    pub needs_readiness: bool,
+    /// Whether it is a Service with an address of its own, which resolves even without ready pods.
+    pub has_cluster_ip: bool,
+}
+
+impl PodAlias {
+    /// Returns a name that resolves to the pod's own address, whether or not the pod is ready.
+    pub fn direct(name: &str) -> PodAlias {
+        PodAlias {
+            name: name.to_owned(),
+            needs_readiness: false,
+            has_cluster_ip: false,
+        }
+    }
 }
 
 /// A command with its environment.

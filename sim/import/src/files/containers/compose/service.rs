@@ -10,7 +10,7 @@ use crate::files::containers::ServerPods;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::files::{MountKind, path_below};
 use crate::files::containers::shell::split_words;
-use crate::files::containers::spec::{ContainerProbe, ContainerSpec, PodSpec};
+use crate::files::containers::spec::{ContainerProbe, ContainerSpec, PodAlias, PodSpec};
 use crate::notes::{ImportNotes, UnreadKind};
 use crate::options::HostPlacement;
 use crate::process::{ContainerFacts, RestartPolicy};
@@ -250,7 +250,7 @@ impl<'m> ComposeService<'m> {
                 .aliases
                 .iter()
                 .chain([&facts.workload])
-                .map(|name| (name.clone(), false))
+                .map(|name| PodAlias::direct(name))
                 .collect(),
             facts,
             containers,

@@ -8,7 +8,7 @@ use crate::files::containers::ServerPods;
 use crate::files::containers::external::ExternalFiles;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::image::ContainerImage;
-use crate::files::containers::spec::PodSpec;
+use crate::files::containers::spec::{PodAlias, PodSpec};
 use crate::notes::{ImportNotes, UnreadKind};
 use crate::options::HostPlacement;
 use crate::process::{ContainerFacts, DataStorage, PodReadiness, RestartPolicy, UpdateStrategy};
@@ -190,11 +190,10 @@ impl<'m> KubernetesWorkload<'m> {
             dns_name: governing.map(|service| format!("{name}.{}", domain(service))),
             service_names: self
                 .services(&name)
-                .map(|service| {
-                    (
-                        domain(service.text_at("metadata.name")),
-                        service.text_at("spec.publishNotReadyAddresses") != "true",
-                    )
+                .map(|service| PodAlias {
+                    name: domain(service.text_at("metadata.name")),
+                    needs_readiness: service.text_at("spec.publishNotReadyAddresses") != "true",
+                    has_cluster_ip: service.text_at("spec.clusterIP") != "None",
                 })
                 .collect(),
             facts: ContainerFacts {
