@@ -72,6 +72,10 @@ pub struct ContainerFacts {
     pub has_fresh_config: bool,
     /// Whether that is also so at its second start.
     pub resets_config: bool,
+    /// Whether its script writes the pod's address into its own line of `nodes.conf`.
+    pub updates_own_address: bool,
+    /// Whether its image writes the current addresses of all nodes into that file.
+    pub updates_peer_addresses: bool,
     /// Whether its settings are a guess, which an unknown reports.
     pub is_uncertain: bool,
     /// Whether that is because of a script, so that no configuration file settles it.

@@ -72,16 +72,12 @@ pub fn build(
     if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
         servers.assign_hosts(&mut document, notes);
     }
-    // The clients of a cluster, and those that ask Sentinel, connect to the nodes themselves.
-    let asks_sentinel = options
-        .client
-        .as_deref()
-        .and_then(preset)
-        .is_some_and(|preset| DeploymentMode::of_preset(preset) == DeploymentMode::Sentinel);
-    let proxy = deployment
-        .proxy
-        .as_ref()
-        .filter(|_| mode != DeploymentMode::Cluster && !asks_sentinel);
+    let may_use_proxy = may_use_proxy(mode, options);
+    let proxy = if may_use_proxy {
+        deployment.proxy.as_ref()
+    } else {
+        None
+    };
     if let Some(proxy) = proxy {
         document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
     } else if deployment.proxy.is_some() {
@@ -130,6 +126,7 @@ pub fn build(
         }
     }
     document["clients"] = groups.into();
+    let new_addresses = servers.move_pods(&mut document, drill, options, notes);
     let plan = load(&document)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
@@ -144,7 +141,8 @@ pub fn build(
             .warnings
             .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
     }
-    let timeline = steps::timeline(drill, &plan, &parameters)?;
+    let mut timeline = steps::timeline(drill, &plan, &parameters)?;
+    new_addresses.assign(&mut timeline.steps);
     let intent = timeline.script.intent;
     if drill.is_rolling() {
         rollout::note_pace(&parameters, notes);
@@ -156,6 +154,14 @@ pub fn build(
         positions,
         containers,
     })
+}
+
+/// The clients of a cluster, and those that ask Sentinel, connect to the nodes themselves.
+fn may_use_proxy(mode: DeploymentMode, options: &ImportOptions) -> bool {
+    let library = options.client.as_deref().and_then(preset);
+    let asks_sentinel = library.map(DeploymentMode::of_preset) == Some(DeploymentMode::Sentinel);
+
+    mode != DeploymentMode::Cluster && !asks_sentinel
 }
 
 /// No reply shows `master-reboot-down-after-period`. It fails over a primary that restarts before it
@@ -249,10 +255,7 @@ fn add_machine_times(
         notes.assume_within(
             "the boot time",
             ["boot=1s", "boot=60s"].map(Variation::set),
-            format!(
-                "A stopped server listens again after {POD_START}, at the same address \
-             (--set boot=DURATION)."
-            ),
+            format!("A stopped server listens again after {POD_START} (--set boot=DURATION)."),
         );
     } else if matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart)
         && !options.overrides_key("boot")

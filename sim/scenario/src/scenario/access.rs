@@ -141,6 +141,7 @@ impl Plan {
         access
             .map(str::to_owned)
             .or_else(|| self.unresolved_announcement())
+            .or_else(|| self.whole_cluster_move())
             .or_else(|| {
                 self.actions()
                     .find_map(|action| self.identity_change(action))

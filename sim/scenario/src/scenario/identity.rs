@@ -1,10 +1,14 @@
 //! The settings of single Sentinels, and the restarts after which a process has a new identity.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Time;
 use rebound_server::sentinel::{InstanceId, SentinelConfig, SentinelId};
 use rebound_server::valkey::CommandKind;
 
 use super::{
-    ActionKind, ActionTarget, Plan, SentinelPlan, SentinelTarget, ServerSetting, TimelineAction,
+    ActionKind, ActionTarget, Plan, SentinelPlan, SentinelTarget, ServerSetting, StepTiming,
+    TimelineAction,
 };
 
 /// The value of `persistence` for a node that keeps no file at all.
@@ -56,6 +60,40 @@ impl Plan {
                 !has_volume.unwrap_or(!changes_address)
             }
         }
+    }
+
+    /// Describes a timeline that stops all nodes of a cluster at one time, and moves each of them.
+    ///
+    /// A real node then knows only its peers' old addresses, so the cluster stays down. Modelled
+    /// nodes learn new addresses at once, and would recover.
+    pub(super) fn whole_cluster_move(&self) -> Option<String> {
+        if self.cluster.is_none() || self.nodes.len() < 2 || !self.changes_addresses() {
+            return None;
+        }
+
+        let mut moved = BTreeSet::new();
+        let mut stops = BTreeMap::<Time, usize>::new();
+        for step in self.timeline.iter() {
+            let ActionTarget::Node(node) = step.action.target() else {
+                continue;
+            };
+            if let TimelineAction::RestartWith(_, changes) = &step.action
+                && changes.address.is_some()
+            {
+                moved.insert(node.0);
+            } else if let StepTiming::At(time) = step.occasion
+                && matches!(
+                    step.action.kind(),
+                    ActionKind::Terminate | ActionKind::Crash
+                )
+            {
+                *stops.entry(time + step.after).or_default() += 1;
+            }
+        }
+
+        let stop_together = stops.values().any(|count| *count >= self.nodes.len());
+        (stop_together && moved.len() == self.nodes.len())
+            .then(|| "all nodes of the cluster restart at new addresses".to_owned())
     }
 
     /// Describes the change of identity that `action` causes, if the model cannot simulate it.

@@ -1,5 +1,6 @@
 //! Writes the nodes and the Sentinels of the scenario, each with its own settings.
 
+mod addresses;
 mod connectivity;
 mod hidden_access;
 mod machines;

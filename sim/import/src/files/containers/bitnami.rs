@@ -283,3 +283,16 @@ impl BitnamiSetup<'_> {
         }
     }
 }
+
+/// Returns whether the image looks up all nodes at each start, and corrects `nodes.conf`
+/// (`redis_cluster_update_ips`, librediscluster.sh).
+pub fn updates_peer_addresses(spec: &ContainerSpec) -> bool {
+    let product = spec.image.product().to_ascii_uppercase();
+    let setting = spec
+        .variables
+        .get(&format!("{product}_CLUSTER_DYNAMIC_IPS"));
+    let is_enabled =
+        setting.is_none_or(|value| is_listed(&value.to_ascii_lowercase(), "yes true 1"));
+
+    spec.image.is_bitnami && spec.image.name.contains("cluster") && is_enabled
+}

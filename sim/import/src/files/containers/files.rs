@@ -66,6 +66,8 @@ pub struct ContainerFiles<'t> {
     pub full_host_name: String,
     pub mounts: Vec<ContainerMount>,
     pub has_read_only_root: bool,
+    /// Whether a script has written the pod's address into its own line of `nodes.conf`.
+    pub updates_own_address: bool,
     pub working_directory: String,
     pub contents: ContainerEntries,
     pub external: &'t ExternalFiles<'t>,
@@ -79,6 +81,7 @@ impl<'t> ContainerFiles<'t> {
             full_host_name: String::new(),
             mounts: Vec::new(),
             has_read_only_root: false,
+            updates_own_address: false,
             working_directory: DEFAULT_DIRECTORY.to_owned(),
             contents: BTreeMap::new(),
             external,

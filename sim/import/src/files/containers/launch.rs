@@ -249,6 +249,8 @@ impl ContainerLaunch<'_> {
             .find(|directive| is_include(directive))
             .map(|directive| files.absolute(&directive.value()));
         facts.directory.clone_from(&files.working_directory);
+        facts.updates_own_address = files.updates_own_address;
+        facts.updates_peer_addresses = bitnami::updates_peer_addresses(self.spec);
         // An argument overrides the role that the server has saved.
         facts.has_fresh_config = directives.iter().any(|it| it.is("replicaof"));
         let mut read = |path: &str| {

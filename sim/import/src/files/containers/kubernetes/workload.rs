@@ -295,7 +295,7 @@ impl<'m> KubernetesWorkload<'m> {
             );
         }
         notes.assume(
-            "Each pod keeps its address, stays within its resources, and passes its liveness and \
+            "Each pod stays within its resources, and passes its liveness and \
              startup probes while its server runs.",
         );
     }

@@ -45,13 +45,14 @@ impl ScriptTracer<'_, '_> {
         if scripts.is_empty() && !paths.is_empty() {
             scripts.push(paths.remove(0));
         }
-        // This idiom gives a cluster node its pod's new address, and pods keep theirs in a drill.
+        // This idiom gives a cluster node its pod's new address.
         if is_in_place
             && let ([script], [path]) = (&scripts[..], &paths[..])
             && script.starts_with("/myself/")
             && script.contains(&address_of(&self.files.host_name))
             && path.contains("nodes")
         {
+            self.files.updates_own_address = true;
             return Some(());
         }
         let commands = parse(&scripts.join("\n"), is_extended);
