@@ -1,6 +1,7 @@
 //! The user's choices for a drill.
 
 use clap::ValueEnum;
+use rebound_engine::Duration;
 use rebound_sim::client::ClientLibraryPreset;
 use rebound_sim::scenario::ScenarioOverride;
 pub use rebound_trial::catalogue::FailoverKind;
@@ -22,6 +23,8 @@ pub struct ImportOptions {
     pub pace: Option<RolloutPace>,
     pub shares_password: bool,
     pub closes_sessions: bool,
+    /// The time that the lookup of a stopped server's name takes. Only a variation sets it.
+    pub failed_lookup: Option<Duration>,
     /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).
     pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.

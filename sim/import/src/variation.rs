@@ -3,6 +3,7 @@
 use std::fmt;
 
 use itertools::Itertools;
+use rebound_engine::Duration;
 
 use crate::options::{DeploymentMode, HostPlacement, ImportOptions, RolloutPace};
 
@@ -27,6 +28,8 @@ pub enum Variation {
     /// Values of `--set`, which spaces separate.
     Set(String),
     Replicas(u8),
+    /// A stopped server's name does not resolve, and its lookup takes this many seconds.
+    FailedLookup(u64),
     Version(&'static str),
     Library(&'static str),
     Placement(HostPlacement),
@@ -50,6 +53,9 @@ impl Variation {
                     .map(|text| text.parse().expect("it has the form KEY=VALUE")),
             ),
             Variation::Replicas(count) => options.replicas = Some(*count),
+            Variation::FailedLookup(seconds) => {
+                options.failed_lookup = Some(Duration::secs(*seconds))
+            }
             Variation::Version(version) => options.from = Some((*version).to_owned()),
             Variation::Library(name) => options.client = Some((*name).to_owned()),
             Variation::Placement(placement) => options.placement = Some(*placement),
@@ -67,6 +73,7 @@ impl fmt::Display for Variation {
         match self {
             Variation::Set(texts) => write!(f, "--set {}", texts.split(' ').join(" --set ")),
             Variation::Replicas(count) => write!(f, "--replicas {count}"),
+            Variation::FailedLookup(seconds) => write!(f, "a failed lookup that takes {seconds}s"),
             Variation::Version(version) => write!(f, "--from {version}"),
             Variation::Library(name) => write!(f, "--client {name}"),
             Variation::Placement(placement) => write!(f, "--placement {placement}"),

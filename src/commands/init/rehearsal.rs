@@ -57,6 +57,15 @@ impl Rehearsal<'_> {
         }
     }
 
+    /// Returns the servers of `--server`, or else the one in `PATH`.
+    pub fn real_servers(&self) -> Option<&'static Behaviour> {
+        let find = |name| RealServerArguments::installed(name).ok().flatten();
+        let find_any = || find("valkey-server").or_else(|| find("redis-server"));
+
+        self.servers
+            .or_else(|| *self.installed.get_or_init(find_any))
+    }
+
     /// Returns a varied drill in each of its positions, on real servers if it needs them.
     pub fn positions(&self, drill: FailoverKind, variations: &[Variation]) -> Vec<(usize, Trial)> {
         let total = self.build(drill, variations).map_or(0, |it| it.0.positions);
@@ -71,11 +80,7 @@ impl Rehearsal<'_> {
             let mut trial = self.prepare(built);
             if self.servers.is_none() && why_real_servers(&trial.plan).is_some() {
                 // A server that cannot be hosted leaves the drill inconclusive.
-                let find = |name| RealServerArguments::installed(name).ok().flatten();
-                let server = self
-                    .installed
-                    .get_or_init(|| find("valkey-server").or_else(|| find("redis-server")));
-                trial.behaviour = server.unwrap_or(trial.behaviour);
+                trial.behaviour = self.real_servers().unwrap_or(trial.behaviour);
             }
             Some((position, trial))
         }))

@@ -1,12 +1,12 @@
 //! Varies each assumption between its extremes, and finds those on which an answer depends.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_import::drill::approximate;
+use rebound_import::drill::{approximate, with_light_load};
 use rebound_import::options::FailoverKind;
-use rebound_import::variation::AssumedRange;
+use rebound_import::variation::{AssumedRange, Variation};
 use rebound_trial::measure::{Trial, why_real_servers};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ const MAX_NODES: usize = 12;
 /// The seeds on each of which a variation must differ. Elections alone can move an outage by a second.
 const SEEDS: u64 = 2;
 
-/// An assumption that was varied on the model.
+/// An assumption that was varied.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VariedAssumption {
@@ -55,6 +55,8 @@ impl VariedAssumption {
         let worst = self.changes.iter().rev().max_by_key(|change| {
             (
                 !change.varied.agrees_on_loss(change.assumed),
+                // An assumption that causes a loss in the table matters most to its reader.
+                change.assumed.measured.loses_old_data,
                 change.varied.measured.loses_old_data,
                 change
                     .varied
@@ -86,18 +88,6 @@ impl VariedAssumption {
     }
 }
 
-/// Returns the answer of `run` on the model, with all of its clients.
-fn on_model(run: &Trial) -> Result<Option<DrillHarm>, Error> {
-    let behaviour = run.plan.behaviour;
-    answer(
-        &Trial {
-            behaviour,
-            ..run.clone()
-        },
-        0,
-    )
-}
-
 /// Joins the entries of several drills by their subjects, and keeps those that any drill could vary.
 pub fn merge(entries: impl Iterator<Item = VariedAssumption>) -> Vec<VariedAssumption> {
     let mut all = Vec::<VariedAssumption>::new();
@@ -121,61 +111,138 @@ pub fn vary(
     drill: FailoverKind,
     ranges: &[AssumedRange],
 ) -> Result<Vec<VariedAssumption>, Error> {
-    let ranges = ranges.iter().unique_by(|range| range.subject);
-    let mut varied = Vec::from_iter(ranges.clone().map(|range| VariedAssumption {
-        subject: range.subject.to_owned(),
-        assumptions: [range.text.clone()].into(),
-        untried_drills: vec![drill.drill_name().to_owned()],
-        ..VariedAssumption::default()
-    }));
-    let prepare = |variations| {
-        rehearsal
-            .vary(drill, variations)
-            .filter(|run| why_real_servers(&run.plan).is_none())
-            .and_then(|run| Some((approximate(&run)?, run)))
+    let name = drill.drill_name();
+    let mut runner = VariationRunner {
+        rehearsal,
+        drill,
+        answers: BTreeMap::new(),
     };
-    let Some((cheap, run)) = prepare(&[]).filter(|(cheap, _)| cheap.plan.nodes.len() <= MAX_NODES)
-    else {
-        return Ok(varied);
-    };
-    let (mut usual, mut assumed) = (Vec::new(), None);
-    for (range, entry) in ranges.zip(&mut varied) {
-        'extremes: for extreme in &range.extremes {
-            let Some((other_cheap, other)) = prepare(std::slice::from_ref(extreme)) else {
+
+    let mut entries = Vec::new();
+    for range in ranges.iter().unique_by(|range| range.subject) {
+        let mut entry = VariedAssumption {
+            subject: range.subject.to_owned(),
+            assumptions: [range.text.clone()].into(),
+            untried_drills: vec![name.to_owned()],
+            ..VariedAssumption::default()
+        };
+
+        for extreme in &range.extremes {
+            let Some((assumed, varied)) = runner.compare(extreme)? else {
                 continue;
             };
-            for seed in 0..SEEDS {
-                if usual.len() as u64 == seed {
-                    usual.push(answer(&cheap, seed)?);
-                }
-                let harm = answer(&other_cheap, seed)?.filter(|_| usual[0].is_some());
-                if harm.is_some() {
-                    entry.tried_drills.append(&mut entry.untried_drills);
-                }
-                if !harm.is_some_and(|harm| {
-                    usual
-                        .iter()
-                        .flatten()
-                        .all(|usual| harm.differs_from(*usual))
-                }) {
-                    continue 'extremes;
-                }
-            }
-            if assumed.is_none() {
-                assumed = on_model(&run)?;
-            }
-            let answers = assumed
-                .zip(on_model(&other)?)
-                .filter(|(assumed, varied)| varied.differs_from(*assumed));
-            entry
-                .changes
-                .extend(answers.map(|(assumed, varied)| ChangedAnswer {
-                    drill: drill.drill_name().to_owned(),
+            entry.tried_drills.append(&mut entry.untried_drills);
+            if varied.differs_from(assumed) {
+                entry.changes.push(ChangedAnswer {
+                    drill: name.to_owned(),
                     with: extreme.to_string(),
                     assumed,
                     varied,
-                }));
+                });
+            }
+        }
+        entries.push(entry);
+    }
+    Ok(entries)
+}
+
+/// The answers as assumed and at an extreme, or `None` if either drill could not run.
+type AnswerPair = Option<(DrillHarm, DrillHarm)>;
+
+/// Runs one drill at the extremes of its assumptions.
+struct VariationRunner<'a> {
+    rehearsal: &'a Rehearsal<'a>,
+    drill: FailoverKind,
+    /// The model's answers so far, by the scenario's hash and the seed's offset.
+    answers: BTreeMap<(u128, u64), Option<DrillHarm>>,
+}
+
+impl VariationRunner<'_> {
+    fn compare(&mut self, extreme: &Variation) -> Result<AnswerPair, Error> {
+        let assumed = self.rehearsal.vary(self.drill, &[]);
+        let varied = self
+            .rehearsal
+            .vary(self.drill, std::slice::from_ref(extreme));
+        let Some((assumed, varied)) = assumed.zip(varied) else {
+            return Ok(None);
+        };
+
+        let needs_servers = |trial: &Trial| why_real_servers(&trial.plan).is_some();
+        if assumed.plan.nodes.len() > MAX_NODES {
+            Ok(None)
+        } else if matches!(extreme, Variation::FailedLookup(_)) {
+            self.compare_on_real_servers(&assumed, &varied)
+        } else if needs_servers(&assumed) || needs_servers(&varied) {
+            Ok(None)
+        } else {
+            self.compare_on_model(&assumed, &varied)
         }
     }
-    Ok(varied)
+
+    /// Screens with a light load, and confirms a difference with all clients.
+    fn compare_on_model(&mut self, assumed: &Trial, varied: &Trial) -> Result<AnswerPair, Error> {
+        let Some((light_assumed, light_varied)) = approximate(assumed).zip(approximate(varied))
+        else {
+            return Ok(None);
+        };
+
+        let mut usual_answers = Vec::new();
+        for seed in 0..SEEDS {
+            let usual = self.on_model(&light_assumed, seed)?;
+            let Some((usual, harm)) = usual.zip(self.on_model(&light_varied, seed)?) else {
+                return Ok(None);
+            };
+
+            usual_answers.push(usual);
+            if let Some(alike) = usual_answers
+                .iter()
+                .find(|usual| !harm.differs_from(**usual))
+            {
+                return Ok(Some((*alike, harm)));
+            }
+        }
+
+        Ok(self.on_model(assumed, 0)?.zip(self.on_model(varied, 0)?))
+    }
+
+    /// Real servers are slow, so each side gets one seed and a light load.
+    fn compare_on_real_servers(
+        &self,
+        assumed: &Trial,
+        varied: &Trial,
+    ) -> Result<AnswerPair, Error> {
+        let Some(behaviour) = self.rehearsal.real_servers() else {
+            return Ok(None);
+        };
+
+        let run = |trial: &Trial| {
+            let Some(light) = with_light_load(trial) else {
+                return Ok(None);
+            };
+            match answer(&Trial { behaviour, ..light }, 0) {
+                // The server in `PATH` may lack one of the settings.
+                Err(Error::Input(_)) => Ok(None),
+                result => result,
+            }
+        };
+        Ok(run(assumed)?.zip(run(varied)?))
+    }
+
+    fn on_model(&mut self, trial: &Trial, offset: u64) -> Result<Option<DrillHarm>, Error> {
+        let key = (trial.plan.hash, offset);
+        if let Some(known) = self.answers.get(&key) {
+            return Ok(*known);
+        }
+
+        let behaviour = trial.plan.behaviour;
+        let harm = answer(
+            &Trial {
+                behaviour,
+                ..trial.clone()
+            },
+            offset,
+        )?;
+        self.answers.insert(key, harm);
+        Ok(harm)
+    }
 }

@@ -19,12 +19,12 @@ use rebound_trial::catalogue::FailoverIntent;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
-use crate::notes::ImportNotes;
+use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::Variation;
 pub use error::DrillError;
-pub use screening::approximate;
+pub use screening::{approximate, with_light_load};
 use servers::DrillServers;
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -68,6 +68,8 @@ pub fn build(
         notes,
     );
     servers.check_restarts(drill, options, notes);
+    servers.add_lookups(&mut document, drill, options, notes);
+    assume_persistence(deployment, drill, options, notes);
     servers.assign_machines(&mut document, notes);
     if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
         servers.assign_hosts(&mut document, notes);
@@ -162,6 +164,27 @@ fn may_use_proxy(mode: DeploymentMode, options: &ImportOptions) -> bool {
     let asks_sentinel = library.map(DeploymentMode::of_preset) == Some(DeploymentMode::Sentinel);
 
     mode != DeploymentMode::Cluster && !asks_sentinel
+}
+
+/// The files that a server finds at a restart decide whether it loses writes.
+fn assume_persistence(
+    deployment: &ImportedDeployment,
+    drill: FailoverKind,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) {
+    let is_stated = options.overrides_key("appendonly") || options.overrides_key("persistence");
+    if is_stated || !UnknownScope::Restart.includes(drill) {
+        return;
+    }
+
+    if let Some(input) = deployment.missing_source("appendonly") {
+        notes.assume_within(
+            "the persistence",
+            ["appendonly=yes", "persistence=none"].map(Variation::set),
+            format!("The servers have no AOF, and restart from their last snapshot. Pass {input}."),
+        );
+    }
 }
 
 /// No reply shows `master-reboot-down-after-period`. It fails over a primary that restarts before it

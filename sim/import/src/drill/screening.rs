@@ -20,13 +20,28 @@ fn keep_identity(section: &mut Value) {
     }
 }
 
-/// Returns the drill on the model with one slow client in each group, if that can approximate it.
-pub fn approximate(drill: &Trial) -> Option<Trial> {
+/// Returns the scenario of `drill` with one slow client in each group.
+fn lighten(drill: &Trial) -> Value {
     let mut document = Value::clone(&drill.plan.written);
     for group in items(document.get_mut("clients")) {
         group["count"] = 1.into();
         group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": PROBE_THINK}});
     }
+    document
+}
+
+/// Returns the drill with one slow client in each group, on the same servers.
+pub fn with_light_load(drill: &Trial) -> Option<Trial> {
+    let plan = parse(&lighten(drill).to_string(), &drill.plan.path).ok()?;
+    Some(Trial {
+        plan: plan.into(),
+        ..*drill
+    })
+}
+
+/// Returns the drill on the model with one slow client in each group, if that can approximate it.
+pub fn approximate(drill: &Trial) -> Option<Trial> {
+    let mut document = lighten(drill);
     if why_real_servers(&drill.plan).is_some() {
         for (shared, own) in [("", "/nodes"), ("/sentinel", "/sentinel/instances")] {
             document.pointer_mut(shared).map(keep_identity);

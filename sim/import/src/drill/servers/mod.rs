@@ -3,6 +3,7 @@
 mod addresses;
 mod connectivity;
 mod hidden_access;
+mod lookups;
 mod machines;
 mod position;
 mod proxy;

@@ -1,0 +1,81 @@
+//! The lookups with which Sentinels try to find a stopped container.
+//!
+//! With `resolve-hostnames`, a Sentinel resolves the name at each attempt to reconnect, and blocks
+//! meanwhile (`sentinelReconnectInstance`, 8.0.1, sentinel.c). A lookup of over 2 s puts it in TILT
+//! mode, in which it starts no failover.
+
+use serde_json::{Value, json};
+
+use super::DrillServers;
+use crate::network::{is_host_name, is_loopback};
+use crate::notes::ImportNotes;
+use crate::options::{FailoverKind, ImportOptions};
+use crate::process::RestartPolicy;
+use crate::variation::Variation;
+
+/// Longer than `SENTINEL_TILT_TRIGGER`, and shorter than the timeout of glibc's resolver.
+const SLOW_LOOKUP_SECONDS: u64 = 4;
+
+impl DrillServers {
+    /// States the assumption about failed lookups, or applies its variation to `document`.
+    pub fn add_lookups(
+        &self,
+        document: &mut Value,
+        drill: FailoverKind,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) {
+        let Some(name) = self.resolved_primary() else {
+            return;
+        };
+
+        if let Some(latency) = options.failed_lookup {
+            document["dns"] =
+                json!({"hostnames": true, "vanish": true, "failure_latency": latency});
+            return;
+        }
+
+        // A container that restarts at once is gone for long only if its host is.
+        let container = self.nodes[0].settings.container.as_ref();
+        let restarts_at_once =
+            container.is_some_and(|facts| facts.restart == RestartPolicy::AT_ONCE);
+        let longest_absence = if restarts_at_once {
+            FailoverKind::SilentHost
+        } else {
+            FailoverKind::Crash
+        };
+        if drill != longest_absence {
+            return;
+        }
+
+        notes.assume_within(
+            "the time of a failed DNS lookup",
+            [Variation::FailedLookup(SLOW_LOOKUP_SECONDS)],
+            format!(
+                "A DNS lookup of {name} returns at once, even while that server is down. Trying a \
+                 slow one needs --server, or valkey-server in PATH."
+            ),
+        );
+
+        // Docker passes a name that it does not know on to the host's resolver.
+        if container.is_some_and(|facts| !facts.is_pod) {
+            notes.warn(format!(
+                "The name {name} stops resolving when its container stops. If that DNS lookup takes \
+                 over 2s, the Sentinels stay in TILT mode and do not fail over. Measure it in a \
+                 Sentinel's container, or monitor a fixed ipv4_address."
+            ));
+        }
+    }
+
+    /// Returns the primary's host name, if a Sentinel resolves it.
+    fn resolved_primary(&self) -> Option<&str> {
+        self.sentinels.iter().find_map(|sentinel| {
+            let (host, _) = sentinel.primary.as_ref()?;
+            // A reply does not show the setting, but has a name only if it is on.
+            let resolves = sentinel.settings.is_observed
+                || sentinel.settings.network.flag("sentinel resolve-hostnames") == Some(true);
+
+            (resolves && is_host_name(host) && !is_loopback(host)).then_some(host.as_str())
+        })
+    }
+}
