@@ -1,6 +1,8 @@
 //! The versions that the servers run before and after a drill.
 
-use rebound_sim::valkey::{behaviour_named, canonical_version};
+use std::cmp::Reverse;
+
+use rebound_sim::valkey::{BEHAVIOURS, behaviour_named, canonical_version};
 
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
@@ -9,19 +11,65 @@ use crate::notes::ImportNotes;
 use crate::options::{FailoverKind, ImportOptions};
 use crate::variation::Variation;
 
-/// Returns the plain name of a version that the model has.
-pub fn modelled(text: &str) -> Result<String, String> {
-    behaviour_named(text)?;
-    Ok(canonical_version(text).unwrap_or_else(|| text.to_owned()))
+/// The last release that Redis and Valkey have in common.
+const FORK: (u32, u32) = (7, 2);
+
+/// Returns the plain name of a version. If the model lacks it, this warns and returns the nearest.
+pub fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
+    let Err(error) = behaviour_named(text) else {
+        return Ok(canonical_version(text).unwrap_or_else(|| text.to_owned()));
+    };
+
+    let nearest = nearest(text).ok_or(error)?;
+    notes.warn(format!(
+        "The model lacks the version {text}, so it runs as {nearest}, the nearest one. To test \
+         your own, pass its binary with --server."
+    ));
+    Ok(nearest)
+}
+
+/// Returns the last modelled release of the same product up to `text`, or else the oldest. A later
+/// release could have a fix that the user's servers lack.
+fn nearest(text: &str) -> Option<String> {
+    // A major version alone stands for its last release.
+    let name = canonical_version(text).or_else(|| canonical_version(&format!("{text}.999")))?;
+    let wanted = release_of(&name)?;
+
+    let mut candidates = Vec::new();
+    for behaviour in BEHAVIOURS.iter() {
+        for known in behaviour.aliases.iter().copied().chain([behaviour.name]) {
+            let is_same_product = known.starts_with("redis-") == name.starts_with("redis-");
+            if let Some(release) = release_of(known)
+                && (is_same_product || release <= FORK)
+            {
+                candidates.push((release, known));
+            }
+        }
+    }
+
+    // Of the names of one release, the shortest stands for its last patch.
+    let earlier = candidates.iter().filter(|(release, _)| *release <= wanted);
+    let best = earlier.min_by_key(|(release, known)| (Reverse(*release), known.len()));
+    let (_, known) = best.or(candidates.iter().min())?;
+    Some((*known).to_owned())
+}
+
+/// Returns the major and minor version in a plain name, such as `redis-8.2`.
+fn release_of(name: &str) -> Option<(u32, u32)> {
+    let mut parts = name.trim_start_matches("redis-").split(['.', '-']);
+    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
 }
 
 /// Returns the version of a container's image, if its tag has one.
-pub fn of_image(settings: &ImportedSettings) -> Result<Option<String>, String> {
+pub fn of_image(
+    settings: &ImportedSettings,
+    notes: &mut ImportNotes,
+) -> Result<Option<String>, String> {
     let tag = settings
         .container
         .as_ref()
         .and_then(|it| it.version.as_deref());
-    tag.map(|tag| modelled(if is_before(tag, (6, 2)) { "6.2" } else { tag }))
+    tag.map(|tag| modelled(tag, notes))
         .transpose()
         .map_err(|why| {
             format!(
@@ -35,9 +83,10 @@ pub fn of_image(settings: &ImportedSettings) -> Result<Option<String>, String> {
 pub fn stated(
     deployment: &ImportedDeployment,
     options: &ImportOptions,
+    notes: &mut ImportNotes,
 ) -> Result<Option<String>, String> {
     if let Some(text) = &options.from {
-        return modelled(text)
+        return modelled(text, notes)
             .map(Some)
             .map_err(|why| format!("--from: {why}"));
     }
@@ -45,7 +94,9 @@ pub fn stated(
         .server_infos
         .iter()
         .chain(&deployment.sentinel_infos);
-    let version = infos.find_map(InfoOutput::version).map(|it| modelled(&it));
+    let version = infos
+        .find_map(InfoOutput::version)
+        .map(|text| modelled(&text, notes));
     version
         .transpose()
         .map_err(|why| format!("INFO: {why}; choose a version with --from"))
@@ -58,7 +109,7 @@ pub fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, S
             "an upgrade needs the version that the servers run: pass --from, or the output of INFO";
         return Err(message.to_owned());
     }
-    let latest = modelled("latest")?;
+    let latest = modelled("latest", notes)?;
     notes.assume_within(
         "the version",
         [Variation::Version("7.2")],
@@ -73,6 +124,7 @@ pub fn upgrade_target(
     running: &str,
     deployment: &ImportedDeployment,
     options: &ImportOptions,
+    notes: &mut ImportNotes,
 ) -> Result<String, String> {
     let reported = deployment
         .server_infos
@@ -84,10 +136,10 @@ pub fn upgrade_target(
     let source = options.from.clone().or(reported.chain(images).next());
     let is_redis = source.is_some_and(|it| it.contains("redis"))
         || running.starts_with("redis")
-        || is_before(running, (7, 2));
+        || is_before(running, FORK);
     let latest = if is_redis { "redis:latest" } else { "latest" };
-    let to =
-        modelled(options.to.as_deref().unwrap_or(latest)).map_err(|why| format!("--to: {why}"))?;
+    let to = modelled(options.to.as_deref().unwrap_or(latest), notes)
+        .map_err(|why| format!("--to: {why}"))?;
     let release =
         |name: &str| Vec::from_iter(name.split(['-', '.']).flat_map(str::parse::<u32>).take(2));
     if to == running || options.to.is_none() && release(running) > release(&to) {

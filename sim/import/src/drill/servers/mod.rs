@@ -180,15 +180,15 @@ impl DrillServers {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Result<Value, String> {
-        let stated = versions::stated(deployment, options)?;
-        let version_of = |settings| {
+        let stated = versions::stated(deployment, options, notes)?;
+        let version_of = |settings, notes: &mut ImportNotes| {
             if stated.is_some() {
                 Ok(stated.clone())
             } else {
-                versions::of_image(settings)
+                versions::of_image(settings, notes)
             }
         };
-        let version = version_of(&self.nodes[0].settings)?
+        let version = version_of(&self.nodes[0].settings, notes)?
             .map_or_else(|| versions::assumed(drill, notes), Ok)?;
         let mut entries = Vec::new();
         for node in &self.nodes {
@@ -197,9 +197,9 @@ impl DrillServers {
                 .server_infos
                 .iter()
                 .find(|info| options.from.is_none() && info.server() == Some(&node.name));
-            let shown = info.and_then(|info| versions::modelled(&info.version()?).ok());
+            let shown = info.and_then(|info| versions::modelled(&info.version()?, notes).ok());
             if let Some(own) = shown
-                .or(version_of(&node.settings)?)
+                .or(version_of(&node.settings, notes)?)
                 .filter(|it| *it != version)
             {
                 entry["behaviour"] = own.into();
@@ -245,8 +245,8 @@ impl DrillServers {
                 .iter()
                 .find_map(InfoOutput::version);
             let own = own
-                .and_then(|it| versions::modelled(&it).ok())
-                .or(version_of(&first.settings)?)
+                .and_then(|it| versions::modelled(&it, notes).ok())
+                .or(version_of(&first.settings, notes)?)
                 .unwrap_or(version);
             document["sentinel"] = self.sentinels_json(drill, notes);
             // A remedy is not part of a Sentinel's version.

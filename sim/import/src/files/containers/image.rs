@@ -99,19 +99,6 @@ impl ContainerImage {
         if number.is_none() {
             notes.assume("An image without a version number has the latest version (--from).");
         }
-        let mut parts = number
-            .unwrap_or_default()
-            .split('.')
-            .map_while(|part| part.parse::<u32>().ok());
-        if parts
-            .next()
-            .is_some_and(|major| (major, parts.next().unwrap_or(u32::MAX)) < (6, 2))
-        {
-            notes.warn(
-                "An image is older than 6.2, the oldest version that Rebound simulates. \
-                It runs as 6.2 (--from).",
-            );
-        }
         Some(format!("{}:{}", self.product(), number.unwrap_or("latest")))
     }
 }
