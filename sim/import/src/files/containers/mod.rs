@@ -4,6 +4,7 @@
 //! have not read. `startup` follows the pod's commands with `shell`, and `launch` turns each
 //! server's arguments into directives.
 
+mod application;
 mod bitnami;
 mod compose;
 mod external;

@@ -7,6 +7,7 @@ use std::mem::take;
 use itertools::Itertools;
 
 use super::ServerPods;
+use super::application::is_application;
 use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerEntry, ContainerFiles, path_below};
 use super::launch::ContainerLaunch;
@@ -80,7 +81,12 @@ impl ServerPods {
             } else if has_servers {
                 report_scripts(&pod, spec, start, &first, change, notes);
             } else if change.is_some() || !is_understood(spec, &start.outcome) {
-                notes.unread(UnreadKind::Service, &spec.place, &pod.facts.workload);
+                let name = &pod.facts.workload;
+                if is_application(name, spec, &start.outcome, &start.files) {
+                    notes.assume(format!("{name} is at most a client of the servers."));
+                } else {
+                    notes.unread(UnreadKind::Service, &spec.place, name);
+                }
             }
         }
         if !has_servers {
