@@ -205,6 +205,59 @@ impl DrillServers {
         }
     }
 
+    /// Returns whether the inputs show no ACL user, and cannot show one.
+    pub(super) fn hides_all_users(&self, deployment: &ImportedDeployment) -> bool {
+        let hides = |settings: &ImportedSettings| {
+            settings.has_hidden_users && !settings.server_config.contains_key("user")
+        };
+        deployment.servers().next().is_none() || self.nodes.iter().all(|node| hides(&node.settings))
+    }
+
+    /// Replaces the logins of assumed users with that of the default user. Both have all permissions,
+    /// but the model can run only the latter.
+    pub(super) fn log_in_as_default_user(&mut self, deployment: &ImportedDeployment) {
+        // Passwords that differ are a mistake, which real servers must show.
+        let logins = self.settings().filter_map(login).unique();
+        if !logins.map(|(user, _)| user).all_unique() {
+            return;
+        }
+        let mut required = self.nodes.iter().map(|node| {
+            let password = node.settings.server_config.get("requirepass")?;
+            password.as_str().map(str::to_owned)
+        });
+        let Ok(password) = required.all_equal_value() else {
+            return;
+        };
+
+        let replace =
+            |settings: &mut ImportedSettings, [user_key, password_key]: [&str; 2], prefix: &str| {
+                if !matches!(login(settings), Some((Some(_), _))) {
+                    return;
+                }
+                let config = &mut settings.server_config;
+                config.remove(user_key);
+                config.remove(password_key);
+                if let Some(password) = &password {
+                    config.insert(
+                        password_key.to_owned(),
+                        format!("{prefix}{password}").into(),
+                    );
+                }
+            };
+
+        for node in &mut self.nodes {
+            replace(&mut node.settings, ["masteruser", "masterauth"], "");
+        }
+        let service = format!("{} ", quote_config_word(&deployment.service.name));
+        for sentinel in &mut self.sentinels {
+            replace(
+                &mut sentinel.settings,
+                ["sentinel auth-user", "sentinel auth-pass"],
+                &service,
+            );
+        }
+    }
+
     /// Gives the primary's password to the processes whose own the inputs cannot show, or to all.
     pub(super) fn add_hidden_passwords(
         &mut self,

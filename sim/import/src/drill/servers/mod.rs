@@ -91,8 +91,12 @@ impl DrillServers {
             servers.sentinels = all_sentinels(deployment, options, notes);
         }
         servers.add_hidden_logins(deployment, notes);
+        let assumes_users = servers.hides_all_users(deployment);
         servers.add_hidden_accounts(deployment, notes);
         servers.add_hidden_passwords(deployment, options.shares_password, notes);
+        if assumes_users && !options.has_scripts {
+            servers.log_in_as_default_user(deployment);
+        }
         Ok(servers)
     }
 
