@@ -127,6 +127,8 @@ pub struct ImportNotes {
     pub ranges: Vec<AssumedRange>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.
     pub unknowns: Vec<ImportUnknown>,
+    /// The unknowns that can reverse every result, and with which a report therefore begins.
+    pub leading: Vec<String>,
     /// Mistakes that prevent a scenario.
     pub errors: Vec<String>,
     /// Mistakes that make every drill inconclusive.
@@ -239,6 +241,7 @@ impl ImportNotes {
     /// Adds the notes of another drill for the same inputs.
     pub fn merge(&mut self, other: ImportNotes) {
         self.unknowns.extend(other.unknowns);
+        self.leading.extend(other.leading);
         self.problems.extend(other.problems);
         self.warnings.extend(other.warnings);
         self.assumptions.extend(other.assumptions);
@@ -381,7 +384,12 @@ impl ImportNotes {
 
     /// Keeps the first of equal entries.
     pub fn remove_repetitions(&mut self) {
-        for list in [&mut self.errors, &mut self.warnings, &mut self.assumptions] {
+        for list in [
+            &mut self.errors,
+            &mut self.leading,
+            &mut self.warnings,
+            &mut self.assumptions,
+        ] {
             *list = list.drain(..).unique().collect();
         }
         for input in &mut self.inputs {

@@ -8,7 +8,7 @@ use itertools::Itertools;
 use rebound_sim::scenario::{escape, truncate};
 
 use super::child::{OutputEnd, capture};
-use super::{CollectError, InstanceAddress, PasswordMask, is_url, url};
+use super::{CollectError, DEFAULT_PORT, InstanceAddress, PasswordMask, is_url, url};
 use crate::files::{is_error_reply, is_notice};
 use crate::source::is_listed;
 
@@ -70,6 +70,29 @@ impl CliCommand {
             fallbacks: urls[1..].iter().map(words).map(CliCommand::new).collect(),
             service,
         })
+    }
+
+    /// Returns the TCP port to which the command connects, if its words show that.
+    pub(super) fn port(&self) -> Option<u16> {
+        let words = flatten(&self.words);
+        let cli = words.iter().rposition(|word| is_cli(word));
+        if cli.is_none() && count_ssh_hops(&self.words) > 0 {
+            // `-p` may be an option of `ssh`.
+            return None;
+        }
+
+        // A script may have a port of its own.
+        let is_installed_cli = cli.is_some_and(|index| !words[index].contains('/'));
+        let mut port = is_installed_cli.then_some(DEFAULT_PORT);
+        for (option, value) in words[cli.unwrap_or(0)..].iter().tuple_windows() {
+            match option.as_str() {
+                "-s" => return None,
+                "-p" => port = value.parse().ok(),
+                "-u" => port = url::port(value),
+                _ => {}
+            }
+        }
+        port
     }
 
     /// Returns the reply to `request`. Without an address, the command's own server gets it.

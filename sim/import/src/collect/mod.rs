@@ -28,6 +28,7 @@ pub use cli::CliCommand;
 pub use passwords::PasswordMask;
 pub use url::is_url;
 
+const DEFAULT_PORT: u16 = 6379;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// After this many timeouts in a row, the remaining addresses are probably behind the same firewall.
 const MAX_TIMEOUTS: usize = 3;
@@ -167,11 +168,20 @@ impl<'c> AskedInstance<'c> {
     }
 
     fn info(&mut self) -> Result<InfoOutput, CollectError> {
+        let own_port = if self.target.is_none() {
+            self.cli.port()
+        } else {
+            None
+        };
         let info = self.ask(&["INFO"], |text| {
-            Some((
-                redact::info(text),
-                InfoOutput::parse(&InputPlace::default().with_lines(text))?,
-            ))
+            let info = InfoOutput::parse(&InputPlace::default().with_lines(text))?;
+            let mut kept = redact::info(text);
+            if let Some((dialled, listening)) = own_port.zip(info.number("tcp_port"))
+                && u64::from(dialled) != listening
+            {
+                kept += &format!("\n{}:{dialled}", InfoOutput::DIALLED_PORT);
+            }
+            Some((kept, info))
         })?;
         self.run_id = info.get("run_id").map(str::to_owned);
         Ok(info)

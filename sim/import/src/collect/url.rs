@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
-use super::CollectError;
+use super::{CollectError, DEFAULT_PORT};
 
 /// The scheme, the parts after it, and one address.
 static PATTERNS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
@@ -59,4 +59,11 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
         .chain(path.split('/').filter(|part| part.parse::<u32>().is_err()))
         .find(|name| is_sentinel && !name.is_empty());
     Ok((urls, service.map(str::to_owned)))
+}
+
+/// Returns the port of the first host in a URL.
+pub(super) fn port(text: &str) -> Option<u16> {
+    let (urls, _) = parse(text).ok()?;
+    let (_, last) = urls.first()?.rsplit_once(':')?;
+    Some(last.parse().unwrap_or(DEFAULT_PORT))
 }

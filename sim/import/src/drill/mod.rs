@@ -9,6 +9,7 @@ mod rollout;
 mod screening;
 mod servers;
 mod steps;
+mod unseen_proxy;
 mod versions;
 mod warnings;
 
@@ -19,6 +20,7 @@ use rebound_trial::catalogue::FailoverIntent;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
+use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
@@ -74,17 +76,7 @@ pub fn build(
     if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
         servers.assign_hosts(&mut document, notes);
     }
-    let may_use_proxy = may_use_proxy(mode, options);
-    let proxy = if may_use_proxy {
-        deployment.proxy.as_ref()
-    } else {
-        None
-    };
-    if let Some(proxy) = proxy {
-        document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
-    } else if deployment.proxy.is_some() {
-        notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
-    }
+    let proxy = add_proxy(&mut document, deployment, &servers, mode, options, notes);
 
     let containers = servers.containers();
     let is_uncertain = containers.iter().any(|(_, facts)| facts.is_uncertain);
@@ -158,12 +150,30 @@ pub fn build(
     })
 }
 
-/// The clients of a cluster, and those that ask Sentinel, connect to the nodes themselves.
-fn may_use_proxy(mode: DeploymentMode, options: &ImportOptions) -> bool {
+/// Adds the proxy through which the clients connect, if there is one, and returns it.
+fn add_proxy<'d>(
+    document: &mut Value,
+    deployment: &'d ImportedDeployment,
+    servers: &DrillServers,
+    mode: DeploymentMode,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) -> Option<&'d ImportedProxy> {
     let library = options.client.as_deref().and_then(preset);
     let asks_sentinel = library.map(DeploymentMode::of_preset) == Some(DeploymentMode::Sentinel);
+    if mode == DeploymentMode::Cluster || asks_sentinel {
+        if deployment.proxy.is_some() {
+            notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
+        }
+        return None;
+    }
 
-    mode != DeploymentMode::Cluster && !asks_sentinel
+    let Some(proxy) = &deployment.proxy else {
+        unseen_proxy::report(deployment, mode, notes);
+        return None;
+    };
+    document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
+    Some(proxy)
 }
 
 /// The files that a server finds at a restart decide whether it loses writes.

@@ -30,6 +30,9 @@ const LANDMARKS: [&str; 7] = [
 pub struct InfoOutput(Vec<ConfigDirective>);
 
 impl InfoOutput {
+    /// The field that `--cli` adds if its port is not the server's, so that a saved state has it too.
+    pub const DIALLED_PORT: &str = "rebound_dialled_port";
+
     /// Parses the reply. Returns `None` if the text is something else.
     pub fn parse(lines: &[InputLine]) -> Option<InfoOutput> {
         let fields = lines.iter().filter_map(|line| {

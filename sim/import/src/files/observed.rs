@@ -139,6 +139,10 @@ impl InitInputs {
             notes.unknown(format!(
                 "{result} Pass the servers' whole valkey.conf as well."
             ));
+        } else if text.contains("NOAUTH") || text.contains("WRONGPASS") {
+            notes.unknown(format!(
+                "{result} Add a second --cli with the address and the credentials of that process."
+            ));
         } else {
             notes.unknown(result);
         }
