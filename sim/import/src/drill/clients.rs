@@ -22,6 +22,11 @@ const DEFAULT_CLIENTS: u32 = 50;
 /// and a comparison of many variants under a minute.
 const MAX_COMMANDS: u64 = 250_000;
 
+/// The same if no input gives the rate. A table has about 50 runs, and its probes time the outages.
+const MAX_ASSUMED_COMMANDS: u64 = 25_000;
+/// The longest think time that this lower limit may cause, in milliseconds.
+const MAX_ASSUMED_THINK: u64 = 500;
+
 /// Sentinels, replicas and exporters alone cause a few commands per second.
 const IDLE_RATE: u64 = 20;
 /// The names that libraries report, where those of their presets differ.
@@ -272,9 +277,11 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static str, Strin
 }
 
 /// Returns the shortest round think time, in milliseconds, with which `clients` issue at most
-/// [`MAX_COMMANDS`] in `seconds`.
+/// [`MAX_ASSUMED_COMMANDS`] in `seconds`. Many clients may issue up to [`MAX_COMMANDS`].
 fn think_millis(clients: u64, seconds: u64) -> u64 {
-    let least = clients * seconds * 1_000 / MAX_COMMANDS;
+    let client_millis = clients * seconds * 1_000;
+    let light = (client_millis / MAX_ASSUMED_COMMANDS).min(MAX_ASSUMED_THINK);
+    let least = light.max(client_millis / MAX_COMMANDS);
     let mut round = (1..9).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
     round.find(|millis| *millis >= least).unwrap_or(least)
 }
