@@ -11,10 +11,10 @@ use rebound_trial::judge::TrialResult;
 use rebound_trial::measure::Trial;
 use serde::{Deserialize, Serialize};
 
+use super::guess;
 use super::options::Arguments;
 use super::outcome::DrillOutcome;
 use super::rehearsal::Rehearsal;
-use super::sensitivity::{self, VariedAssumption};
 use crate::arguments::check_model_can_run;
 use crate::exit::Failure;
 use crate::output::Output;
@@ -28,10 +28,8 @@ pub type PreparedDrill = (FailoverKind, Result<(Trial, Vec<AssumedRange>), Drill
 struct DrillOutline;
 
 #[derive(Serialize, Deserialize)]
-pub struct DrillRow {
-    /// `None` if only the scenario was asked for.
-    pub outcome: Option<DrillOutcome>,
-    pub varied: Vec<VariedAssumption>,
+struct DrillRow {
+    outcome: DrillOutcome,
 }
 
 impl TrialOutline for DrillOutline {
@@ -46,12 +44,12 @@ impl TrialOutline for DrillOutline {
         let lacks_evidence =
             |drill: &DrillOutcome| drill.figures.is_some() && drill.evidence.is_empty();
         rows.iter()
-            .take_while(|row| !row.outcome.as_ref().is_some_and(lacks_evidence))
+            .take_while(|row| !lacks_evidence(&row.outcome))
             .count()
     }
 
     fn has_failed(row: &DrillRow) -> bool {
-        (row.outcome.iter()).any(|it| it.result == Some(TrialResult::Failed))
+        row.outcome.result == Some(TrialResult::Failed)
     }
 }
 
@@ -93,30 +91,20 @@ pub fn run(
     drills: &[PreparedDrill],
     arguments: &Arguments,
     out: &Output,
-) -> Result<(Vec<DrillRow>, Result<(), Error>), Failure> {
-    let (limits, has_table) = (
-        arguments.limits(),
-        drills.len() > 1 || arguments.wants_results(),
-    );
+) -> Result<(Vec<DrillOutcome>, Result<(), Error>), Failure> {
+    let limits = arguments.limits();
     let fitting = drills.iter().flat_map(|(_, prepared)| prepared);
-    for (trial, _) in fitting
-        .clone()
-        .filter(|_| has_table && rehearsal.servers.is_none())
-    {
-        if trial.obstacle().is_none() {
+    for (trial, _) in fitting.clone() {
+        if rehearsal.servers.is_none() && trial.obstacle().is_none() {
             check_model_can_run(&trial.plan, trial.behaviour, None)?;
         }
     }
-    let hash = fitting
-        .clone()
-        .fold(0, |hash, (trial, _)| hash ^ trial.plan.hash);
-    let subjects = fitting.flat_map(|(_, ranges)| ranges).map(|it| it.subject);
-    let positions = Vec::from_iter(
-        drills
-            .iter()
-            .filter(|_| has_table)
-            .map(|it| rehearsal.positions(it.0, &[])),
-    );
+
+    let hash = fitting.fold(0, |hash, (trial, _)| hash ^ trial.plan.hash);
+    let positions = drills
+        .iter()
+        .map(|(drill, _)| rehearsal.positions(*drill, &[]))
+        .collect_vec();
     let installed = rehearsal.installed.get().copied().flatten();
     let inputs = [
         (
@@ -137,7 +125,6 @@ pub fn run(
                 .map_or("of the model", |it| it.name)
                 .into(),
         ),
-        ("variations", format!("[{}]", subjects.unique().join(", "))),
     ];
     let batch = TrialBatch {
         outline: DrillOutline,
@@ -146,11 +133,11 @@ pub fn run(
         own: Seeds(0..drills.len() as u64),
         trials: Vec::new(),
     };
+
     let skip = |drill, result, why: &str| DrillRow {
-        outcome: has_table.then(|| DrillOutcome::not_run(drill, result, why)),
-        varied: Vec::new(),
+        outcome: DrillOutcome::not_run(drill, result, why),
     };
-    let is_upgrade_optional = arguments.to.is_none() && has_table;
+    let is_upgrade_optional = arguments.to.is_none();
     let work = |index: usize| {
         let (drill, ref prepared) = drills[index];
         Ok(match prepared {
@@ -161,24 +148,21 @@ pub fn run(
             {
                 skip(drill, None, "needs --server once for each version")
             }
-            Ok((_, ranges)) => DrillRow {
-                varied: sensitivity::vary(rehearsal, drill, ranges)?,
-                outcome: has_table
-                    .then(|| measure(drill, &positions[index], installed, arguments))
-                    .transpose()?,
-            },
+            Ok(_) => {
+                let run = |trials: &[(usize, Trial)]| measure(drill, trials, installed, arguments);
+                let row = run(&positions[index])?;
+                let outcome = guess::discount(row, &positions[index], rehearsal, limits, run)?;
+                DrillRow { outcome }
+            }
         })
     };
     let (threads, resume) = (arguments.jobs.threads(), arguments.resume.as_deref());
-    if drills.is_empty() {
-        return Ok((Vec::new(), Ok(())));
-    }
     let (TrialBatch { mut trials, .. }, ended) = progress::trials("drills", out, |listener| {
         batch.run(threads, resume, |_| true, work, listener)
     })??;
     for (row, positions) in trials
         .iter_mut()
-        .flat_map(|it| &mut it.outcome)
+        .map(|row| &mut row.outcome)
         .zip(&positions)
     {
         let Some((_, trial)) = positions.first() else {
@@ -193,5 +177,7 @@ pub fn run(
         let why = "Rebound stopped before this drill had finished. --resume keeps finished drills.";
         trials.push(skip(*drill, Some(TrialResult::NotTested), why));
     }
-    Ok((trials, ended.and(is_finished.ok_or(Error::Stopped))))
+
+    let outcomes = trials.into_iter().map(|row| row.outcome).collect();
+    Ok((outcomes, ended.and(is_finished.ok_or(Error::Stopped))))
 }

@@ -5,11 +5,13 @@ use std::path::Path;
 use itertools::Itertools;
 use rebound_import::collect::{CliCommand, CollectError, collect};
 use rebound_import::deployment::ImportedDeployment;
+use rebound_import::drill::guessed_library;
 use rebound_import::files::InitInputs;
 use rebound_import::notes::ImportNotes;
 use rebound_import::options::ImportOptions;
 use rebound_import::report::InitInputFormat;
 use rebound_import::source::{self, InputText};
+use rebound_sim::scenario::Plan;
 
 use super::Arguments;
 use crate::arguments::{report_all, stdin};
@@ -119,4 +121,36 @@ pub fn read_deployment(
             .unwrap_or(names.len())
     });
     Ok((deployment, notes))
+}
+
+/// Names the inputs that the drills lack, so that the user need not wait for the report to add them.
+pub fn announce_missing(deployment: &ImportedDeployment, notes: &ImportNotes, plan: &Plan) {
+    /// The report has the others.
+    const MAX_ANNOUNCED: usize = 5;
+
+    let unknowns = notes.unknowns.iter().map(|unknown| &unknown.text);
+    for text in notes
+        .leading
+        .iter()
+        .chain(unknowns)
+        .unique()
+        .take(MAX_ANNOUNCED)
+    {
+        print_message(text);
+    }
+
+    let mut missing = Vec::new();
+    missing.extend(deployment.missing_source("save"));
+    if plan.sentinel.is_some() {
+        missing.extend(deployment.missing_source("down-after-milliseconds"));
+    }
+    if guessed_library(&plan.written).is_some() {
+        missing.push("--client");
+    }
+    if !missing.is_empty() {
+        print_message(&format!(
+            "the drills use defaults in place of: {}",
+            missing.join("; ")
+        ));
+    }
 }

@@ -6,6 +6,7 @@ mod advice;
 mod batch;
 mod changes;
 mod evidence;
+mod guess;
 mod harm;
 mod inputs;
 mod options;
@@ -19,9 +20,10 @@ mod sensitivity;
 
 use std::sync::OnceLock;
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_batch::Error;
 use rebound_import::drill::DrillError;
+use rebound_import::notes::ImportNotes;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
 use rebound_trial::measure::why_real_servers;
 use serde_json::Value;
@@ -30,6 +32,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
 use crate::render::ci::CiReport;
 use crate::writer::{self, OutputKind};
+use batch::PreparedDrill;
 pub use options::Arguments;
 use options::DrillSelection;
 use rehearsal::Rehearsal;
@@ -96,11 +99,11 @@ fn check_outputs(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Also returns any error that left the report unfinished.
+/// Prints the table as soon as it is known. Also returns any error that left the report unfinished.
 fn build(
     selection: Option<DrillSelection>,
     arguments: &Arguments,
-    out: &Output,
+    out: &mut Output,
 ) -> Result<(InitReport, Result<(), Error>), Failure> {
     let options = arguments.import_options()?;
     let servers = arguments.servers.together()?;
@@ -136,10 +139,10 @@ fn build(
         Some(DrillSelection::One(drill)) => (prepare(drill), vec![drill]),
         Some(DrillSelection::All) => (prepare(FailoverKind::Crash), all.collect()),
         // A single server has no planned failover.
-        None => (
-            prepare(FailoverKind::PlannedFailover).or_else(|_| prepare(FailoverKind::Crash)),
-            Vec::new(),
-        ),
+        None => match prepare(FailoverKind::PlannedFailover) {
+            Ok(planned) => (Ok(planned), vec![FailoverKind::PlannedFailover]),
+            Err(_) => (prepare(FailoverKind::Crash), vec![FailoverKind::Crash]),
+        },
     };
     let refuse = |error: DrillError| Failure::usage(error.to_string());
     let plan = first.map_err(refuse)?.0.plan;
@@ -147,50 +150,99 @@ fn build(
         prepare(FailoverKind::RollingUpgrade).map_err(refuse)?;
     }
     let prepared = Vec::from_iter(selected.into_iter().map(|it| (it, prepare(it))));
-    let (rows, ended) = batch::run(&rehearsal, &prepared, arguments, out)?;
-    let drills = Vec::from_iter(rows.iter().filter_map(|row| row.outcome.clone()));
-    let varied = sensitivity::merge(rows.into_iter().flat_map(|row| row.varied));
-    let advice = ended.and_then(|()| {
-        out.with_spinner("trying changes", || {
-            advice::conclude(&rehearsal, &drills, arguments)
-        })
-    });
-    notes.remove_repetitions();
-    (notes.unknowns).retain(|it| {
-        prepared.is_empty() || prepared.iter().any(|(drill, _)| it.scope.includes(*drill))
-    });
-    if arguments.servers.scripts.folder.is_some() {
-        // The scripts have run, so the table has the answers.
-        notes.unknowns.retain(|unknown| unknown.script.is_none());
-    }
+    keep_relevant(&mut notes, &prepared, selection, arguments);
+
+    let (drills, ended) = if prepared.len() > 1 || arguments.wants_results() {
+        if !out.quiet() {
+            inputs::announce_missing(&deployment, &notes, &plan);
+        }
+        batch::run(&rehearsal, &prepared, arguments, out)?
+    } else {
+        (Vec::new(), Ok(()))
+    };
+
     let export = arguments.export_scripts.as_ref().zip(script_files);
-    let report = InitReport {
+    let mut report = InitReport {
         script_instructions: export
             .map(|(folder, files)| scripts::write_folder(folder, &files, arguments))
             .transpose()?,
         schema: InitReport::SCHEMA,
-        // An unfinished command must be repeatable without --force.
-        file: (arguments.out.as_ref().filter(|_| advice.is_ok()))
-            .map(|path| path.display().to_string()),
+        file: None,
+        warnings: warnings(&notes),
+        leading: notes.leading,
         inputs: notes.inputs,
-        warnings: notes
-            .unknowns
-            .into_iter()
-            .map(|unknown| unknown.text)
-            .chain(notes.problems.into_iter().map(|problem| problem.warning))
-            .unique()
-            .chain(notes.warnings)
-            .collect(),
         assumptions: name_drills(notes.assumptions, &fixed_assumptions),
         scenario: Value::clone(&plan.written),
         needs_real_servers: why_real_servers(&plan)
             .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,
-        varied,
-        advice: advice.clone().unwrap_or_default(),
+        varied: Vec::new(),
+        advice: Vec::new(),
         limits: arguments.limits(),
     };
-    Ok((report, advice.map(drop)))
+    if !out.json_wanted() {
+        out.text(&report.opening(out))?;
+        out.flush()?;
+    }
+
+    let ended = ended.and_then(|()| complete(&mut report, &rehearsal, &prepared, arguments, out));
+    Ok((report, ended))
+}
+
+/// Adds the parts of the report that take longer than its table.
+fn complete(
+    report: &mut InitReport,
+    rehearsal: &Rehearsal<'_>,
+    prepared: &[PreparedDrill],
+    arguments: &Arguments,
+    out: &Output,
+) -> Result<(), Error> {
+    report.varied = out.with_spinner("varying the assumptions", || {
+        sensitivity::vary_all(rehearsal, prepared, arguments.jobs.threads())
+    })?;
+    report.advice = out.with_spinner("trying changes", || {
+        advice::conclude(rehearsal, &report.drills, arguments)
+    })?;
+
+    // An unfinished command writes no file, so that it can be repeated without --force.
+    report.file = arguments
+        .out
+        .as_ref()
+        .map(|path| path.display().to_string());
+    Ok(())
+}
+
+/// Removes repetitions, and the unknowns that do not concern the selected drills.
+fn keep_relevant(
+    notes: &mut ImportNotes,
+    prepared: &[PreparedDrill],
+    selection: Option<DrillSelection>,
+    arguments: &Arguments,
+) {
+    notes.remove_repetitions();
+
+    if selection.is_some() {
+        notes.unknowns.retain(|unknown| {
+            prepared
+                .iter()
+                .any(|(drill, _)| unknown.scope.includes(*drill))
+        });
+    }
+    if arguments.servers.scripts.folder.is_some() {
+        // The scripts run, so the table has the answers.
+        notes.unknowns.retain(|unknown| unknown.script.is_none());
+    }
+}
+
+/// Returns the unknowns, the problems and the other warnings, in that order.
+fn warnings(notes: &ImportNotes) -> Vec<String> {
+    let unknowns = notes.unknowns.iter().map(|unknown| &unknown.text);
+    let problems = notes.problems.iter().map(|problem| &problem.warning);
+
+    chain!(&notes.leading, unknowns, problems, &notes.warnings)
+        .unique()
+        .cloned()
+        .collect()
 }
 
 /// Puts the names of its drills before each assumption that only some drills make.

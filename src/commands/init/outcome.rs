@@ -74,6 +74,23 @@ pub struct DrillOutcome {
     /// The runs that decide the row, the most important first.
     #[serde(default)]
     pub evidence: Vec<DrillEvidence>,
+    /// Present if the answer depends on a guessed library. The figures and the runs are then those
+    /// of clients that retry promptly.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub library_dependence: Option<LibraryDependence>,
+}
+
+/// The effect of a client library that no input names.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+pub struct LibraryDependence {
+    /// A library with which the drill has another answer.
+    pub library: String,
+    /// That answer, as the table would word it.
+    pub summary: String,
+    /// The answer with the guessed library.
+    pub guessed_harm: DrillHarm,
+    /// True if the drill fails with some clients and not with others, which makes it inconclusive.
+    pub decides_result: bool,
 }
 
 /// The effect of a drill on the application.
@@ -202,6 +219,7 @@ impl DrillOutcome {
             sample: DrillSample::default(),
             notes: Vec::new(),
             evidence: Vec::new(),
+            library_dependence: None,
         }
     }
 
@@ -293,12 +311,47 @@ impl DrillOutcome {
         }
     }
 
+    /// Marks a row that was measured with prompt clients in place of a guessed library.
+    pub fn depend_on_library(&mut self, dependence: LibraryDependence) {
+        let LibraryDependence {
+            library, summary, ..
+        } = &dependence;
+        self.notes.push(format!(
+            "If your library is {library}, the row is \"{summary}\"."
+        ));
+
+        if dependence.decides_result {
+            self.result = Some(TrialResult::Inconclusive);
+            self.summary = result_cell(TrialResult::Inconclusive, "library", &[]);
+            self.short_summary.clone_from(&self.summary);
+            self.reason.get_or_insert_with(|| {
+                "The result depends on the client library (--client).".to_owned()
+            });
+            if let Some(figures) = &mut self.figures {
+                figures.is_conclusive = false;
+                figures.exceeds.clear();
+            }
+        }
+        self.library_dependence = Some(dependence);
+    }
+
+    pub fn harm(&self) -> Option<DrillHarm> {
+        self.figures.as_ref().map(|figures| figures.harm)
+    }
+
     /// Returns the harm of a drill that ran to its end without unknowns, as a basis for advice.
     pub fn whole_harm(&self) -> Option<DrillHarm> {
-        self.figures
-            .as_ref()
-            .filter(|figures| figures.is_complete && figures.is_understood)
-            .map(|figures| figures.harm)
+        let figures = self.figures.as_ref()?;
+        if !figures.is_complete || !figures.is_understood {
+            return None;
+        }
+
+        // Changes are tried with the guessed library, and must not cure a harm that only it has.
+        match &self.library_dependence {
+            Some(dependence) if dependence.guessed_harm.differs_from(figures.harm) => None,
+            Some(dependence) => Some(dependence.guessed_harm),
+            None => Some(figures.harm),
+        }
     }
 
     /// Returns whether the drill fits, but has no conclusive answer.

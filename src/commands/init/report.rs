@@ -14,8 +14,8 @@ use strum::VariantArray;
 
 use super::advice::DrillAdvice;
 use super::outcome::{COLUMNS, DrillOutcome, exit_code};
-use super::rows;
 use super::sensitivity::VariedAssumption;
+use super::{guess, rows};
 use crate::commands::replay_files;
 use crate::exit::Exit;
 use crate::output::Output;
@@ -60,6 +60,9 @@ pub struct InitReport {
     /// Each loss and the worst outage, the most serious first, each with its best remedy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) advice: Vec<DrillAdvice>,
+    /// The warnings that precede the table.
+    #[serde(skip)]
+    pub(super) leading: Vec<String>,
     /// The reason why the model cannot judge the scenario.
     #[serde(skip)]
     pub(super) needs_real_servers: Option<String>,
@@ -74,8 +77,42 @@ impl InitReport {
     /// The value of the `schema` field.
     pub(super) const SCHEMA: &str = "rebound.init/1";
 
-    /// Returns the report as text. With `--quiet`, it has only the warnings and the settings that
-    /// are left out, or the table of drills.
+    /// Returns the verdict and the table, if any drill was run. Neither variations nor advice change
+    /// them, so they can be printed first.
+    pub(super) fn opening(&self, out: &Output) -> String {
+        if self.drills.is_empty() {
+            return String::new();
+        }
+
+        let mut table = self.table(out.verbose());
+        if self.is_brief(out) {
+            for (row, drill) in table.rows.iter_mut().zip(&self.drills) {
+                row.result.clone_from(&drill.short_summary);
+            }
+        }
+
+        let verdict = in_verdict_colour(out, self.tone(), &self.headline());
+        let lead = self
+            .lead()
+            .iter()
+            .map(|line| wrap(&escape(line), ""))
+            .join("");
+        let legend = self
+            .legend()
+            .iter()
+            .map(|line| wrap(&escape(line), "  "))
+            .join("");
+        format!("{verdict}\n{lead}\n{}{legend}", table.text(out))
+    }
+
+    /// Returns the doubts that concern the whole table, and its worst harm.
+    fn lead(&self) -> Vec<String> {
+        let library = guess::describe(&self.scenario, &self.drills);
+        chain!(self.leading.clone(), library, self.worst_harm()).collect()
+    }
+
+    /// Returns the text after the [opening](Self::opening). With `--quiet`, it has only the warnings,
+    /// the advice and the settings that are left out.
     pub(super) fn text(&self, out: &Output) -> String {
         let mut text = self.results(out);
         text.extend(
@@ -112,10 +149,14 @@ impl InitReport {
         if self.drills.is_empty() {
             return text;
         }
-        trial::between_verdicts(
-            &in_verdict_colour(out, self.tone(), &self.headline()),
-            &text,
-        )
+
+        if self.opening(out).lines().count() + text.lines().count() > trial::SCREEN_LINES {
+            text += &format!(
+                "\n{}\n",
+                in_verdict_colour(out, self.tone(), &self.headline())
+            );
+        }
+        text
     }
 
     /// Returns whether it leaves out details, so that the table of all drills fits one screen.
@@ -184,7 +225,7 @@ impl InitReport {
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
         let table = self.table(false);
         let notes = chain!(
-            self.worst_harm(),
+            self.lead(),
             self.conclusion(),
             self.caveats(),
             self.legend()
@@ -339,22 +380,12 @@ impl InitReport {
         trial::worst_harm(&rows.collect_vec(), fitting.count()).filter(|_| self.drills.len() > 1)
     }
 
-    /// Returns the worst harm, the table, its explanations and the caveats, if any drill was run.
+    /// Returns the explanations of the table and the caveats, if any drill was run.
     fn results(&self, out: &Output) -> String {
         if self.drills.is_empty() {
             return String::new();
         }
         let mut table = self.table(out.verbose());
-        for (row, drill) in table
-            .rows
-            .iter_mut()
-            .zip(&self.drills)
-            .filter(|_| self.is_brief(out))
-        {
-            row.result.clone_from(&drill.short_summary);
-        }
-        let harm = String::from_iter(self.worst_harm().map(|it| wrap(&it, "")));
-        let legend = String::from_iter(self.legend().iter().map(|it| wrap(&escape(it), "  ")));
         let conclusion = self
             .conclusion()
             .into_iter()
@@ -364,14 +395,13 @@ impl InitReport {
             remarks.push('\n');
         }
 
-        let cells = table.text(out);
         if out.quiet() {
             table
                 .rows
                 .retain(|row| self.advice.iter().any(|advice| advice.drill == row.name));
         }
         let explanations = SharedExplanation::text_of(&table.rows, out);
-        format!("{harm}\n{cells}{legend}{explanations}\n{remarks}")
+        format!("{explanations}\n{remarks}")
     }
 
     fn page(&self) -> String {
@@ -386,7 +416,7 @@ impl InitReport {
         let parts = [
             html::heading(TITLE, &markup!("{}", self.summary())),
             verdict(Some(self.tone()), &self.headline()),
-            paragraphs(self.worst_harm()),
+            paragraphs(self.lead()),
             table(&self.table(false), details),
             section("Conclusion", &self.conclusion()),
             section("Warnings", &self.warnings),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use rebound_batch::Error;
+use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_import::drill::{approximate, with_light_load};
 use rebound_import::options::FailoverKind;
 use rebound_import::variation::{AssumedRange, Variation};
@@ -11,6 +12,7 @@ use rebound_trial::measure::{Trial, why_real_servers};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::batch::PreparedDrill;
 use super::harm::DrillHarm;
 use super::rehearsal::{Rehearsal, answer};
 
@@ -88,8 +90,22 @@ impl VariedAssumption {
     }
 }
 
+/// Returns the effects of the assumptions on all drills that fit.
+pub fn vary_all(
+    rehearsal: &Rehearsal<'_>,
+    drills: &[PreparedDrill],
+    threads: usize,
+) -> Result<Vec<VariedAssumption>, Error> {
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    let entries = pool.map(drills, |(drill, prepared)| match prepared {
+        Ok((_, ranges)) => vary(rehearsal, *drill, ranges),
+        Err(_) => Ok(Vec::new()),
+    })?;
+    Ok(merge(entries.into_iter().flatten()))
+}
+
 /// Joins the entries of several drills by their subjects, and keeps those that any drill could vary.
-pub fn merge(entries: impl Iterator<Item = VariedAssumption>) -> Vec<VariedAssumption> {
+fn merge(entries: impl Iterator<Item = VariedAssumption>) -> Vec<VariedAssumption> {
     let mut all = Vec::<VariedAssumption>::new();
     for entry in entries {
         let Some(known) = all.iter_mut().find(|it| it.subject == entry.subject) else {
@@ -106,7 +122,7 @@ pub fn merge(entries: impl Iterator<Item = VariedAssumption>) -> Vec<VariedAssum
 }
 
 /// Returns the effects of `ranges` on `drill`.
-pub fn vary(
+fn vary(
     rehearsal: &Rehearsal<'_>,
     drill: FailoverKind,
     ranges: &[AssumedRange],

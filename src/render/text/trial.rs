@@ -15,7 +15,7 @@ use crate::output::{Output, Style};
 
 /// The size of the smallest usual terminal.
 const SCREEN_COLUMNS: usize = 80;
-const SCREEN_LINES: usize = 24;
+pub const SCREEN_LINES: usize = 24;
 
 /// Counts the rows and the results other than "ok", as in "8 drills: 1 failed, 2 caused harm".
 pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> String {

@@ -5,6 +5,7 @@
 
 mod clients;
 mod error;
+mod guess;
 mod rollout;
 mod screening;
 mod servers;
@@ -26,6 +27,7 @@ use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::Variation;
 pub use error::DrillError;
+pub use guess::{guessed_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load};
 use servers::DrillServers;
 pub use steps::START;
