@@ -1,5 +1,6 @@
 //! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
 
+mod addresses;
 mod advice;
 mod answers;
 mod commands;
@@ -7,6 +8,7 @@ mod connectivity;
 mod containers;
 mod export;
 mod formats;
+mod guesses;
 mod mistakes;
 mod observed;
 mod platforms;

@@ -27,6 +27,7 @@ mod logs;
 mod manual;
 mod misbehaving;
 mod owners;
+mod pod_networks;
 mod programs;
 mod protocol;
 mod runs;

@@ -98,3 +98,25 @@ fn overlapping_faults_end_one_by_one() {
         (Duration::secs(1), 0)
     );
 }
+
+#[test]
+fn only_a_failed_lookup_has_the_failure_latency() {
+    let mut resolver = resolver(r#""vanish": true, "failure_latency": "4s""#);
+    resolver.set_running(at(1), A, false);
+
+    let latencies = ["a", "b"].map(|name| resolver.look_up(at(1), HOST, name).unwrap().latency);
+    assert_eq!(latencies, [Duration::secs(4), Duration::ZERO]);
+}
+
+#[test]
+fn a_record_that_always_resolves_prefers_running_processes() {
+    let mut resolver = resolver(
+        r#""vanish": true, "records": [{"name": "all", "leads_to": "nodes", "always_resolves": true}]"#,
+    );
+
+    resolver.set_running(at(1), A, false);
+    assert_eq!(addresses(&mut resolver, 1, "all"), [1]);
+
+    resolver.set_running(at(2), InstanceId::Node(NodeId(1)), false);
+    assert_eq!(addresses(&mut resolver, 2, "all"), [0, 1]);
+}

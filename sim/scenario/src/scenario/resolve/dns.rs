@@ -28,7 +28,7 @@ pub(super) fn plan(
     let section = &scenario.dns.clone().unwrap_or_default();
     check_times("dns", section.ttl, section.delay)?;
     let failure_latency = section.failure_latency.unwrap_or_default();
-    check::not_longer_than_a_run("dns.failure_latency".to_owned(), failure_latency)?;
+    check::not_longer_than_a_run("dns.failure_latency", failure_latency)?;
     check::between("dns.records", section.records.len() as u64, 0, MAX_RECORDS)?;
     let mut builder = DnsPlanBuilder {
         section,
