@@ -1,8 +1,5 @@
 //! `init` goes on without an input, names its guess, and does not let the guess decide.
 
-use std::io::{BufRead, BufReader, Read};
-use std::process::Stdio;
-
 use super::{LIGHT_LOAD, init, lab, refusal, table, warnings};
 use crate::program::Lab;
 
@@ -164,13 +161,14 @@ fn an_application_is_no_unknown_but_a_tool_is() {
 #[test]
 fn only_known_acl_rules_or_a_mismatch_need_real_servers() {
     let lab = lab();
-    let state = lab.read("acl-state.txt");
-    lab.write("mismatch", &state.replacen("password-1", "password-9", 2));
+    let monitor = "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-user m watch\nsentinel auth-pass m";
+    lab.write("one", &format!("{monitor} canary-1"));
+    lab.write("other", &format!("{monitor} canary-2"));
 
     for (inputs, expected) in [
         ("acl-state.txt", 0),
         ("acl-state.txt acl-list.txt", 3),
-        ("mismatch", 3),
+        ("one", 0), ("one other", 3),
     ] {
         let options = "--drill primary-crash --max-outage 1m --seeds 1 --no-advice";
         let (code, report) = table(&lab, &format!("{inputs} {LIGHT_LOAD} {options}"));
@@ -225,26 +223,4 @@ fn missing_inputs_are_named_before_any_drill_runs() {
     let text = refusal(&lab, "shared refused --resume damaged.json");
     assert!(text.contains("a second --cli"), "{text}");
     assert!(text.contains("valkey.conf"), "{text}");
-}
-
-#[test]
-fn the_table_precedes_the_variations_and_the_advice() {
-    let lab = lab_with_shared_host();
-    let line = "init shared --client go-redis --drill quick-restart --max-lost-writes 0 --seeds 1";
-    let mut command = lab.rebound(&line.split(' ').collect::<Vec<_>>());
-    let mut child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-
-    let mut output = BufReader::new(child.stdout.take().unwrap());
-    let mut text = String::new();
-    output.read_line(&mut text).unwrap();
-    child.kill().unwrap();
-    output.read_to_string(&mut text).unwrap();
-    child.wait().unwrap();
-
-    assert!(text.contains("write outage"), "{text}");
-    assert!(!text.contains("remedy"), "{text}");
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{LIGHT_LOAD, lab};
+use super::{LIGHT_LOAD, lab, table};
 
 fn figures(arguments: &str) -> (i32, Value) {
     let line = format!("init --no-variations --no-advice --seeds 1 {arguments}");
@@ -28,7 +28,9 @@ fn a_probe_adds_to_no_loss() {
 
 #[test]
 fn a_wait_for_a_read_is_no_think_time() {
-    let (_, found) = figures("--clients 1 --drill zone-loss --max-outage 1m");
+    let options = "--clients 1 --drill zone-loss --max-outage 1m --no-advice --seeds 1";
+    let (_, report) = table(&lab(), options);
+    let found = &report["drills"][0]["library_dependence"]["guessed_harm"];
     for outage in ["write_outage", "read_outage"] {
         assert_eq!(found["measured"][outage], "until-restarted");
         // The probes recover, so the released field has a length, which covers the fault's 50 s.
