@@ -5,10 +5,12 @@
 
 mod clients;
 mod error;
+mod guess;
 mod rollout;
 mod screening;
 mod servers;
 mod steps;
+mod unseen_proxy;
 mod versions;
 mod warnings;
 
@@ -20,12 +22,14 @@ use rebound_trial::platform::PlatformReport;
 use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
-use crate::notes::ImportNotes;
+use crate::files::ImportedProxy;
+use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::Variation;
 pub use error::DrillError;
-pub use screening::approximate;
+pub use guess::{guessed_library, with_prompt_clients};
+pub use screening::{approximate, with_light_load};
 use servers::DrillServers;
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -70,25 +74,13 @@ pub fn build(
         notes,
     );
     servers.check_restarts(drill, options, notes);
+    servers.add_lookups(&mut document, drill, options, notes);
+    assume_persistence(deployment, drill, options, notes);
     servers.assign_machines(&mut document, notes);
     if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
         servers.assign_hosts(&mut document, notes);
     }
-    // The clients of a cluster, and those that ask Sentinel, connect to the nodes themselves.
-    let asks_sentinel = options
-        .client
-        .as_deref()
-        .and_then(preset)
-        .is_some_and(|preset| DeploymentMode::of_preset(preset) == DeploymentMode::Sentinel);
-    let proxy = deployment
-        .proxy
-        .as_ref()
-        .filter(|_| mode != DeploymentMode::Cluster && !asks_sentinel);
-    if let Some(proxy) = proxy {
-        document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
-    } else if deployment.proxy.is_some() {
-        notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
-    }
+    let proxy = add_proxy(&mut document, deployment, &servers, mode, options, notes);
 
     let containers = servers.containers();
     let is_uncertain = containers.iter().any(|(_, facts)| facts.is_uncertain);
@@ -101,7 +93,7 @@ pub fn build(
         .filter(|_| drill == FailoverKind::RollingUpgrade);
     let parameters = DrillParameters {
         upgrade_to: running
-            .map(|it| versions::upgrade_target(it, deployment, options))
+            .map(|it| versions::upgrade_target(it, deployment, options, notes))
             .transpose()?,
         grace_periods: servers.grace_periods(),
         containers: containers.clone(),
@@ -136,6 +128,7 @@ pub fn build(
     if let Some(platform) = deployment.platform {
         steps::move_to_platform(&mut document, platform);
     }
+    let new_addresses = servers.move_pods(&mut document, drill, options, notes);
     let plan = load(&document)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
@@ -150,7 +143,8 @@ pub fn build(
             .warnings
             .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
     }
-    let timeline = steps::timeline(drill, &plan, &parameters)?;
+    let mut timeline = steps::timeline(drill, &plan, &parameters)?;
+    new_addresses.assign(&mut timeline.steps);
     let intent = timeline.script.intent;
     if drill.is_rolling() {
         rollout::note_pace(&parameters, notes);
@@ -162,6 +156,53 @@ pub fn build(
         positions,
         containers,
     })
+}
+
+/// Adds the proxy through which the clients connect, if there is one, and returns it.
+fn add_proxy<'d>(
+    document: &mut Value,
+    deployment: &'d ImportedDeployment,
+    servers: &DrillServers,
+    mode: DeploymentMode,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) -> Option<&'d ImportedProxy> {
+    let library = options.client.as_deref().and_then(preset);
+    let asks_sentinel = library.map(DeploymentMode::of_preset) == Some(DeploymentMode::Sentinel);
+    if mode == DeploymentMode::Cluster || asks_sentinel {
+        if deployment.proxy.is_some() {
+            notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
+        }
+        return None;
+    }
+
+    let Some(proxy) = &deployment.proxy else {
+        unseen_proxy::report(deployment, mode, notes);
+        return None;
+    };
+    document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
+    Some(proxy)
+}
+
+/// The files that a server finds at a restart decide whether it loses writes.
+fn assume_persistence(
+    deployment: &ImportedDeployment,
+    drill: FailoverKind,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) {
+    let is_stated = options.overrides_key("appendonly") || options.overrides_key("persistence");
+    if is_stated || !UnknownScope::Restart.includes(drill) {
+        return;
+    }
+
+    if let Some(input) = deployment.missing_source("appendonly") {
+        notes.assume_within(
+            "the persistence",
+            ["appendonly=yes", "persistence=none"].map(Variation::set),
+            format!("The servers have no AOF, and restart from their last snapshot. Pass {input}."),
+        );
+    }
 }
 
 /// No reply shows `master-reboot-down-after-period`. It fails over a primary that restarts before it
@@ -255,10 +296,7 @@ fn add_machine_times(
         notes.assume_within(
             "the boot time",
             ["boot=1s", "boot=60s"].map(Variation::set),
-            format!(
-                "A stopped server listens again after {POD_START}, at the same address \
-             (--set boot=DURATION)."
-            ),
+            format!("A stopped server listens again after {POD_START} (--set boot=DURATION)."),
         );
     } else if matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart)
         && !options.overrides_key("boot")

@@ -4,6 +4,7 @@
 //! have not read. `startup` follows the pod's commands with `shell`, and `launch` turns each
 //! server's arguments into directives.
 
+mod application;
 mod bitnami;
 mod compose;
 mod external;
@@ -31,7 +32,7 @@ pub use kubernetes::{DEFAULT_GRACE, embedded_files};
 pub use manifest::Manifest;
 pub use requests::ClusterCreation;
 pub use shell::patterns::compile_glob;
-pub use spec::{ContainerSpec, PodSpec};
+pub use spec::{ContainerSpec, PodAlias, PodSpec};
 
 /// The pods that run a server or a Sentinel.
 #[derive(Default)]
