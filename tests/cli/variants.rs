@@ -126,3 +126,54 @@ fn bisect_points_to_suggest_if_nothing_fixes_a_finding() {
     assert!(refusal.contains("timeline[0]"), "{refusal}");
     assert!(!refusal.contains("--server"), "{refusal}");
 }
+
+/// Returns the best suggestion for the drill with other `fields`.
+fn best_change(fields: Value, seeds: &str) -> Value {
+    let mut scenario = drill();
+    for (name, value) in fields.as_object().expect("an object") {
+        scenario[name] = value.clone();
+    }
+    let lab = Lab::empty();
+    lab.write(FILE, &scenario.to_string());
+
+    let (_, mut report) = lab.json(&["compare", FILE, "--suggest", "--seeds", seeds]);
+    assert_valid(&lab, "compare", &report);
+    let change = report["variants"]["rows"][1]["change"].take();
+    assert_eq!(change["recommended"], true, "{change}");
+    change
+}
+
+#[test]
+fn a_rare_split_vote_gets_a_third_sentinel_and_an_earlier_retry() {
+    let fields = json!({
+        "behaviour": "9.1",
+        "nodes": [{"name": "store"}, {"name": "copy", "replica_of": "store"}],
+        "sentinel": {"count": 2, "down_after": "5s", "failover_timeout": "60s", "config_write": "50ms"},
+        "clients": [{"name": "app", "policy": "sentinel-aware", "workload": {
+            "mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "500ms"}}
+        }}],
+        "timeline": [{"at": "10s", "do": {"crash": {"node": "store"}}}],
+        "phases": {"faults_until": "140s", "load_until": "150s"},
+    });
+
+    assert_eq!(
+        best_change(fields, "196..206")["overrides"],
+        json!(["failover-timeout=10000", "sentinel:count=3", "quorum=2"])
+    );
+}
+
+#[test]
+fn a_proxy_that_keeps_clients_on_a_replica_is_told_to_close_their_sessions() {
+    let fields = json!({
+        "sentinel": null,
+        "names": [{"name": "proxy", "leads_to": ["a", "b"], "health_check": {"every": "200ms"}}],
+        "clients": [{"name": "app", "policy": "no-capa", "start": "proxy", "workload": {
+            "pace": {"closed": {"workers": 1, "think": "100ms"}}
+        }}],
+        "timeline": [{"at": "2s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
+    });
+
+    let change = best_change(fields, "0..5");
+    assert_eq!(change["closes_sessions"], true, "{change}");
+    assert!(change["runbooks"].to_string().contains("on-marked-down shutdown-sessions"));
+}

@@ -20,6 +20,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#[doc(hidden)]
+pub mod advice;
 pub mod audit;
 pub mod baseline;
 #[doc(hidden)]

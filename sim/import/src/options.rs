@@ -18,10 +18,8 @@ pub struct ImportOptions {
     pub replicas: Option<u8>,
     pub service: Option<String>,
     pub placement: Option<HostPlacement>,
-    /// Only a variation sets this and the next two fields.
+    /// Only a variation sets this.
     pub pace: Option<RolloutPace>,
-    pub shares_password: bool,
-    pub closes_sessions: bool,
     /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).
     pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.

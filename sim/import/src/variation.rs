@@ -32,8 +32,6 @@ pub enum Variation {
     Placement(HostPlacement),
     Pace(RolloutPace),
     Mode(DeploymentMode),
-    SharedPassword,
-    ClosedSessions,
     Position(usize),
 }
 
@@ -55,9 +53,7 @@ impl Variation {
             Variation::Placement(placement) => options.placement = Some(*placement),
             Variation::Pace(pace) => options.pace = Some(*pace),
             Variation::Mode(mode) => options.mode = Some(*mode),
-            Variation::SharedPassword => options.shares_password = true,
             Variation::Position(index) => options.position = *index,
-            Variation::ClosedSessions => options.closes_sessions = true,
         }
     }
 }
@@ -72,9 +68,7 @@ impl fmt::Display for Variation {
             Variation::Placement(placement) => write!(f, "--placement {placement}"),
             Variation::Pace(pace) => pace.fmt(f),
             Variation::Mode(mode) => write!(f, "--mode {mode}"),
-            Variation::SharedPassword => f.write_str("one password for all"),
             Variation::Position(index) => write!(f, "--position {index}"),
-            Variation::ClosedSessions => f.write_str("on-marked-down shutdown-sessions"),
         }
     }
 }

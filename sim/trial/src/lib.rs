@@ -20,6 +20,7 @@ pub mod catalogue;
 #[doc(hidden)]
 pub mod facts;
 #[doc(hidden)]
+pub mod features;
 pub mod figures;
 #[doc(hidden)]
 pub mod judge;

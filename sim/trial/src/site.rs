@@ -6,6 +6,7 @@ use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{AddressBook, Behaviour, NodeId};
 
+use crate::features::has_coordinated_failover;
 use crate::rollout::Rollout;
 
 /// The name of the primary to which a program's request goes.
@@ -83,9 +84,7 @@ impl FailoverSite<'_> {
 
     /// Returns whether the servers have `SENTINEL FAILOVER COORDINATED`, which is new in Valkey 9.0.
     pub(crate) fn coordinates(&self) -> bool {
-        let version = self.behaviour.name_in_scenarios();
-        let major = version.split('.').next().and_then(|it| it.parse().ok());
-        major >= Some(9_u8) && (self.plan.sentinel.iter()).any(|it| it.config.release.coordinates())
+        has_coordinated_failover(self.plan, self.behaviour)
     }
 
     /// Returns the primary as a sentence names it, without an article.

@@ -1,5 +1,6 @@
 //! The figures of a drill as `rebound.init/1` has them, and the comparison of two answers.
 
+use rebound_batch::advice::server::rule;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -57,16 +58,7 @@ impl DrillHarm {
 
     /// Returns the lost writes for a ranking, unless they are unknown. A probe's loss counts as one.
     pub fn loss(self) -> Option<u64> {
-        (self.measured.lost_writes).max(self.measured.probe_lost_writes.then_some(1))
-    }
-
-    /// Returns whether it is known to keep old data that `other` loses, or to lose under half as much.
-    pub fn loses_clearly_less_than(self, other: DrillHarm) -> bool {
-        let rank =
-            |harm: DrillHarm, factor| Some((harm.measured.loses_old_data, factor * harm.loss()?));
-        rank(self, 2)
-            .zip(rank(other, 1))
-            .is_some_and(|(own, other)| own < other)
+        rule::loss(self.measured)
     }
 
     /// Returns whether its outage is shorter by more than a fifth, and by more than a second.
@@ -124,8 +116,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unknown_figure_is_neither_zero_nor_an_improvement() {
-        let [unknown, none, many] = [None, Some(0), Some(9)].map(|lost_writes| {
+    fn an_unknown_figure_is_not_zero() {
+        let [unknown, none] = [None, Some(0)].map(|lost_writes| {
             DrillHarm::from(FailoverFigures {
                 lost_writes,
                 ..FailoverFigures::default()
@@ -135,8 +127,6 @@ mod tests {
             unknown.describe(),
             "may or may not lose writes and may or may not have an outage"
         );
-        assert!(none.loses_clearly_less_than(many));
-        assert!(!unknown.loses_clearly_less_than(many));
         assert!(!unknown.agrees_on_loss(none));
     }
 }

@@ -4,7 +4,6 @@
 
 mod advice;
 mod batch;
-mod changes;
 mod evidence;
 mod harm;
 mod inputs;

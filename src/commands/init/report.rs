@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 use strum::VariantArray;
 
-use super::advice::DrillAdvice;
+use super::advice::{DrillAdvice, change_rows, changes_for, recipe_excerpts};
 use super::outcome::{COLUMNS, DrillOutcome, exit_code};
 use super::rows;
 use super::sensitivity::VariedAssumption;
@@ -23,6 +23,7 @@ use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::html::{self, markup};
 use crate::render::report::{self, assets};
 use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
+use crate::render::text::recipe;
 use crate::render::text::row::SharedExplanation;
 use crate::render::text::trial::{self, TrialTable};
 
@@ -57,7 +58,7 @@ pub struct InitReport {
     /// The assumptions that were varied between plausible extremes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) varied: Vec<VariedAssumption>,
-    /// Each loss and the worst outage, the most serious first, each with its best remedy.
+    /// Each loss and each outage of a drill that is not ok, the most serious first, each with its best remedy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) advice: Vec<DrillAdvice>,
     /// The reason why the model cannot judge the scenario.
@@ -192,6 +193,8 @@ impl InitReport {
         ci_report.heading = self.headline();
         ci_report.table = table.cells();
         ci_report.explanations = [
+            ci::trial::explanations(&change_rows(&self.advice)),
+            ci::trial::recipes(recipe_excerpts(&self.advice)),
             ci::trial::explanations(&table.rows),
             ci::trial::list("Warnings", self.warnings.clone()),
             ci::trial::list("Notes", notes),
@@ -206,7 +209,9 @@ impl InitReport {
                     .map_or(CiCaseStatus::NotJudged, |result| result.verdict().into()),
                 ..CiCase::broken(subject, ci_report.default_location.clone(), String::new())
             };
-            ci_report.cases.push(case.with_row(row));
+            let mut case = case.with_row(row);
+            case.details.extend(changes_for(&drill.drill, &self.advice));
+            ci_report.cases.push(case);
         }
         if self.is_only_flagged() {
             let (place, why) = (ci_report.default_location.clone(), ONLY_FLAGGED.to_owned());
@@ -371,7 +376,9 @@ impl InitReport {
                 .retain(|row| self.advice.iter().any(|advice| advice.drill == row.name));
         }
         let explanations = SharedExplanation::text_of(&table.rows, out);
-        format!("{harm}\n{cells}{legend}{explanations}\n{remarks}")
+        let changes = SharedExplanation::text_of(&change_rows(&self.advice), out)
+            + &recipe::text(out, recipe_excerpts(&self.advice));
+        format!("{harm}\n{cells}{legend}{changes}{explanations}\n{remarks}")
     }
 
     fn page(&self) -> String {
@@ -388,6 +395,8 @@ impl InitReport {
             verdict(Some(self.tone()), &self.headline()),
             paragraphs(self.worst_harm()),
             table(&self.table(false), details),
+            report::trial::explanations(&change_rows(&self.advice)),
+            report::trial::recipes(recipe_excerpts(&self.advice)),
             section("Conclusion", &self.conclusion()),
             section("Warnings", &self.warnings),
             section("Caveats", &self.caveats()),

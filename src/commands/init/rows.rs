@@ -1,7 +1,7 @@
 //! The row of a drill, which joins its outcome with the advice for it.
 
 use itertools::{Itertools, chain};
-use rebound_batch::explain::ExplainedOutage;
+use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
 use rebound_batch::verify::RunSpec;
 use rebound_trial::judge::{ReasonKind, TrialResult};
 
@@ -74,10 +74,8 @@ fn explain(drill: &DrillOutcome, run: &DrillEvidence, verbose: bool) -> RowExpla
         subject: String::new(),
     };
     let first = run.reasons.first();
-    let outage = run
-        .outage
-        .as_ref()
-        .filter(|outage| outages::is_notable(outage));
+    let outage = run.outage.clone().map(without_model_parameters);
+    let outage = outage.as_ref().filter(|outage| outages::is_notable(outage));
 
     // The phases say all that a remark about the outage's length does.
     let mut reasons = (run.reasons.iter())
@@ -112,6 +110,16 @@ fn explain(drill: &DrillOutcome, run: &DrillEvidence, verbose: bool) -> RowExpla
         replay: run.run.iter().map(RunSpec::replay).collect(),
         ..RowExplanation::default()
     }
+}
+
+/// Keeps only the servers' settings. A reader would take a preset's parameter for a library's option.
+fn without_model_parameters(mut outage: ExplainedOutage) -> ExplainedOutage {
+    for phase in &mut outage.phases {
+        if phase.cause != OutagePhaseCause::NoPrimary {
+            phase.setting = None;
+        }
+    }
+    outage
 }
 
 /// Says why the replay has other figures than the row.

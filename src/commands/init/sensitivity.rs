@@ -15,7 +15,7 @@ use super::harm::DrillHarm;
 use super::rehearsal::{Rehearsal, answer};
 
 /// The time of a cluster's run grows with the square of its size.
-const MAX_NODES: usize = 12;
+pub const MAX_NODES: usize = 12;
 /// The seeds on each of which a variation must differ. Elections alone can move an outage by a second.
 const SEEDS: u64 = 2;
 

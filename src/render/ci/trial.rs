@@ -1,10 +1,12 @@
 //! The rows of failovers as test cases and as Markdown.
 
 use itertools::Itertools;
+use rebound_batch::advice::recipe::RecipeExcerpt;
 
 use super::markdown::{code_block, escape, paragraph};
 use super::report::{CiCase, CiCaseStatus, CiReport};
 use crate::render::text::format::count;
+use crate::render::text::recipe;
 use crate::render::text::row::{SharedExplanation, TrialRow};
 
 impl CiCase {
@@ -62,4 +64,17 @@ pub fn list(heading: &str, items: impl IntoIterator<Item = String>) -> String {
         return items;
     }
     format!("\n### {heading}\n\n{items}")
+}
+
+/// Returns a Markdown section for each recipe.
+pub fn recipes<'a>(excerpts: impl IntoIterator<Item = &'a RecipeExcerpt>) -> String {
+    let mut text = String::new();
+    for excerpt in excerpts {
+        text += &format!("\n### {}\n\n", escape(&recipe::heading(excerpt)));
+        for note in recipe::notes(excerpt) {
+            text += &format!("{}\n\n", paragraph(&note));
+        }
+        text += &code_block(&recipe::lines(excerpt));
+    }
+    text
 }

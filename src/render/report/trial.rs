@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
+use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
@@ -10,6 +11,7 @@ use rebound_sim::scenario::escape;
 use super::run;
 use crate::interrupts::interrupted;
 use crate::render::html::{self, Markup, markup};
+use crate::render::text::recipe;
 use crate::render::text::row::TrialRow;
 use crate::render::text::trial::TrialTable;
 
@@ -53,6 +55,16 @@ pub fn chart(case: Option<&RunSpec>) -> Markup {
     }))
 }
 
+/// Renders a section for each of some rows that are in no table.
+pub fn explanations(rows: &[TrialRow]) -> Markup {
+    let sections = rows.iter().map(|row| {
+        let titles = row.explanations.iter().map(|own| &own.title).join(", ");
+        let heading = format!("{}: {}", row.name, titles.replace('`', ""));
+        html::section(&heading, &facts(row))
+    });
+    sections.collect()
+}
+
 fn facts(row: &TrialRow) -> Markup {
     let facts = row.facts().into_iter().map(|fact| {
         let render = if fact.is_command {
@@ -88,6 +100,18 @@ fn preview<'a>(row: &TrialRow, mut above: impl Iterator<Item = &'a TrialRow>) ->
         Some(_) | None => html::prose(&escape(&reason.why)),
     };
     Some(markup!("<span class=\"reason\">{}</span>\n", text))
+}
+
+pub fn recipes<'a>(excerpts: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Markup {
+    let sections = excerpts.into_iter().map(|excerpt| {
+        let notes = paragraphs(recipe::notes(excerpt));
+        let code = recipe::lines(excerpt).join("\n");
+        html::section(
+            &recipe::heading(excerpt),
+            &markup!("{}<pre>{}</pre>\n", notes, code),
+        )
+    });
+    sections.collect()
 }
 
 /// Renders rows, the worst first, that open to show their facts and `details`.

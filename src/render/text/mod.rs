@@ -11,6 +11,7 @@ pub mod format;
 pub mod latency;
 pub mod on_request;
 pub mod programs;
+pub mod recipe;
 pub mod row;
 pub mod suite;
 pub mod summary;

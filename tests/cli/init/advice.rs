@@ -6,40 +6,100 @@ use proptest::test_runner::TestRunner;
 use serde_json::Value;
 
 use super::{lab, table, warnings};
+use crate::rows::{FORMATS, all_formats};
+
+const LOAD: &str = "--clients 1 --set pace.closed.think=100ms --seeds 1 --max-lost-writes 0";
+
+fn all_advice(arguments: &str) -> Vec<Value> {
+    let (_, mut report) = table(&lab(), &format!("{arguments} {LOAD}"));
+    serde_json::from_value(report["advice"].take()).expect("a list")
+}
 
 fn advice(arguments: &str) -> Value {
-    table(
-        &lab(),
-        &format!("{arguments} --client redis-py --clients 1 --seeds 1 --max-lost-writes 0"),
-    )
-    .1["advice"][0]
-        .take()
+    all_advice(&format!("{arguments} --client redis-py")).remove(0)
 }
 
 #[test]
-#[ignore = "slow: runs every drill twice"]
-fn a_pair_gets_min_replicas_only_with_a_second_replica() {
-    let found = advice(
-        "observed-pair.txt --set min-replicas-to-write=0 --set min-replicas-max-lag=10 --drill partition",
-    );
-    assert_eq!(
-        found["remedy"]["with"],
-        "`min-replicas-to-write 1` and `min-replicas-max-lag 3` and a second replica"
-    );
-}
+fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_format() {
+    let lab = lab();
+    let ended = lab.shell(&format!(
+        "rebound init sentinel-fast.conf --set down-after-milliseconds=5000 --client redis-py \
+         --drill quick-restart --no-variations {LOAD} {FORMATS}"
+    ));
 
-#[test]
-fn a_guessed_setting_gets_no_advice() {
-    let found = advice("sentinel-fast.conf --drill quick-restart");
-    let remedy = &found["remedy"];
-    assert!(
-        remedy["is_withheld"] == true && remedy["with"] == "no change",
-        "{found}"
-    );
-    assert_eq!(remedy["harm"], found["harm"]);
-    for request in [&remedy["details"], &found["missing_inputs"]] {
-        assert!(request.to_string().contains("valkey.conf"), "{found}");
+    for text in all_formats(&lab, &ended.stdout) {
+        assert!(!text.contains("milliseconds 2000"), "{text}");
+        let mut rest = text.as_str();
+        for part in [
+            "Change 1",
+            "which no input shows",
+            "including old data",
+            "loses no writes",
+            "Do not begin by editing the file",
+            "CONFIG SET appendonly yes",
+            "INFO persistence",
+            "CONFIG REWRITE",
+        ] {
+            rest = rest.split_once(part).unwrap_or_else(|| panic!("{part}: {text}")).1;
+        }
     }
+}
+
+#[test]
+fn a_coordinated_failover_names_the_sentinels_permissions() {
+    let found = advice("sentinel-slow.conf --from 9.0 --drill planned-failover");
+    let runbook = &found["remedy"]["changes"][0]["runbook"];
+
+    assert_eq!(runbook["steps"][0]["actions"][0]["command"], "SENTINEL FAILOVER shop COORDINATED");
+    assert!(runbook["preconditions"].to_string().contains("+failover +client|pause"));
+}
+
+#[test]
+#[ignore = "slow: runs every drill with each remedy"]
+fn a_proxy_closes_its_sessions_and_no_pause_is_left_to_expire() {
+    let found = all_advice(
+        "--mode sentinel --replicas 1 role-check.cfg --set down-after-milliseconds=5000 --from 7.2 \
+         --client ioredis --drill planned-failover",
+    );
+
+    assert_eq!(found[0]["remedy"]["with"], "`on-marked-down shutdown-sessions`");
+    assert_eq!(found[1]["remedy"]["with"], "the procedure \"pause, fail over, then demote\"");
+    assert_eq!(found[1]["remedy"]["harm"]["can_lose_writes"], false);
+}
+
+#[test]
+fn a_change_that_worsens_another_drill_is_not_recommended() {
+    let found = advice("sentinel-fast.conf --replicas 2 --drill partition");
+    let obstacle = found["obstacle"].to_string();
+
+    assert!(found["remedy"].is_null(), "{found}");
+    assert!(obstacle.contains("min-replicas-to-write 1"), "{found}");
+    assert!(obstacle.contains("whereas it now"), "{found}");
+}
+
+#[test]
+#[ignore = "slow: runs every drill with each remedy"]
+fn a_stuck_client_gets_its_librarys_own_options() {
+    let ended = lab().shell(&format!(
+        "rebound init nodes --set cluster-node-timeout=2000 --client ioredis --drill host-loss \
+         --no-variations {LOAD}"
+    ));
+
+    assert!(ended.stdout.contains("socketTimeout"), "{}", ended.stdout);
+    assert!(!ended.stdout.contains("command_timeout"), "{}", ended.stdout);
+}
+
+#[test]
+fn a_library_without_a_recipe_gets_no_promise() {
+    let found = &all_advice("sentinel-fast.conf --client fred --drill host-loss")[0];
+
+    assert!(found["remedy"].is_null(), "{found}");
+    assert!(found["general_remedy"].to_string().contains("timeout"), "{found}");
+    assert!(!found.to_string().contains("tested"), "{found}");
+}
+
+#[test]
+fn a_drill_with_unknowns_gets_no_advice() {
     let found = advice("no-config.txt --drill quick-restart");
     assert!(found["remedy"].is_null() && found["tried"] == 0, "{found}");
 }
@@ -48,7 +108,7 @@ fn a_guessed_setting_gets_no_advice() {
 fn options_of(remedy: &Value) -> Option<String> {
     let with = remedy["with"]
         .as_str()
-        .filter(|it| *it != "another procedure" && remedy["is_withheld"] == false)?;
+        .filter(|it| !it.contains("the procedure") && remedy["is_withheld"] == false)?;
     let set = remedy["set"]
         .as_array()?
         .iter()
@@ -93,6 +153,10 @@ fn advice_keeps_its_promises_and_ends() {
             .find_map(|it| Some((it, options_of(&it["remedy"])?)))
         {
             prop_assert!(!applied.contains(&options), "{line}, then{options}");
+            let changes = report["advice"].as_array().unwrap().iter();
+            let changes = changes.filter_map(|entry| entry["remedy"]["changes"].as_array());
+            prop_assert!(changes.flatten().unique_by(|change| &change["with"]).count() <= 3);
+
             line += &options;
             let next = table(&lab, &line).1;
             let figures = |drill: &Value| {

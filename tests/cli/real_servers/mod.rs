@@ -29,6 +29,7 @@ mod misbehaving;
 mod owners;
 mod programs;
 mod protocol;
+mod runbooks;
 mod runs;
 mod safety;
 mod scripts;

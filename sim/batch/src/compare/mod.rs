@@ -36,8 +36,6 @@ pub use run::{
 pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
-#[doc(hidden)]
-pub use suggest::{CandidateChange, candidate_changes, procedure_changes};
 pub use table::{ComparisonAccumulator, ComparisonTallies};
 pub use variants::{
     DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,

@@ -83,7 +83,7 @@ pub fn build(
         .as_ref()
         .filter(|_| mode != DeploymentMode::Cluster && !asks_sentinel);
     if let Some(proxy) = proxy {
-        document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
+        document["names"] = json!([servers.proxy_json(proxy, deployment, notes)]);
     } else if deployment.proxy.is_some() {
         notes.assume("The clients connect to the nodes themselves, and not through the proxy.");
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
+use rebound_batch::advice::server::Runbook;
 use rebound_batch::compare::{
     CompareReport, Metric, SuggestedScenarioChange, VariantComparison, VariantMetricStats,
     VariantMetricVerdict, VariantSummary,
@@ -158,11 +159,27 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
     if let Some(change) = change {
         effects.insert(0, change.description.clone());
         effects.push(format!("Cost: {}", change.cost));
-        if !change.recommended {
+        if change.recommended {
+            for runbook in &change.runbooks {
+                effects.extend(describe_runbook(runbook));
+            }
+        } else {
             effects.push("Not recommended: no clear gain outweighs its cost.".to_owned());
         }
     }
     effects
+}
+
+/// Returns the preconditions and the steps of a change to running servers.
+fn describe_runbook(runbook: &Runbook) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if !runbook.preconditions.is_empty() {
+        sentences.push(format!("Needs: {}", runbook.preconditions.join(" ")));
+    }
+    for (number, step) in (1..).zip(&runbook.steps) {
+        sentences.push(format!("Step {number}. {step}"));
+    }
+    sentences
 }
 
 /// Returns a sentence for each reason why changes were not ranked.
@@ -189,6 +206,10 @@ pub fn instructions(
         (format!("Replace timeline[{}] with:", edit.index), lines)
     });
     let mut instructions: Vec<(String, Vec<String>)> = edits.collect();
+    if change.closes_sessions {
+        let field = r#""closes_connections": true"#.to_owned();
+        instructions.push(("Set in each health_check:".to_owned(), vec![field]));
+    }
     if let Some(baseline) = report.scenarios.first()
         && let Some(column) = baseline.behaviours.first()
     {

@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use rebound_sim::scenario::{ScenarioOverride, parse};
-use serde_json::Value;
+use rebound_sim::scenario::Plan;
 
-use crate::compare::variants::{ScenarioVariant, SuggestedScenarioChange, TimelineStepEdit};
+use crate::advice::server::{ScenarioPatch, ServerChange};
+use crate::compare::variants::{ScenarioVariant, SuggestedScenarioChange};
 
 /// A change that may help, with its short name.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
-pub struct CandidateChange {
+pub(super) struct CandidateChange {
     pub label: String,
     pub change: SuggestedScenarioChange,
 }
@@ -31,20 +30,32 @@ impl CandidateChange {
                 recommended: false,
                 overrides,
                 timeline: Vec::new(),
+closes_sessions: false,
+runbooks: Vec::new(),
             },
         }
     }
 
-    /// Creates a change of the timeline, unless there is no edit.
-    pub fn of_steps(
-        label: &str,
-        edits: impl Iterator<Item = TimelineStepEdit>,
-        description: &str,
-        cost: &str,
-    ) -> Option<CandidateChange> {
-        let mut candidate = CandidateChange::of_settings(label, Vec::new(), description, cost);
-        candidate.change.timeline = edits.collect();
-        (!candidate.change.timeline.is_empty()).then_some(candidate)
+    /// Creates a change on the servers' side, unless no edit of `plan` simulates it.
+    pub fn of_servers(change: ServerChange, plan: &Plan) -> Option<CandidateChange> {
+        let patch = change.patch(plan);
+        if patch == ScenarioPatch::default() {
+            return None;
+        }
+
+        let runbook = change.runbook(plan);
+        Some(CandidateChange {
+            label: change.label(plan),
+            change: SuggestedScenarioChange {
+                description: runbook.purpose.clone(),
+                cost: runbook.price.clone(),
+                recommended: false,
+                overrides: patch.overrides,
+                timeline: patch.timeline,
+                closes_sessions: patch.closes_sessions,
+                runbooks: vec![runbook],
+            },
+        })
     }
 
     /// Returns both changes as one, unless both edit the timeline or the same setting.
@@ -64,27 +75,20 @@ impl CandidateChange {
                 recommended: false,
                 overrides: [&ours.overrides[..], &theirs.overrides].concat(),
                 timeline: [&ours.timeline[..], &theirs.timeline].concat(),
+closes_sessions: ours.closes_sessions || theirs.closes_sessions,
+runbooks: [&ours.runbooks[..], &theirs.runbooks].concat(),
             },
         })
     }
 
     /// Returns `baseline` with the change, or `None` if that is not a valid scenario.
     pub fn apply(&self, baseline: &ScenarioVariant) -> Option<ScenarioVariant> {
-        let mut plan = baseline.plan.as_ref().clone();
-        if !self.change.timeline.is_empty() {
-            let mut fields = plan.runnable_fields();
-            let timeline = fields.get_mut("timeline")?.as_array_mut()?;
-            for edit in self.change.timeline.iter().rev() {
-                timeline.splice(edit.index..=edit.index, edit.steps.iter().cloned());
-            }
-            let edited = parse(&Value::Object(fields).to_string(), &plan.path).ok()?;
-            let overrides = plan.overrides;
-            plan = edited.with_programs_of(&baseline.plan).ok()?;
-            plan.overrides = overrides;
-        }
-        let overrides = self.change.overrides.iter().map(|text| text.parse().ok());
-        let overrides: Vec<ScenarioOverride> = overrides.collect::<Option<_>>()?;
-        let plan = Arc::new(plan.with_overrides(&overrides).ok()?);
+        let patch = ScenarioPatch {
+            overrides: self.change.overrides.clone(),
+            timeline: self.change.timeline.clone(),
+            closes_sessions: self.change.closes_sessions,
+        };
+        let plan = Arc::new(patch.apply(&baseline.plan)?);
         if baseline.behaviour.binaries().is_none() {
             plan.check_shutdown_options(baseline.behaviour).ok()?;
         }

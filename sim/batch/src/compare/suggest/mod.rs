@@ -6,11 +6,11 @@
 //! from the wall clock.
 
 mod change;
-mod features;
+mod clients;
+mod outlier;
 mod phases;
 mod score;
-mod settings;
-mod steps;
+mod servers;
 #[cfg(test)]
 mod tests;
 
@@ -29,9 +29,9 @@ use super::variants::{
 use crate::error::{Error, RunError};
 use crate::pool::Pool;
 use crate::seeds::Seeds;
-pub use change::CandidateChange;
+use change::CandidateChange;
+use outlier::RareOutage;
 use score::{HarmReductions, MIN_GAIN, harm_reductions, is_improvement, score};
-pub use steps::candidate_changes as procedure_changes;
 
 /// The number of events that the default seeds of the baseline add up to.
 const BASELINE_EVENTS: u64 = 15_000_000;
@@ -66,6 +66,7 @@ struct RankedSuggestion {
 struct ScenarioChangeSearch {
     pool: Pool,
     baseline: RunsBySeed,
+    rare_outage: Option<RareOutage>,
     discarded: Vec<DiscardedSuggestion>,
 }
 
@@ -87,6 +88,7 @@ pub fn suggest(
     let first_row = before.report(None, 0);
     let mut search = ScenarioChangeSearch {
         pool,
+        rare_outage: RareOutage::find(baseline, &runs)?,
         baseline: runs,
         discarded: Vec::new(),
     };
@@ -107,6 +109,7 @@ pub fn suggest(
     let (both, parts) = pair.unzip();
     let both_label = both.as_ref().map(|it| it.candidate.label.clone());
     finalists.extend(both);
+    search.admit_rare_remedy(baseline, &mut finalists);
     finalists.iter_mut().for_each(|trial| trial.runs.clear());
 
     let finalists = search.run(finalists, &seeds.0.clone().collect::<Vec<u64>>())?;
@@ -133,34 +136,16 @@ fn all_candidates(
     runs: &RunsBySeed,
     seed: u64,
 ) -> Result<Vec<CandidateChange>, Error> {
-    let mut candidates = steps::candidate_changes(baseline);
-    candidates.extend(settings::candidate_changes(
-        baseline,
-        &results.behaviours[0],
-    ));
-    let reports = runs.values().map(|(report, _)| report);
-    candidates.extend(settings::persistence_change(&baseline.plan, reports));
+    let results = &results.behaviours[0];
+    let symptoms = servers::symptoms(results, runs.values().map(|(report, _)| report));
+    let mut candidates = servers::candidate_changes(baseline, |change| change.addresses(&symptoms));
+
+    let has_errors = servers::metric_occurred(results, Metric::Failed);
+    candidates.extend(clients::candidate_changes(&baseline.plan, has_errors));
+
     let following_phases = phases::candidate_changes(baseline, seed, &candidates)?;
     candidates.extend(following_phases);
     Ok(candidates)
-}
-
-/// Returns the changes that [`suggest`] would try after seeing only the run of `seed`.
-///
-/// # Errors
-/// If that run fails.
-#[doc(hidden)]
-pub fn candidate_changes(
-    baseline: &ScenarioVariant,
-    seed: u64,
-) -> Result<Vec<CandidateChange>, Error> {
-    let runs = RunsBySeed::from([(seed, baseline.run(seed, false)?)]);
-    all_candidates(
-        baseline,
-        &tally_variant(baseline, &runs).report(None, 0).0,
-        &runs,
-        seed,
-    )
 }
 
 /// Runs the unchanged scenario, and returns the seeds that it chose or was given.
@@ -326,6 +311,19 @@ impl ScenarioChangeSearch {
         finalists
     }
 
+    /// Makes the remedy for a rare outage a finalist, since the screening seeds may all lack that.
+    fn admit_rare_remedy(&mut self, baseline: &ScenarioVariant, finalists: &mut Vec<SuggestionTrial>) {
+        let Some(RareOutage { remedy, .. }) = &self.rare_outage else {
+            return;
+        };
+
+        if let Some(trial) = SuggestionTrial::new(remedy.clone(), baseline) {
+            self.discarded.retain(|other| other.label != remedy.label);
+            finalists.retain(|other| other.candidate.label != remedy.label);
+            finalists.push(trial);
+        }
+    }
+
     /// Judges one of `trials` trials that have run on the baseline's seeds.
     fn judge(
         &self,
@@ -341,9 +339,19 @@ impl ScenarioChangeSearch {
                 Some(VariantMetricVerdict::Lower | VariantMetricVerdict::Higher)
             )
         });
-        let is_recommended = is_improvement(reductions)
-            && summary.effect(Metric::LostWrites) != Some(VariantMetricVerdict::Higher);
+
         let mut change = trial.candidate.change.clone();
+        let mut helps = is_improvement(reductions);
+        if let Some(outage) = &self.rare_outage
+            && outage.remedy.label == trial.candidate.label
+            && let Some(cure) = outage.describe_cure(&trial.runs)
+        {
+            change.description += &format!(" {cure}");
+            helps |= reductions == HarmReductions::default();
+        }
+
+        let is_recommended =
+            helps && summary.effect(Metric::LostWrites) != Some(VariantMetricVerdict::Higher);
         change.recommended = is_recommended;
         summary.change = Some(change);
         RankedSuggestion {

@@ -8,14 +8,12 @@ use std::cmp::Reverse;
 use rebound_engine::CompactSort;
 
 use super::change::CandidateChange;
-use super::settings::for_phase;
+use super::{clients, servers};
+use crate::advice::server::rule::MAX_CHANGES;
 use crate::compare::variants::ScenarioVariant;
 use crate::error::{Error, RunError};
 use crate::explain::{ExplainedOutage, try_run_with_phases};
 use crate::verify::RunSpec;
-
-/// The most changes that are combined.
-const MAX_CHANGES: usize = 3;
 
 /// Changes the setting of the longest phase, explains the run of `seed` again, and repeats that.
 /// Returns the combination after each change, unless it is among the `known` candidates.
@@ -81,6 +79,10 @@ fn changes_for_long_phases(
     phases.compact_sort_by_key(|(_, nanos, _)| Reverse(*nanos));
     let settings = phases.iter().filter_map(|(it, ..)| it.setting.as_deref());
     settings
-        .filter_map(|setting| for_phase(variant, setting))
+        .flat_map(|setting| {
+            servers::candidate_changes(variant, |change| change.shortens(setting))
+                .into_iter()
+                .chain(clients::for_phase(&variant.plan, setting))
+        })
         .collect()
 }

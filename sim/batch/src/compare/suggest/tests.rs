@@ -6,6 +6,11 @@ use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::advice::server::ServerChange;
+
+fn procedures(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
+    servers::candidate_changes(baseline, |change| matches!(change, ServerChange::Procedure(_)))
+}
 
 fn baseline(version: &str, topology: &str, step: &Value) -> ScenarioVariant {
     let scenario = json!({
@@ -27,7 +32,7 @@ fn command_at(at: &str, node: &str, text: &str) -> Value {
 
 /// Returns the labels of the timeline's candidates, each of which must load.
 fn labels(baseline: &ScenarioVariant) -> Vec<String> {
-    let candidates = steps::candidate_changes(baseline).into_iter();
+    let candidates = procedures(baseline).into_iter();
     candidates
         .map(|it| it.apply(baseline).expect(&it.label).label)
         .collect()
@@ -37,7 +42,7 @@ fn labels(baseline: &ScenarioVariant) -> Vec<String> {
 fn a_pause_precedes_a_classic_failover_which_keeps_its_time() {
     let failover = command_at("10s", "sentinel/0", "sentinel failover mymaster");
     let baseline = baseline("8.1", "sentinel", &failover);
-    let [pause, _] = &steps::candidate_changes(&baseline)[..] else {
+    let [_, pause, _] = &procedures(&baseline)[..] else {
         panic!("{:?}", labels(&baseline));
     };
     let paused = pause.apply(&baseline).expect("a valid scenario");
@@ -77,7 +82,7 @@ fn a_sequenced_stop_gives_its_trigger_to_the_failover_and_waits_for_it() {
     let step = json!({"then": true, "wait_for": ready, "do": terminate});
     assert_eq!(labels(&baseline("9.1", "sentinel", &step)).len(), 3);
     let cluster = baseline("9.1", "cluster", &step);
-    let changed = steps::candidate_changes(&cluster)[0].apply(&cluster);
+    let changed = procedures(&cluster)[0].apply(&cluster);
     let failover = json!({"command": {"node": "b", "run": ["CLUSTER FAILOVER"]}});
     let expected = json!([
         {"then": true, "wait_for": ready, "do": failover},

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
+use crate::advice::server::Runbook;
+pub use crate::advice::server::TimelineStepEdit;
 use crate::compare::metrics::Metric;
 use crate::compare::report::MeanDifference;
 
@@ -126,19 +127,16 @@ pub struct SuggestedScenarioChange {
     pub overrides: Vec<String>,
     /// The edits of the timeline, in ascending order.
     pub timeline: Vec<TimelineStepEdit>,
+    /// True if the `health_check` of each name gets `closes_connections`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub closes_sessions: bool,
+    /// The instructions for making its changes to running servers.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub runbooks: Vec<Runbook>,
 }
 
-/// An edit of a timeline.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-#[serde(rename = "StepReplacement")]
-pub struct TimelineStepEdit {
-    /// The index of a step in the unchanged `timeline`.
-    pub index: usize,
-    /// The steps that replace it, as a scenario file writes them.
-    pub steps: Vec<Value>,
-}
 
 /// The changes that `--suggest` tried and did not rank.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -205,11 +205,10 @@ impl DrillServers {
         }
     }
 
-    /// Gives the primary's password to the processes whose own the inputs cannot show, or to all.
+    /// Gives the primary's password to the processes whose own the inputs cannot show.
     pub(super) fn add_hidden_passwords(
         &mut self,
         deployment: &ImportedDeployment,
-        to_all: bool,
         notes: &mut ImportNotes,
     ) {
         let Some(Value::String(password)) = self.nodes[0]
@@ -221,8 +220,7 @@ impl DrillServers {
             return;
         };
         for sentinel in self.sentinels.iter_mut().filter(|sentinel| {
-            to_all
-                || !sentinel.shows_credentials
+            !sentinel.shows_credentials
                 || sentinel.settings.is_uncertain()
                     && !sentinel
                         .settings
@@ -241,7 +239,7 @@ impl DrillServers {
         }
         let settings = self.nodes.iter_mut().map(|node| &mut node.settings);
         for guessed in settings.filter(|settings| {
-            (to_all || settings.is_uncertain())
+            settings.is_uncertain()
                 && !settings.server_config.contains_key("masteruser")
         }) {
             guessed.server_config.extend(

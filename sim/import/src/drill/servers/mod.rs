@@ -90,7 +90,7 @@ impl DrillServers {
         }
         servers.add_hidden_logins(deployment, notes);
         servers.add_hidden_accounts(deployment, notes);
-        servers.add_hidden_passwords(deployment, options.shares_password, notes);
+        servers.add_hidden_passwords(deployment, notes);
         Ok(servers)
     }
 

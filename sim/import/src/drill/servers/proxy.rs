@@ -18,7 +18,6 @@ use crate::drill::warnings::acl::AclUser;
 use crate::files::ImportedProxy;
 use crate::network::{is_host_name, resolves_in_cluster};
 use crate::notes::ImportNotes;
-use crate::options::ImportOptions;
 use crate::source::node_name;
 use crate::template::find_placeholder;
 
@@ -158,7 +157,6 @@ impl DrillServers {
         &self,
         proxy: &ImportedProxy,
         deployment: &ImportedDeployment,
-        options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Value {
         let (place, settings) = (
@@ -238,12 +236,8 @@ impl DrillServers {
             notes.unknown(format!("{place}: a server may refuse the login or a command of the health check. Compare it \
                  with requirepass, the ACL users and rename-command, or pass --ignore tcp-check."));
         }
-        let mut check = proxy.check;
-        check
-            .iter_mut()
-            .for_each(|it| it.closes_connections |= options.closes_sessions);
         notes.assume("The clients go through the proxy, which runs beside them, does not fail, and closes no idle connection.");
-        json!({"name": PROXY, "leads_to": targets.iter().map(|index| &self.nodes[*index].name).collect_vec(), "health_check": check})
+        json!({"name": PROXY, "leads_to": targets.iter().map(|index| &self.nodes[*index].name).collect_vec(), "health_check": proxy.check})
     }
 }
 

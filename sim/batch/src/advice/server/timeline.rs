@@ -1,21 +1,14 @@
-//! Generates the changes to the operator's failover procedure that `compare --suggest` tries.
+//! Rewrites the failovers and shutdowns of a timeline, so that they follow another procedure.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::{MONITORED, Plan};
-use rebound_sim::valkey::NodeId;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
-use super::change::CandidateChange;
-use super::features::{has_coordinated_failover, has_shutdown_failover};
-use crate::compare::variants::{ScenarioVariant, TimelineStepEdit};
+use super::patch::TimelineStepEdit;
+use super::procedure::{AFTER_DEMOTION, DISCONNECT, HandOverProcedure, PAUSE, REDISCOVERY_SECONDS};
 
-/// The pause must last until the old primary is stopped, disconnected or a replica.
-const PAUSE: &str = "CLIENT PAUSE 25000 WRITE";
-
-const DISCONNECT: &str = "CLIENT KILL TYPE normal";
-
-/// The time that clients get to learn of a new primary. Lettuce waits for five seconds.
-const REDISCOVERY: Duration = Duration::secs(7);
+const REDISCOVERY: Duration = Duration::secs(REDISCOVERY_SECONDS);
 
 /// The time that replicas get to catch up with a paused primary.
 const CATCH_UP: Duration = Duration::millis(100);
@@ -26,9 +19,6 @@ const PROMOTION: Duration = Duration::secs(3);
 /// The time within which Sentinel converts the old primary after a classic failover: four
 /// hello periods (8 s), and an `INFO` period (10 s) until it notices.
 const CONVERSION: Duration = Duration::secs(22);
-
-const PAUSE_COST: &str = "Writes to the old primary block until its clients move, for up to 25s.";
-const HAND_OVER_COST: &str = "Writes pause until the replica has caught up.";
 
 /// An action that is inserted before a step.
 struct ActionInsertedBeforeStep {
@@ -231,19 +221,52 @@ impl TimelineJson<'_> {
         })
     }
 
-    fn pause_first(&self) -> Option<CandidateChange> {
-        let failovers = self.unpaused_failovers();
-        CandidateChange::of_steps(
-            "pause writes first",
-            failovers.map(|(index, primary)| self.insert_before_step(index, vec![pause(primary)])),
-            &format!("Run {PAUSE} on the primary just before the failover."),
-            PAUSE_COST,
-        )
+    fn pause_first(&self) -> Vec<TimelineStepEdit> {
+        self.unpaused_failovers()
+            .map(|(index, primary)| self.insert_before_step(index, vec![pause(primary)]))
+            .collect()
+    }
+
+    /// Sentinel chooses the successor, so each replica gets a step that only its promotion triggers.
+    fn pause_and_demote(&self) -> Vec<TimelineStepEdit> {
+        // A second failover would trigger the step of another replica.
+        let mut failovers = self.steps.iter().filter_map(|step| self.fails_over(step));
+        let (Some(old), None) = (failovers.next(), failovers.next()) else {
+            return Vec::new();
+        };
+
+        let mut edits = self.pause_first();
+        edits.retain(|edit| is_classic_failover(&self.steps[edit.index]));
+        for edit in &mut edits {
+            // The triggers go first, where they must not interrupt a sequence.
+            if edit.steps[0]["then"] == true {
+                return Vec::new();
+            }
+            for (id, node) in (0..).map(NodeId).zip(&self.plan.nodes) {
+                if node.replica_of == Some(old) {
+                    edit.steps.insert(0, self.demotion(old, id));
+                }
+            }
+        }
+        edits
+    }
+
+    fn demotion(&self, old: NodeId, new: NodeId) -> Value {
+        let address = self.plan.addresses.entry(AddressBook::of(new));
+        let mut commands = vec![format!("REPLICAOF {} {}", address.host, address.port)];
+        commands.extend(AFTER_DEMOTION.map(str::to_owned));
+
+        json!({
+            "when": {"node": self.plan.node_name(new), "becomes": "primary"},
+            "after": PROMOTION.to_string(),
+            "may_fail": true,
+            "do": {"command": {"node": self.plan.node_name(old), "run": commands}},
+        })
     }
 
     /// A pause that ends while the node is still a primary releases the postponed writes, which are
     /// then lost. Closing their connections discards them, unless a step stops the node anyway.
-    fn pause_and_disconnect(&self) -> Option<CandidateChange> {
+    fn pause_and_disconnect(&self) -> Vec<TimelineStepEdit> {
         let is_stopped = |primary: &str| {
             let stops = self.steps.iter().filter(|step| stops_node(step));
             let mut nodes = stops.filter_map(|step| self.node_of(step));
@@ -260,18 +283,10 @@ impl TimelineJson<'_> {
                 });
                 edit
             });
-        CandidateChange::of_steps(
-            "pause first, disconnect later",
-            edits,
-            &format!(
-                "Run {PAUSE} on the primary just before the failover, and {DISCONNECT} on it \
-                 {REDISCOVERY} later."
-            ),
-            "Writes to the old primary block until then, and clients must resend them.",
-        )
+        edits.collect()
     }
 
-    fn coordinate_failovers(&self) -> Option<CandidateChange> {
+    fn coordinate_failovers(&self) -> Vec<TimelineStepEdit> {
         let classic = (self.steps.iter().enumerate()).filter(|(_, it)| is_classic_failover(it));
         let edits = classic.map(|(index, step)| {
             let mut step = step.clone();
@@ -285,138 +300,77 @@ impl TimelineJson<'_> {
             let steps = vec![step];
             TimelineStepEdit { index, steps }
         });
-        CandidateChange::of_steps(
-            "coordinated failover",
-            edits,
-            "Add COORDINATED to SENTINEL FAILOVER, so that the primary hands over its role.",
-            "It needs a majority of the Sentinels and a reachable primary.",
-        )
+        edits.collect()
     }
 
-    fn unforce_cluster_failovers(&self) -> Option<CandidateChange> {
+    fn unforce_cluster_failovers(&self) -> Vec<TimelineStepEdit> {
         let unforced = |_, words: &[String]| (words.len() > 2).then(|| words[..2].join(" "));
-        CandidateChange::of_steps(
-            "unforced CLUSTER FAILOVER",
-            self.rewrite_commands(&["CLUSTER", "FAILOVER"], unforced),
-            "Run CLUSTER FAILOVER without FORCE or TAKEOVER, so that the replica catches up first.",
-            "It needs a reachable primary and a majority of the primaries.",
-        )
+        self.rewrite_commands(&["CLUSTER", "FAILOVER"], unforced).collect()
     }
 
-    fn fail_over_in_shutdowns(&self) -> Option<CandidateChange> {
+    fn fail_over_in_shutdowns(&self) -> Vec<TimelineStepEdit> {
         let stops = self.primary_stops();
         let with_failover = |index, words: &[String]| {
             (stops.iter().any(|stop| stop.0 == index) && !words.iter().any(|it| it == "FAILOVER"))
                 .then(|| format!("{} FAILOVER", words.join(" ")))
         };
-        CandidateChange::of_steps(
-            "SHUTDOWN FAILOVER",
-            self.rewrite_commands(&["SHUTDOWN"], with_failover),
-            "Stop each primary with SHUTDOWN FAILOVER, which promotes a replica.",
-            "Without a replica that has caught up, it is an ordinary shutdown.",
-        )
+        self.rewrite_commands(&["SHUTDOWN"], with_failover).collect()
     }
 
     /// Inserts the result of `actions`, which receives a primary and one of its replicas, before
     /// each step that stops a primary.
     fn insert_before_stops(
         &self,
-        (label, description, cost): (&str, &str, &str),
         actions: impl Fn(&str, &str) -> Vec<ActionInsertedBeforeStep>,
-    ) -> Option<CandidateChange> {
+    ) -> Vec<TimelineStepEdit> {
         let is_monitored = |node| (self.plan.sentinel.as_ref()).is_none_or(|it| it.primary == node);
         let stops = self.primary_stops().into_iter();
         let edits = stops.filter_map(|(index, primary)| {
             let replica = self.replica_of(primary).filter(|_| is_monitored(primary))?;
             Some(self.insert_before_step(index, actions(self.plan.node_name(primary), replica)))
         });
-        CandidateChange::of_steps(label, edits, description, cost)
+        edits.collect()
     }
 
-    fn hand_over_in_cluster(&self) -> Option<CandidateChange> {
-        let description = "Run CLUSTER FAILOVER on a replica, and stop its primary only after that \
-                           has become a replica.";
-        let text = ("fail over before stopping", description, HAND_OVER_COST);
-        self.insert_before_stops(text, |primary, replica| {
-            let failover = command_step(replica, "CLUSTER FAILOVER");
-            vec![ActionInsertedBeforeStep::new(failover, PROMOTION).until_demoted(primary)]
-        })
-    }
-
-    fn hand_over_standalone(&self) -> Option<CandidateChange> {
-        let description = "Run FAILOVER and then CONFIG REWRITE on the primary before stopping it.";
-        let cost = "Clients must be able to find the new primary.";
-        let text = ("fail over before stopping", description, cost);
-        self.insert_before_stops(text, |primary, _| {
-            let failover = command_step(primary, "FAILOVER TIMEOUT 5000");
-            vec![
-                ActionInsertedBeforeStep::new(failover, PROMOTION),
-                ActionInsertedBeforeStep::new(command_step(primary, "CONFIG REWRITE"), CATCH_UP),
-            ]
-        })
-    }
-
-    fn hand_over_by_sentinel(&self, coordinates: bool) -> Vec<CandidateChange> {
-        let service = self.plan.written["sentinel"]["service"].as_str();
-        let classic = format!("SENTINEL FAILOVER {}", service.unwrap_or(MONITORED));
-        let failover = |text: &str, duration| {
-            ActionInsertedBeforeStep::new(command_step("sentinel/0", text), duration)
-        };
-        let coordinated = self.insert_before_stops(
-            (
-                "coordinated failover first",
-                "Run SENTINEL FAILOVER with COORDINATED before stopping the primary.",
-                HAND_OVER_COST,
-            ),
-            |_, _| vec![failover(&format!("{classic} COORDINATED"), PROMOTION)],
-        );
-        let paused = self.insert_before_stops(
-            (
-                "pause, fail over, then stop",
-                &format!(
-                    "Run {PAUSE} on the primary and SENTINEL FAILOVER, and stop the old primary \
-                     once a replica is promoted."
-                ),
-                PAUSE_COST,
-            ),
-            |primary, _| vec![pause(primary), failover(&classic, PROMOTION)],
-        );
-        let unpaused = self.insert_before_stops(
-            (
-                "fail over before stopping",
-                "Run SENTINEL FAILOVER, and stop the old primary only after it has become a replica.",
-                "The old primary accepts writes until its clients move, and those are lost.",
-            ),
-            |primary, _| vec![failover(&classic, CONVERSION).until_demoted(primary)],
-        );
-        let all = [coordinated.filter(|_| coordinates), paused, unpaused];
-        all.into_iter().flatten().collect()
-    }
 }
 
-/// Returns the changes to the timeline that apply to `baseline`.
-#[doc(hidden)]
-pub fn candidate_changes(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
-    let plan = &*baseline.plan;
+/// Returns the edits with which the timeline of `plan` follows `procedure`, in ascending order.
+pub(super) fn edits(procedure: HandOverProcedure, plan: &Plan) -> Vec<TimelineStepEdit> {
+    use HandOverProcedure::*;
     let steps = plan.written["timeline"].as_array();
     let timeline = TimelineJson {
         plan,
         steps: steps.map_or(&[], Vec::as_slice),
     };
-    let coordinates = has_coordinated_failover(baseline);
-    let mut all = Vec::from_iter(timeline.pause_first());
-    all.extend(timeline.pause_and_disconnect());
-    all.extend(timeline.coordinate_failovers().filter(|_| coordinates));
-    if plan.cluster.is_some() {
-        all.extend(timeline.hand_over_in_cluster());
-        all.extend(timeline.unforce_cluster_failovers());
-    } else if plan.sentinel.is_some() {
-        all.extend(timeline.hand_over_by_sentinel(coordinates));
-    } else {
-        all.extend(timeline.hand_over_standalone());
+    let command = |node: &str, text: &str, duration| {
+        ActionInsertedBeforeStep::new(command_step(node, text), duration)
+    };
+    let classic = format!("SENTINEL FAILOVER {}", plan.sentinel_service());
+
+    match procedure {
+        Coordinated => timeline.coordinate_failovers(),
+        PauseAndDemote => timeline.pause_and_demote(),
+        Pause => timeline.pause_first(),
+        PauseAndDisconnect => timeline.pause_and_disconnect(),
+        CoordinatedBeforeStop => timeline.insert_before_stops(|_, _| {
+            vec![command("sentinel/0", &format!("{classic} COORDINATED"), PROMOTION)]
+        }),
+        PausedBeforeStop => timeline.insert_before_stops(|primary, _| {
+            vec![pause(primary), command("sentinel/0", &classic, PROMOTION)]
+        }),
+        ClassicBeforeStop => timeline.insert_before_stops(|primary, _| {
+            vec![command("sentinel/0", &classic, CONVERSION).until_demoted(primary)]
+        }),
+        ClusterBeforeStop => timeline.insert_before_stops(|primary, replica| {
+            vec![command(replica, "CLUSTER FAILOVER", PROMOTION).until_demoted(primary)]
+        }),
+        StandaloneBeforeStop => timeline.insert_before_stops(|primary, _| {
+            vec![
+                command(primary, "FAILOVER TIMEOUT 5000", PROMOTION),
+                command(primary, "CONFIG REWRITE", CATCH_UP),
+            ]
+        }),
+        UnforcedClusterFailover => timeline.unforce_cluster_failovers(),
+        ShutdownFailover => timeline.fail_over_in_shutdowns(),
     }
-    if has_shutdown_failover(baseline) {
-        all.extend(timeline.fail_over_in_shutdowns());
-    }
-    all
 }

@@ -1,0 +1,4 @@
+//! The changes that Rebound recommends.
+
+pub mod recipe;
+pub mod server;

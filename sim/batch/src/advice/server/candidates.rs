@@ -1,0 +1,274 @@
+//! The changes that a deployment lacks, and the symptoms for which each is worth a run.
+
+use std::collections::BTreeSet;
+
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_engine::Duration;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{BaseVersion, Behaviour, Config, Persistence};
+use rebound_trial::features::{has_coordinated_failover, has_shutdown_failover, oldest_version};
+use strum::VariantArray;
+
+use super::change::{SAFE_DETECTION_MILLIS, ServerChange};
+use super::procedure::HandOverProcedure;
+use super::setting::SettingChange;
+use super::timeline;
+use super::topology::TopologyChange;
+
+/// Replicas acknowledge once a second, so this `min-replicas-max-lag` tolerates a late one.
+const MAX_LAG_SECONDS: u64 = 3;
+
+/// The things that went wrong in some runs.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct HarmSymptoms {
+    /// Writes were lost because a node restarted without them.
+    pub loses_in_restart: bool,
+    /// Writes were lost in another way.
+    pub loses_in_failover: bool,
+    pub has_outage: bool,
+    pub has_full_resync: bool,
+    /// The settings that kept clients waiting.
+    pub governing: BTreeSet<String>,
+}
+
+impl HarmSymptoms {
+    /// Adds an outage, and the settings that govern a fifth of it or more.
+    pub fn add_outage(&mut self, outage: &ExplainedOutage) {
+        self.has_outage = true;
+        for (phase, nanos, _) in outage.totals() {
+            if let Some(setting) = &phase.setting
+                && nanos >= outage.length_ns() / 5
+            {
+                self.governing.insert(setting.clone());
+            }
+        }
+    }
+}
+
+impl ServerChange {
+    /// Returns the changes that `plan` lacks and that its servers support, the smallest first.
+    pub fn applicable(plan: &Plan, behaviour: &Behaviour) -> Vec<ServerChange> {
+        let mut settings = replication_settings(plan);
+        settings.extend(sentinel_settings(plan, behaviour));
+        settings.extend(cluster_settings(plan, behaviour));
+
+        let mut changes: Vec<ServerChange> = settings.into_iter().map(Self::Setting).collect();
+        for &procedure in HandOverProcedure::VARIANTS {
+            if supports(plan, behaviour, procedure) && !timeline::edits(procedure, plan).is_empty() {
+                changes.push(Self::Procedure(procedure));
+            }
+        }
+        for &topology in TopologyChange::VARIANTS {
+            if lacks(plan, topology) {
+                changes.push(Self::Topology(topology));
+            }
+        }
+        changes
+    }
+
+    /// Returns whether it acts on a cause of the `symptoms`. Any other gain would be luck.
+    pub fn addresses(self, symptoms: &HarmSymptoms) -> bool {
+        use {SettingChange::*, TopologyChange::*};
+        let governs = |setting: &str| symptoms.governing.contains(setting);
+        let lacks_replicas = governs("min-replicas-to-write");
+
+        match self {
+            Self::Setting(AppendOnly) | Self::Topology(PersistentVolume) => symptoms.loses_in_restart,
+            Self::Setting(RequireReplicas { .. }) => symptoms.loses_in_failover,
+            Self::Topology(SecondReplica) => symptoms.loses_in_failover || lacks_replicas,
+            Self::Setting(Backlog { .. }) => symptoms.has_full_resync,
+            Self::Setting(ImmediateResync) => symptoms.has_full_resync || lacks_replicas,
+            Self::Setting(
+                setting @ (RequireNoReplica | FailoverTimeout | PartialCoverage | AnyReplicaAge),
+            ) => governs(setting.name()),
+            Self::Setting(
+                DownAfter { .. } | NodeTimeout { .. } | RebootDownAfter | ReplicaPriority
+                | ReplicaFailover | FailoverOnSigterm,
+            )
+            | Self::Topology(FirstReplica | SentinelMajority | FirstSentinels | SeparateHosts) => {
+                symptoms.has_outage
+            }
+            Self::Procedure(_) | Self::Topology(CloseProxySessions | ReadinessProbe) => true,
+        }
+    }
+
+    /// Returns whether it shortens or prevents a phase of an outage that `setting` governs.
+    pub fn shortens(self, setting: &str) -> bool {
+        match self {
+            Self::Setting(SettingChange::RequireReplicas { .. }) | Self::Procedure(_) => false,
+            Self::Setting(own) => own.name() == setting,
+            // Two Sentinels that each vote for themselves wait for `failover-timeout`.
+            Self::Topology(topology) => {
+                topology == TopologyChange::SentinelMajority
+                    && matches!(setting, "quorum" | "failover-timeout")
+            }
+        }
+    }
+}
+
+fn configs(plan: &Plan) -> impl Iterator<Item = &Config> {
+    plan.nodes.iter().map(|node| &node.config)
+}
+
+/// Returns the settings of the replicas of each primary.
+fn replicas_by_primary(plan: &Plan) -> Vec<Vec<&Config>> {
+    let mut shards = Vec::new();
+    for (index, primary) in plan.nodes.iter().enumerate() {
+        if primary.replica_of.is_none() {
+            let replicas = plan
+                .nodes
+                .iter()
+                .filter(|node| node.replica_of.is_some_and(|id| usize::from(id.0) == index));
+            shards.push(replicas.map(|node| &node.config).collect());
+        }
+    }
+    shards
+}
+
+/// Returns whether a primary has only barred replicas. To bar some of them is a deliberate choice.
+fn bars_all_replicas(plan: &Plan, is_barred: fn(&Config) -> bool) -> bool {
+    replicas_by_primary(plan)
+        .into_iter()
+        .any(|replicas| !replicas.is_empty() && replicas.into_iter().all(is_barred))
+}
+
+fn lacks_volume(plan: &Plan) -> bool {
+    let nodes = plan.written["nodes"].as_array().into_iter().flatten();
+    nodes
+        .chain([&*plan.written])
+        .any(|section| section["config"]["persistence"] == "no-volume")
+}
+
+/// Returns the next shorter of the usual failure detection timeouts, in milliseconds.
+fn shorter_detection(timeout: Duration) -> Option<u64> {
+    [SAFE_DETECTION_MILLIS, 2_000]
+        .into_iter()
+        .find(|millis| Duration::millis(*millis) < timeout)
+}
+
+fn replication_settings(plan: &Plan) -> Vec<SettingChange> {
+    let mut changes = Vec::new();
+    let logs_writes =
+        |config: &Config| config.appendonly || config.persistence == Persistence::Everything;
+    if !configs(plan).all(logs_writes) && !lacks_volume(plan) {
+        changes.push(SettingChange::AppendOnly);
+    }
+    if plan.nodes.iter().all(|node| node.replica_of.is_none()) {
+        return changes;
+    }
+
+    let required = configs(plan).fold(0, |most, config| config.min_replicas_to_write.max(most));
+    let is_lax = |config: &Config| {
+        config.min_replicas_to_write == 0
+            || config.min_replicas_max_lag > Duration::secs(MAX_LAG_SECONDS)
+    };
+    if configs(plan).any(is_lax) {
+        changes.push(SettingChange::RequireReplicas {
+            count: required.max(1),
+            lag_seconds: MAX_LAG_SECONDS,
+        });
+    }
+    if required > 0 {
+        changes.push(SettingChange::RequireNoReplica);
+    }
+
+    let backlog = configs(plan).fold(0, |most, config| config.repl_backlog_size.max(most));
+    let megabytes = backlog.div_ceil(1 << 20).max(8) * 8;
+    changes.push(SettingChange::Backlog { megabytes });
+    if configs(plan).any(|config| config.repl_diskless_sync_delay > Duration::ZERO) {
+        changes.push(SettingChange::ImmediateResync);
+    }
+    changes
+}
+
+fn sentinel_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
+    let mut changes = Vec::new();
+    let Some(sentinel) = &plan.sentinel else {
+        return changes;
+    };
+
+    if bars_all_replicas(plan, |config| config.replica_priority == 0) {
+        changes.push(SettingChange::ReplicaPriority);
+    }
+    let instances = plan.sentinels().filter_map(|id| plan.sentinel_plan(id));
+    let slowest = instances.map(|instance| instance.config.down_after).max();
+    if let Some(millis) = slowest.and_then(shorter_detection) {
+        changes.push(SettingChange::DownAfter { millis });
+    }
+    if sentinel.config.failover_timeout > Duration::secs(20) {
+        changes.push(SettingChange::FailoverTimeout);
+    }
+
+    // The setting is new in Redis 7.0.
+    if sentinel.config.reboot_down_after.is_none()
+        && configs(plan).any(|config| config.dataset_load > Duration::secs(1))
+        && oldest_version(plan, behaviour) > BaseVersion::V6_2
+    {
+        changes.push(SettingChange::RebootDownAfter);
+    }
+    changes
+}
+
+fn cluster_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
+    let mut changes = Vec::new();
+    if plan.cluster.is_none() {
+        return changes;
+    }
+
+    if bars_all_replicas(plan, |config| config.cluster_replica_no_failover) {
+        changes.push(SettingChange::ReplicaFailover);
+    }
+    let mut steps = plan.written["timeline"].as_array().into_iter().flatten();
+    if has_shutdown_failover(plan, behaviour) && steps.any(|step| step["do"]["terminate"].is_object()) {
+        changes.push(SettingChange::FailoverOnSigterm);
+    }
+
+    let slowest = configs(plan).map(|config| config.cluster_node_timeout).max();
+    if let Some(millis) = slowest.and_then(shorter_detection) {
+        changes.push(SettingChange::NodeTimeout { millis });
+    }
+    if configs(plan).any(|config| config.cluster_require_full_coverage) {
+        changes.push(SettingChange::PartialCoverage);
+    }
+    changes.push(SettingChange::AnyReplicaAge);
+    changes
+}
+
+fn supports(plan: &Plan, behaviour: &Behaviour, procedure: HandOverProcedure) -> bool {
+    use HandOverProcedure::*;
+    match procedure {
+        Coordinated | CoordinatedBeforeStop => has_coordinated_failover(plan, behaviour),
+        // A paused primary passes a proxy's health check, so clients are still there when the pause
+        // ends. Whether Sentinel has demoted it by then is a race.
+        Pause | PauseAndDisconnect => plan.extensions().proxies.is_empty(),
+        PauseAndDemote | PausedBeforeStop | ClassicBeforeStop => plan.sentinel.is_some(),
+        ClusterBeforeStop | UnforcedClusterFailover => plan.cluster.is_some(),
+        StandaloneBeforeStop => plan.sentinel.is_none() && plan.cluster.is_none(),
+        ShutdownFailover => has_shutdown_failover(plan, behaviour),
+    }
+}
+
+fn lacks(plan: &Plan, topology: TopologyChange) -> bool {
+    let sentinels = plan.sentinels().count();
+    let fewest_replicas = replicas_by_primary(plan).iter().map(Vec::len).min();
+
+    match topology {
+        TopologyChange::CloseProxySessions => {
+            let proxies = &plan.extensions().proxies;
+            proxies.iter().any(|(_, check)| !check.closes_connections)
+        }
+        TopologyChange::FirstReplica => fewest_replicas == Some(0),
+        TopologyChange::SecondReplica => fewest_replicas == Some(1),
+        TopologyChange::SentinelMajority => {
+            sentinels > 0 && (sentinels < 3 || plan.lowest_quorum() as usize >= sentinels)
+        }
+        TopologyChange::FirstSentinels => sentinels == 0 && plan.cluster.is_none(),
+        // A replica must hold the data during the move, and a cluster node would lose its identity.
+        TopologyChange::PersistentVolume => {
+            lacks_volume(plan) && sentinels > 0 && fewest_replicas > Some(0)
+        }
+        // A scenario does not show these. If they are in place, they change no drill.
+        TopologyChange::ReadinessProbe | TopologyChange::SeparateHosts => true,
+    }
+}

@@ -1,0 +1,121 @@
+//! A change on the servers' side, and its forms for a simulation and for an operator.
+
+use rebound_sim::scenario::Plan;
+
+use super::patch::ScenarioPatch;
+use super::procedure::HandOverProcedure;
+use super::runbook::Runbook;
+use super::setting::SettingChange;
+use super::timeline;
+use super::topology::{TopologyChange, sentinel_majority};
+
+/// With a shorter detection time, a failover races with a primary that restarts at once, and the
+/// writes to that node are lost. A few seeds can all miss the race.
+pub(super) const SAFE_DETECTION_MILLIS: u64 = 5_000;
+
+/// A change that leaves the clients' code as it is.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ServerChange {
+    Setting(SettingChange),
+    Procedure(HandOverProcedure),
+    Topology(TopologyChange),
+}
+
+impl ServerChange {
+    /// Returns a phrase that follows "with".
+    pub fn phrase(self, plan: &Plan) -> String {
+        match self {
+            Self::Setting(setting) => setting.phrase(),
+            Self::Procedure(procedure) => format!("the procedure \"{}\"", procedure.label()),
+            Self::Topology(topology) => topology.phrase(plan),
+        }
+    }
+
+    /// Returns its name in a table.
+    pub fn label(self, plan: &Plan) -> String {
+        match self {
+            Self::Setting(SettingChange::RebootDownAfter) => "fail over a loading primary".into(),
+            Self::Setting(_) => self.patch(plan).overrides.remove(0),
+            Self::Procedure(procedure) => procedure.label().to_owned(),
+            Self::Topology(topology) => topology.phrase(plan).replace('`', ""),
+        }
+    }
+
+    /// Returns the instructions for the deployment of `plan`, which does not have the change yet.
+    pub fn runbook(self, plan: &Plan) -> Runbook {
+        let mut runbook = match self {
+            Self::Setting(setting) => setting.runbook(plan),
+            Self::Procedure(procedure) => procedure.runbook(plan),
+            Self::Topology(topology) => topology.runbook(plan),
+        };
+        runbook.require_permissions();
+        runbook
+    }
+
+    /// Returns the edits that simulate it. There are none if the scenario must be generated anew.
+    pub fn patch(self, plan: &Plan) -> ScenarioPatch {
+        let mut patch = ScenarioPatch::default();
+        match self {
+            Self::Setting(setting) => {
+                for (name, value) in setting.values() {
+                    patch.overrides.push(format!("{name}={value}"));
+                }
+            }
+            Self::Procedure(procedure) => patch.timeline = timeline::edits(procedure, plan),
+            Self::Topology(TopologyChange::CloseProxySessions) => patch.closes_sessions = true,
+            Self::Topology(TopologyChange::SentinelMajority) => {
+                let (count, quorum) = sentinel_majority(plan);
+                patch.overrides = vec![format!("sentinel:count={count}"), format!("quorum={quorum}")];
+            }
+            Self::Topology(TopologyChange::PersistentVolume) => {
+                patch.overrides = vec!["appendonly=yes".into(), "persistence=last-sync".into()];
+            }
+            Self::Topology(
+                TopologyChange::ReadinessProbe
+                | TopologyChange::FirstReplica
+                | TopologyChange::SecondReplica
+                | TopologyChange::FirstSentinels
+                | TopologyChange::SeparateHosts,
+            ) => {}
+        }
+        patch
+    }
+
+    /// Returns whether `init` may recommend it for a whole deployment. A test follows the runbook of
+    /// each such change on real servers. The others give up a safeguard, depend on a race, or suit
+    /// only a particular scenario.
+    pub fn suits_deployments(self) -> bool {
+        use {HandOverProcedure::*, SettingChange::*};
+        match self {
+            Self::Setting(DownAfter { millis } | NodeTimeout { millis }) => {
+                millis >= SAFE_DETECTION_MILLIS
+            }
+            Self::Setting(
+                AppendOnly | RequireReplicas { .. } | ImmediateResync | ReplicaPriority
+                | FailoverTimeout | FailoverOnSigterm | ReplicaFailover,
+            )
+            | Self::Procedure(
+                Coordinated | PauseAndDemote | CoordinatedBeforeStop | PausedBeforeStop
+                | ClusterBeforeStop,
+            )
+            | Self::Topology(_) => true,
+            Self::Setting(
+                RequireNoReplica | Backlog { .. } | RebootDownAfter | PartialCoverage | AnyReplicaAge,
+            )
+            | Self::Procedure(
+                Pause | PauseAndDisconnect | ClassicBeforeStop | StandaloneBeforeStop
+                | UnforcedClusterFailover | ShutdownFailover,
+            ) => false,
+        }
+    }
+
+    /// Returns whether it supplies something without which there is no automatic failover.
+    pub fn enables_failover(self) -> bool {
+        use TopologyChange::{FirstReplica, FirstSentinels, SentinelMajority};
+        matches!(
+            self,
+            Self::Setting(SettingChange::ReplicaPriority | SettingChange::ReplicaFailover)
+                | Self::Topology(FirstReplica | FirstSentinels | SentinelMajority)
+        )
+    }
+}

@@ -1,0 +1,61 @@
+//! The edits with which a scenario simulates a change.
+
+use rebound_sim::scenario::{Plan, ScenarioOverride, parse};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// An edit of a timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+#[serde(rename = "StepReplacement")]
+pub struct TimelineStepEdit {
+    /// The index of a step in the unchanged `timeline`.
+    pub index: usize,
+    /// The steps that replace it, as a scenario file writes them.
+    pub steps: Vec<Value>,
+}
+
+/// Edits of one scenario.
+#[derive(Default, PartialEq, Eq)]
+pub struct ScenarioPatch {
+    /// The settings, as `KEY=VALUE` for `--set`.
+    pub overrides: Vec<String>,
+    /// The edits of the timeline, in ascending order.
+    pub(crate) timeline: Vec<TimelineStepEdit>,
+    /// True if each proxy gets `closes_connections`.
+    pub(crate) closes_sessions: bool,
+}
+
+impl ScenarioPatch {
+    /// Returns the edited scenario, unless it is invalid.
+    pub fn apply(&self, plan: &Plan) -> Option<Plan> {
+        let overrides = self.overrides.iter().map(|text| text.parse().ok());
+        let overrides: Vec<ScenarioOverride> = overrides.collect::<Option<_>>()?;
+        self.apply_to_file(plan)?.with_overrides(&overrides).ok()
+    }
+
+    /// Applies only the edits that `--set` cannot make.
+    pub fn apply_to_file(&self, plan: &Plan) -> Option<Plan> {
+        if self.timeline.is_empty() && !self.closes_sessions {
+            return Some(plan.clone());
+        }
+
+        let mut document = Value::Object(plan.runnable_fields());
+        for edit in self.timeline.iter().rev() {
+            let timeline = document["timeline"].as_array_mut()?;
+            timeline.splice(edit.index..=edit.index, edit.steps.iter().cloned());
+        }
+        if self.closes_sessions {
+            for (index, _) in &plan.extensions().proxies {
+                document["names"][index]["health_check"]["closes_connections"] = true.into();
+            }
+        }
+
+        let parsed = parse(&document.to_string(), &plan.path).ok()?;
+        let mut edited = parsed.with_programs_of(plan).ok()?;
+        edited.overrides.clone_from(&plan.overrides);
+        Some(edited)
+    }
+}

@@ -1,0 +1,180 @@
+//! The ways in which an operator can move a primary's role on purpose.
+
+use rebound_sim::scenario::Plan;
+
+use super::runbook::RunbookTarget::{EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel};
+use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, run};
+
+/// The pause must last until the old primary is stopped, disconnected or a replica.
+pub(super) const PAUSE: &str = "CLIENT PAUSE 25000 WRITE";
+pub(super) const DISCONNECT: &str = "CLIENT KILL TYPE normal";
+
+/// The commands that follow `REPLICAOF` on a paused primary.
+pub(super) const AFTER_DEMOTION: [&str; 3] = [DISCONNECT, "CLIENT UNPAUSE", "CONFIG REWRITE"];
+
+/// The time that clients get to learn of a new primary. Lettuce waits for five seconds.
+pub(super) const REDISCOVERY_SECONDS: u64 = 7;
+
+/// The ACL rules that a Sentinel needs on the nodes, beyond those of a classic failover.
+pub const COORDINATION_PERMISSIONS: &str = "+failover +client|pause +client|unpause";
+
+const PAUSE_PRICE: &str = "Writes to the old primary block until its clients move, for up to 25s.";
+const HAND_OVER_PRICE: &str = "Writes pause until the replica has caught up.";
+
+/// A replacement for a failover or a shutdown in a timeline. The simplest come first.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, strum::VariantArray)]
+pub enum HandOverProcedure {
+    Coordinated,
+    PauseAndDemote,
+    Pause,
+    PauseAndDisconnect,
+    CoordinatedBeforeStop,
+    PausedBeforeStop,
+    ClassicBeforeStop,
+    ClusterBeforeStop,
+    StandaloneBeforeStop,
+    UnforcedClusterFailover,
+    ShutdownFailover,
+}
+
+impl HandOverProcedure {
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            Self::Coordinated => "coordinated failover",
+            Self::PauseAndDemote => "pause, fail over, then demote",
+            Self::Pause => "pause writes first",
+            Self::PauseAndDisconnect => "pause first, disconnect later",
+            Self::CoordinatedBeforeStop => "coordinated failover first",
+            Self::PausedBeforeStop => "pause, fail over, then stop",
+            Self::ClassicBeforeStop | Self::ClusterBeforeStop | Self::StandaloneBeforeStop => {
+                "fail over before stopping"
+            }
+            Self::UnforcedClusterFailover => "unforced CLUSTER FAILOVER",
+            Self::ShutdownFailover => "SHUTDOWN FAILOVER",
+        }
+    }
+
+    fn outline(self) -> Runbook {
+        match self {
+            Self::Coordinated => Runbook::new(
+                "Add COORDINATED to SENTINEL FAILOVER, so that the primary hands over its role.",
+                "It needs a majority of the Sentinels and a reachable primary.",
+            ),
+            Self::PauseAndDemote => Runbook::new(
+                "Pause the primary's writes for the failover, and make it a replica before they resume.",
+                "Writes block during the failover, and their connections are then closed.",
+            ),
+            Self::Pause => Runbook::new(
+                format!("Run {PAUSE} on the primary just before the failover."),
+                "Writes block for up to 25s. If the node is then still a primary, they are lost.",
+            ),
+            Self::PauseAndDisconnect => Runbook::new(
+                format!(
+                    "Run {PAUSE} on the primary just before the failover, and {DISCONNECT} on it \
+                     {REDISCOVERY_SECONDS}s later."
+                ),
+                "Writes to the old primary block until then, and clients must resend them.",
+            ),
+            Self::CoordinatedBeforeStop => Runbook::new(
+                "Run SENTINEL FAILOVER with COORDINATED before stopping the primary.",
+                HAND_OVER_PRICE,
+            ),
+            Self::PausedBeforeStop => Runbook::new(
+                "Pause the primary's writes, run SENTINEL FAILOVER, and stop the old primary once a \
+                 replica is promoted.",
+                PAUSE_PRICE,
+            ),
+            Self::ClassicBeforeStop => Runbook::new(
+                "Run SENTINEL FAILOVER, and stop the old primary only after it has become a replica.",
+                "The old primary accepts writes until its clients move, and those are lost.",
+            ),
+            Self::ClusterBeforeStop => Runbook::new(
+                "Run CLUSTER FAILOVER on a replica, and stop its primary only after that has become \
+                 a replica.",
+                HAND_OVER_PRICE,
+            ),
+            Self::StandaloneBeforeStop => Runbook::new(
+                "Run FAILOVER and then CONFIG REWRITE on the primary before stopping it.",
+                "Clients must be able to find the new primary.",
+            ),
+            Self::UnforcedClusterFailover => Runbook::new(
+                "Run CLUSTER FAILOVER without FORCE or TAKEOVER, so that the replica catches up first.",
+                "It needs a reachable primary and a majority of the primaries.",
+            ),
+            Self::ShutdownFailover => Runbook::new(
+                "Stop each primary with SHUTDOWN FAILOVER, which promotes a replica.",
+                "Without a replica that has caught up, it is an ordinary shutdown.",
+            ),
+        }
+    }
+
+    pub(super) fn runbook(self, plan: &Plan) -> Runbook {
+        let mut runbook = self.outline();
+        self.add_steps(plan.sentinel_service(), &mut runbook);
+
+        if matches!(
+            self,
+            Self::CoordinatedBeforeStop | Self::PausedBeforeStop | Self::ClusterBeforeStop
+        ) {
+            let how = "as usual".to_owned();
+            runbook.add(OldPrimary, [RunbookAction::Restart { how }]);
+        }
+        runbook
+    }
+
+    /// Adds the steps that move the role.
+    pub(super) fn add_steps(self, service: &str, runbook: &mut Runbook) {
+        match self {
+            Self::Coordinated | Self::CoordinatedBeforeStop => coordinate(service, runbook),
+            Self::PausedBeforeStop => pause_and_fail_over(service, runbook),
+            Self::PauseAndDemote => {
+                pause_and_fail_over(service, runbook);
+                let demote = run("REPLICAOF <new-primary-ip> <new-primary-port>");
+                runbook.add(OldPrimary, [demote]);
+                runbook.add(OldPrimary, AFTER_DEMOTION.map(run));
+            }
+            Self::ClusterBeforeStop => {
+                runbook.add(OneReplica, [await_replication(), run("CLUSTER FAILOVER")]);
+                runbook.add(OldPrimary, [await_replication()]);
+            }
+            // Only `compare --suggest` tries these, and their purpose names all of their commands.
+            Self::Pause
+            | Self::PauseAndDisconnect
+            | Self::ClassicBeforeStop
+            | Self::StandaloneBeforeStop
+            | Self::UnforcedClusterFailover
+            | Self::ShutdownFailover => {}
+        }
+    }
+}
+
+fn await_new_primary(service: &str) -> RunbookAction {
+    RunbookAction::AwaitNewPrimary {
+        command: format!("SENTINEL GET-MASTER-ADDR-BY-NAME {service}"),
+    }
+}
+
+fn coordinate(service: &str, runbook: &mut Runbook) {
+    runbook.require("The Sentinels run Valkey 9.0 or later.");
+    runbook.require(format!(
+        "If they log in as an ACL user, run `ACL SETUSER <user> {COORDINATION_PERMISSIONS}` on each \
+         node, and save that rule. Without it, Sentinel replies OK but does not fail over."
+    ));
+
+    let failover = run(format!("SENTINEL FAILOVER {service} COORDINATED"));
+    runbook.add(OneSentinel, [failover]);
+    runbook.add(EachSentinel, [await_new_primary(service)]);
+    runbook.add(OldPrimary, [await_reply("INFO replication", &["role:slave"])]);
+}
+
+fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {
+    runbook.require(
+        "A script runs the steps from the pause on, because they must end within its 25 s. If \
+         Sentinel refuses the failover, run `CLIENT UNPAUSE`.",
+    );
+
+    runbook.add(OldPrimary, [run(PAUSE)]);
+    runbook.add(EachReplica, [RunbookAction::AwaitCatchUp]);
+    runbook.add(OneSentinel, [run(format!("SENTINEL FAILOVER {service}"))]);
+    runbook.add(EachSentinel, [await_new_primary(service)]);
+}

@@ -1,0 +1,190 @@
+//! Changes to the settings of servers and Sentinels.
+
+use rebound_sim::scenario::Plan;
+
+use super::runbook::RunbookTarget::{Configuration, EachNode, EachReplica, EachSentinel};
+use super::runbook::{Runbook, await_replication, await_reply, manual, run};
+
+const FALSE_ALARM_PRICE: &str = "A stall of that length, such as a slow command, causes a failover.";
+
+/// A new value for a setting, which needs no restart.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, strum::EnumIter)]
+pub enum SettingChange {
+    AppendOnly,
+    RequireReplicas { count: u32, lag_seconds: u64 },
+    RequireNoReplica,
+    Backlog { megabytes: u64 },
+    ImmediateResync,
+    ReplicaPriority,
+    DownAfter { millis: u64 },
+    FailoverTimeout,
+    RebootDownAfter,
+    NodeTimeout { millis: u64 },
+    FailoverOnSigterm,
+    ReplicaFailover,
+    PartialCoverage,
+    AnyReplicaAge,
+}
+
+impl SettingChange {
+    /// Returns the names and values, the main setting first.
+    pub fn values(self) -> Vec<(&'static str, String)> {
+        let (name, value): (_, &str) = match self {
+            Self::AppendOnly => ("appendonly", "yes"),
+            Self::RequireReplicas { count, .. } => ("min-replicas-to-write", &count.to_string()),
+            Self::RequireNoReplica => ("min-replicas-to-write", "0"),
+            Self::Backlog { megabytes } => ("repl-backlog-size", &format!("{megabytes}mb")),
+            Self::ImmediateResync => ("repl-diskless-sync-delay", "0"),
+            Self::ReplicaPriority => ("replica-priority", "100"),
+            Self::DownAfter { millis } => ("down-after-milliseconds", &millis.to_string()),
+            Self::FailoverTimeout => ("failover-timeout", "10000"),
+            Self::RebootDownAfter => ("master-reboot-down-after-period", "1000"),
+            Self::NodeTimeout { millis } => ("cluster-node-timeout", &millis.to_string()),
+            Self::FailoverOnSigterm => ("shutdown-on-sigterm", "failover"),
+            Self::ReplicaFailover => ("cluster-replica-no-failover", "no"),
+            Self::PartialCoverage => ("cluster-require-full-coverage", "no"),
+            Self::AnyReplicaAge => ("cluster-replica-validity-factor", "0"),
+        };
+
+        let mut values = vec![(name, value.to_owned())];
+        if let Self::RequireReplicas { lag_seconds, .. } = self {
+            values.push(("min-replicas-max-lag", lag_seconds.to_string()));
+        }
+        values
+    }
+
+    /// Returns the name of the main setting.
+    pub fn name(self) -> &'static str {
+        self.values()[0].0
+    }
+
+    pub(super) fn phrase(self) -> String {
+        let lines: Vec<String> = self
+            .values()
+            .iter()
+            .map(|(name, value)| format!("`{name} {value}`"))
+            .collect();
+        lines.join(" and ")
+    }
+
+    fn is_for_sentinels(self) -> bool {
+        matches!(
+            self,
+            Self::DownAfter { .. } | Self::FailoverTimeout | Self::RebootDownAfter
+        )
+    }
+
+    fn outline(self) -> Runbook {
+        match self {
+            Self::AppendOnly => Runbook::new(
+                "Make each node log its writes, so that it restarts with them.",
+                "Each write goes to the disk. A power loss can still lose about a second of writes.",
+            ),
+            Self::RequireReplicas { .. } => Runbook::new(
+                "Make a primary refuse writes soon after it loses its replicas.",
+                "Writes fail whenever too few replicas are connected and current.",
+            ),
+            Self::RequireNoReplica => Runbook::new(
+                "Let a primary accept writes without replicas.",
+                "An isolated primary accepts writes without limit, and a failover loses them.",
+            ),
+            Self::Backlog { .. } => Runbook::new(
+                "Keep a larger backlog, so that more replicas can resync partially.",
+                "Each node uses up to that much memory for it.",
+            ),
+            Self::ImmediateResync => Runbook::new(
+                "Start a full resync without waiting for more replicas.",
+                "Replicas that arrive later need a snapshot of their own.",
+            ),
+            Self::ReplicaPriority | Self::ReplicaFailover => Runbook::new(
+                "Allow the replicas to be promoted.",
+                "Each node must be able to carry the primary's load.",
+            ),
+            Self::DownAfter { .. } => Runbook::new(
+                "Make the Sentinels detect a dead primary sooner.",
+                FALSE_ALARM_PRICE,
+            ),
+            Self::FailoverTimeout => Runbook::new(
+                "Make the Sentinels retry a failed failover sooner.",
+                "A promotion that takes over 10 s is abandoned, and after that time all remaining \
+                 replicas resync at once.",
+            ),
+            Self::RebootDownAfter => Runbook::new(
+                "Make the Sentinels fail over a restarted primary that is still loading its dataset.",
+                "A restart of the primary causes a failover even if loading would end soon.",
+            ),
+            Self::NodeTimeout { .. } => Runbook::new(
+                "Make the cluster detect a dead primary sooner.",
+                FALSE_ALARM_PRICE,
+            ),
+            Self::FailoverOnSigterm => Runbook::new(
+                "Make a primary promote a replica when it receives SIGTERM.",
+                "Without a replica that has caught up, it is an ordinary shutdown.",
+            ),
+            Self::PartialCoverage => Runbook::new(
+                "Keep the other shards serving while one has no primary.",
+                "The application sees only part of its keys meanwhile.",
+            ),
+            Self::AnyReplicaAge => Runbook::new(
+                "Let a replica fail over however old its data are.",
+                "A failover can lose more writes.",
+            ),
+        }
+    }
+
+    pub(super) fn runbook(self, plan: &Plan) -> Runbook {
+        let mut runbook = self.outline();
+        if self.is_for_sentinels() {
+            self.set_on_sentinels(plan.sentinel_service(), &mut runbook);
+        } else {
+            self.set_on_nodes(&mut runbook);
+        }
+        runbook
+    }
+
+    fn set_on_sentinels(self, service: &str, runbook: &mut Runbook) {
+        for (name, value) in self.values() {
+            let command = format!("SENTINEL SET {service} {name} {value}");
+            runbook.add(EachSentinel, [run(command)]);
+
+            let keep = format!(
+                "If a template generates sentinel.conf, set `sentinel {name} {service} {value}` there."
+            );
+            runbook.add(Configuration, [manual(keep)]);
+        }
+    }
+
+    pub(super) fn set_on_nodes(self, runbook: &mut Runbook) {
+        if matches!(self, Self::RequireReplicas { .. }) {
+            runbook.add(EachReplica, [await_replication()]);
+        }
+        for (name, value) in self.values() {
+            runbook.add(EachNode, [run(format!("CONFIG SET {name} {value}"))]);
+        }
+
+        // With `appendonly yes`, `loadDataFromDisk` ignores the snapshot even if there is no AOF.
+        if self == Self::AppendOnly {
+            runbook.require(
+                "Do not begin by editing the file: a node that restarts with `appendonly yes` before \
+                 it has written an AOF starts empty, and so do its replicas.",
+            );
+            runbook.require(
+                "The data directory survives a restart, and has room for two more copies of the data.",
+            );
+            let finished = [
+                "aof_rewrite_in_progress:0",
+                "aof_rewrite_scheduled:0",
+                "aof_last_bgrewrite_status:ok",
+            ];
+            runbook.add(EachNode, [await_reply("INFO persistence", &finished)]);
+        }
+
+        runbook.add(EachNode, [run("CONFIG REWRITE")]);
+        let keep = format!(
+            "Only now, set {} in any template or command line that configures the nodes. That also \
+             serves if CONFIG REWRITE has no file to write.",
+            self.phrase()
+        );
+        runbook.add(Configuration, [manual(keep)]);
+    }
+}

@@ -1,0 +1,171 @@
+//! The conclusion of the drills: a few changes that remove most of a harm, and make nothing worse.
+//!
+//! [`rebound_batch::advice`] has the changes and the rule. The modules here run them through drills.
+
+mod change;
+mod client;
+mod runs;
+mod safety;
+mod screening;
+mod search;
+mod words;
+
+use std::cmp::Reverse;
+
+use rebound_batch::Error;
+use rebound_batch::advice::server::Runbook;
+use rebound_batch::advice::server::rule::HarmKind;
+use rebound_trial::judge::TrialResult;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::Arguments;
+use super::harm::DrillHarm;
+use super::outcome::DrillOutcome;
+use super::rehearsal::Rehearsal;
+use client::RecipeAdvice;
+use search::RemedySearch;
+pub use words::{change_rows, changes_for, recipe_excerpts};
+
+/// A harm and its remedy.
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DrillAdvice {
+    /// The kind of harm.
+    worst: HarmKind,
+    /// The drill that does it.
+    pub drill: String,
+    /// Its answer.
+    harm: DrillHarm,
+    /// The number of changes that were tried.
+    tried: usize,
+    /// The best of them. Null if none helped, unless it `is_withheld`.
+    remedy: Option<DrillRemedy>,
+    /// The reason why the most promising change is not the remedy, or why none was tried.
+    obstacle: Option<String>,
+    /// The inputs that would allow further changes, or settle the condition of a recommended one.
+    missing_inputs: Vec<&'static str>,
+    /// The remedy in words for a library without a recipe. Its effect was not measured.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    general_remedy: Option<String>,
+}
+
+/// One change or several, and their measured effect.
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DrillRemedy {
+    /// The changes, as a phrase that follows "with".
+    with: String,
+    /// Their meaning and their cost, as sentences.
+    details: String,
+    /// The drill's answer after the changes.
+    harm: DrillHarm,
+    /// The values of `--set` that are part of them.
+    set: Vec<String>,
+    /// The drills that get worse in a way that the harm justifies.
+    costs: Vec<RemedyCost>,
+    /// The same at the extremes of assumptions, as sentences.
+    costs_at_extremes: Vec<String>,
+    /// The drills that cannot show its cost, because they have no firm answer.
+    untried_drills: Vec<&'static str>,
+    /// The assumptions with an extreme at which it could not be tried.
+    untried_assumptions: Vec<&'static str>,
+    /// True if it changes nothing, because the remaining changes concern a guessed library.
+    is_withheld: bool,
+    /// The instructions for each change.
+    changes: Vec<RecommendedChange>,
+}
+
+/// The answers of another drill without and with a remedy.
+#[derive(Clone, Serialize, JsonSchema)]
+struct RemedyCost {
+    /// The drill's name.
+    drill: &'static str,
+    /// Its answer today.
+    before: DrillHarm,
+    /// Its answer after the change.
+    after: DrillHarm,
+}
+
+/// A change with its instructions.
+#[derive(Clone, Serialize, JsonSchema)]
+struct RecommendedChange {
+    /// Its number in the report, from 1. Several remedies can share a change.
+    number: usize,
+    /// A phrase that follows "with".
+    with: String,
+    /// The guess on which it depends, as sentences. Null if the inputs show that it applies.
+    condition: Option<String>,
+    #[serde(flatten)]
+    instructions: ChangeInstructions,
+}
+
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum ChangeInstructions {
+    Runbook(Runbook),
+    ClientRecipe(RecipeAdvice),
+}
+
+impl DrillAdvice {
+    fn recommended(&self) -> Option<&DrillRemedy> {
+        self.remedy.as_ref().filter(|remedy| !remedy.is_withheld)
+    }
+
+    pub fn is_for_loss(&self) -> bool {
+        self.worst == HarmKind::Loss
+    }
+}
+
+/// One harm of one drill.
+#[derive(Copy, Clone)]
+struct AdviceTarget<'a> {
+    kind: HarmKind,
+    row: &'a DrillOutcome,
+    harm: DrillHarm,
+}
+
+/// Returns the advice for each harm, the most serious first.
+pub fn conclude(
+    rehearsal: &Rehearsal<'_>,
+    rows: &[DrillOutcome],
+    arguments: &Arguments,
+) -> Result<Vec<DrillAdvice>, Error> {
+    if arguments.no_advice {
+        return Ok(Vec::new());
+    }
+
+    let mut search = RemedySearch::new(rehearsal, rows, arguments);
+    targets(rows)
+        .into_iter()
+        .map(|target| search.advise(target))
+        .collect()
+}
+
+/// Returns the harms of the drills that are not ok. Of equal ones, that of the earlier drill comes
+/// first, because its fault is the more common one.
+fn targets(rows: &[DrillOutcome]) -> Vec<AdviceTarget<'_>> {
+    let mut targets = Vec::new();
+    for row in rows
+        .iter()
+        .filter(|row| row.result != Some(TrialResult::Ok))
+    {
+        let Some(harm) = row.figures.as_ref().map(|figures| figures.harm) else {
+            continue;
+        };
+        for kind in [HarmKind::Loss, HarmKind::Outage] {
+            if kind.shows_in(harm.measured) {
+                targets.push(AdviceTarget { kind, row, harm });
+            }
+        }
+    }
+
+    targets.sort_by_key(|&AdviceTarget { kind, harm, .. }| {
+        let outage = harm.outage();
+        Reverse(match kind {
+            HarmKind::Loss => (harm.measured.loses_old_data, false, harm.loss(), None),
+            HarmKind::Outage => (false, outage.needs_repair(), None, Some(outage.severity())),
+        })
+    });
+    targets
+}
