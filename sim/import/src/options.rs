@@ -21,10 +21,8 @@ pub struct ImportOptions {
     pub replicas: Option<u8>,
     pub service: Option<String>,
     pub placement: Option<HostPlacement>,
-    /// Only a variation sets this and the next two fields.
+    /// Only a variation sets this.
     pub pace: Option<RolloutPace>,
-    pub shares_password: bool,
-    pub closes_sessions: bool,
     /// The time that the lookup of a stopped server's name takes. Only a variation sets it.
     pub failed_lookup: Option<Duration>,
     /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).

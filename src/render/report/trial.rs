@@ -55,6 +55,16 @@ pub fn chart(case: Option<&RunSpec>) -> Markup {
     }))
 }
 
+/// Renders a section for each of some rows that are in no table.
+pub fn explanations(rows: &[TrialRow]) -> Markup {
+    let sections = rows.iter().map(|row| {
+        let titles = row.explanations.iter().map(|own| &own.title).join(", ");
+        let heading = format!("{}: {}", row.name, titles.replace('`', ""));
+        html::section(&heading, &facts(row))
+    });
+    sections.collect()
+}
+
 fn facts(row: &TrialRow) -> Markup {
     let facts = row.facts().into_iter().map(|fact| {
         let render = if fact.is_command {

@@ -180,7 +180,7 @@ fn add_proxy<'d>(
         unseen_proxy::report(deployment, mode, notes);
         return None;
     };
-    document["names"] = json!([servers.proxy_json(proxy, deployment, options, notes)]);
+    document["names"] = json!([servers.proxy_json(proxy, deployment, notes)]);
     Some(proxy)
 }
 

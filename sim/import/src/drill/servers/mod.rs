@@ -93,7 +93,7 @@ impl DrillServers {
         servers.add_hidden_logins(deployment, notes);
         let assumes_users = servers.hides_all_users(deployment);
         servers.add_hidden_accounts(deployment, notes);
-        servers.add_hidden_passwords(deployment, options.shares_password, notes);
+        servers.add_hidden_passwords(deployment, notes);
         if assumes_users && !options.has_scripts {
             servers.log_in_as_default_user(deployment);
         }
