@@ -175,5 +175,9 @@ fn a_proxy_that_keeps_clients_on_a_replica_is_told_to_close_their_sessions() {
 
     let change = best_change(fields, "0..5");
     assert_eq!(change["closes_sessions"], true, "{change}");
-    assert!(change["runbooks"].to_string().contains("on-marked-down shutdown-sessions"));
+    assert!(
+        change["runbooks"]
+            .to_string()
+            .contains("on-marked-down shutdown-sessions")
+    );
 }

@@ -4,8 +4,6 @@ use std::fmt;
 
 use itertools::Itertools;
 use rebound_engine::Duration;
-use rebound_sim::scenario::Plan;
-use rebound_trial::platform::Platform;
 
 use crate::options::{DeploymentMode, HostPlacement, ImportOptions, RolloutPace};
 
@@ -43,21 +41,6 @@ pub enum Variation {
 impl Variation {
     pub fn set(overrides: &str) -> Variation {
         Variation::Set(overrides.to_owned())
-    }
-
-    /// Returns whether the user can make this change, which a managed service may not allow.
-    pub fn is_possible_in(&self, plan: &Plan) -> bool {
-        let Some(platform) = Platform::of(plan) else {
-            return true;
-        };
-
-        if let Variation::Set(texts) = self {
-            return texts.split(' ').all(|text| platform.permits(plan, text));
-        }
-        matches!(
-            self,
-            Variation::Replicas(_) | Variation::Version(_) | Variation::Library(_)
-        )
     }
 
     pub fn apply(&self, options: &mut ImportOptions) {

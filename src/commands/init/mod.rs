@@ -134,14 +134,16 @@ fn build(
         notes.merge(own);
         Ok((rehearsal.prepare(built), ranges))
     };
-    let all = FailoverKind::all_of(Init).filter(|drill| drill.is_default_in(Init));
-    let all = all
+    let offered = FailoverKind::all_of(Init)
         .filter(|drill| *drill != FailoverKind::PlannedReadonly || deployment.platform.is_some());
     let (first, selected) = match selection {
         Some(DrillSelection::One(drill)) => (prepare(drill), vec![drill]),
-        Some(DrillSelection::All) => (prepare(FailoverKind::Crash), all.collect()),
+        Some(DrillSelection::All) => {
+            let all = offered.filter(|drill| drill.is_default_in(Init));
+            (prepare(FailoverKind::Crash), all.collect())
+        }
         Some(DrillSelection::Extended) => {
-            let extended = FailoverKind::all_of(Init).filter(|drill| drill.is_extended_in(Init));
+            let extended = offered.filter(|drill| drill.is_extended_in(Init));
             (prepare(FailoverKind::Crash), extended.collect())
         }
         // A single server has no planned failover.
@@ -183,6 +185,7 @@ fn build(
         needs_real_servers: why_real_servers(&plan)
             .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
         drills,
+        left_out: left_out(&rehearsal, &prepared),
         varied: Vec::new(),
         advice: Vec::new(),
         limits: arguments.limits(),
@@ -194,6 +197,18 @@ fn build(
 
     let ended = ended.and_then(|()| complete(&mut report, &rehearsal, &prepared, arguments, out));
     Ok((report, ended))
+}
+
+/// Returns the drills that fit the deployment, but that a table of several drills does not have.
+fn left_out(rehearsal: &Rehearsal<'_>, prepared: &[PreparedDrill]) -> Vec<FailoverKind> {
+    if prepared.len() == 1 {
+        return Vec::new();
+    }
+
+    FailoverKind::all_of(Init)
+        .filter(|drill| prepared.iter().all(|(selected, _)| selected != drill))
+        .filter(|drill| rehearsal.build(*drill, &[]).is_ok())
+        .collect()
 }
 
 /// Adds the parts of the report that take longer than its table.

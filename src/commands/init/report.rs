@@ -4,6 +4,7 @@ use itertools::{Itertools, chain};
 use rebound_import::report::{InitInputFileEntry, SettingImportReport, SettingTreatment};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::{escape, shell_path};
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::is_probe;
@@ -59,6 +60,9 @@ pub struct InitReport {
     /// The results of `--drill all`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) drills: Vec<DrillOutcome>,
+    /// The drills that fit the deployment, but that `--drill all` or `--drill extended` did not run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) left_out: Vec<FailoverKind>,
     /// The assumptions that were varied between plausible extremes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) varied: Vec<VariedAssumption>,
@@ -312,6 +316,7 @@ impl InitReport {
             .map(|(names, reason)| format!("{names}: {reason}"));
         reasons
             .chain(self.varied.iter().filter_map(VariedAssumption::describe))
+            .chain(trial::left_out_note(&self.left_out, Init))
             .collect()
     }
 

@@ -40,7 +40,10 @@ fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_forma
             "INFO persistence",
             "CONFIG REWRITE",
         ] {
-            rest = rest.split_once(part).unwrap_or_else(|| panic!("{part}: {text}")).1;
+            rest = rest
+                .split_once(part)
+                .unwrap_or_else(|| panic!("{part}: {text}"))
+                .1;
         }
     }
 }
@@ -50,8 +53,15 @@ fn a_coordinated_failover_names_the_sentinels_permissions() {
     let found = advice("sentinel-slow.conf --from 9.0 --drill planned-failover");
     let runbook = &found["remedy"]["changes"][0]["runbook"];
 
-    assert_eq!(runbook["steps"][0]["actions"][0]["command"], "SENTINEL FAILOVER shop COORDINATED");
-    assert!(runbook["preconditions"].to_string().contains("+failover +client|pause"));
+    assert_eq!(
+        runbook["steps"][0]["actions"][0]["command"],
+        "SENTINEL FAILOVER shop COORDINATED"
+    );
+    assert!(
+        runbook["preconditions"]
+            .to_string()
+            .contains("+failover +client|pause")
+    );
 }
 
 #[test]
@@ -62,8 +72,14 @@ fn a_proxy_closes_its_sessions_and_no_pause_is_left_to_expire() {
          --client ioredis --drill planned-failover",
     );
 
-    assert_eq!(found[0]["remedy"]["with"], "`on-marked-down shutdown-sessions`");
-    assert_eq!(found[1]["remedy"]["with"], "the procedure \"pause, fail over, then demote\"");
+    assert_eq!(
+        found[0]["remedy"]["with"],
+        "`on-marked-down shutdown-sessions`"
+    );
+    assert_eq!(
+        found[1]["remedy"]["with"],
+        "the procedure \"pause, fail over, then demote\""
+    );
     assert_eq!(found[1]["remedy"]["harm"]["can_lose_writes"], false);
 }
 
@@ -86,7 +102,11 @@ fn a_stuck_client_gets_its_librarys_own_options() {
     ));
 
     assert!(ended.stdout.contains("socketTimeout"), "{}", ended.stdout);
-    assert!(!ended.stdout.contains("command_timeout"), "{}", ended.stdout);
+    assert!(
+        !ended.stdout.contains("command_timeout"),
+        "{}",
+        ended.stdout
+    );
 }
 
 #[test]
@@ -94,7 +114,10 @@ fn a_library_without_a_recipe_gets_no_promise() {
     let found = &all_advice("sentinel-fast.conf --client fred --drill host-loss")[0];
 
     assert!(found["remedy"].is_null(), "{found}");
-    assert!(found["general_remedy"].to_string().contains("timeout"), "{found}");
+    assert!(
+        found["general_remedy"].to_string().contains("timeout"),
+        "{found}"
+    );
     assert!(!found.to_string().contains("tested"), "{found}");
 }
 
@@ -155,7 +178,13 @@ fn advice_keeps_its_promises_and_ends() {
             prop_assert!(!applied.contains(&options), "{line}, then{options}");
             let changes = report["advice"].as_array().unwrap().iter();
             let changes = changes.filter_map(|entry| entry["remedy"]["changes"].as_array());
-            prop_assert!(changes.flatten().unique_by(|change| &change["with"]).count() <= 3);
+            prop_assert!(
+                changes
+                    .flatten()
+                    .unique_by(|change| &change["with"])
+                    .count()
+                    <= 3
+            );
 
             line += &options;
             let next = table(&lab, &line).1;

@@ -161,14 +161,16 @@ fn an_application_is_no_unknown_but_a_tool_is() {
 #[test]
 fn only_known_acl_rules_or_a_mismatch_need_real_servers() {
     let lab = lab();
-    let monitor = "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-user m watch\nsentinel auth-pass m";
+    let monitor =
+        "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-user m watch\nsentinel auth-pass m";
     lab.write("one", &format!("{monitor} canary-1"));
     lab.write("other", &format!("{monitor} canary-2"));
 
     for (inputs, expected) in [
         ("acl-state.txt", 0),
         ("acl-state.txt acl-list.txt", 3),
-        ("one", 0), ("one other", 3),
+        ("one", 0),
+        ("one other", 3),
     ] {
         let options = "--drill primary-crash --max-outage 1m --seeds 1 --no-advice";
         let (code, report) = table(&lab, &format!("{inputs} {LIGHT_LOAD} {options}"));

@@ -159,12 +159,18 @@ fn follow(scenario: &Value, steps: &[RunbookStep]) -> Result<[Value; 2], String>
     workspace.write("steps.json", &json!(steps).to_string());
     workspace.write("follow.py", include_str!("follow_runbook.py"));
 
-    let route = if scenario["names"].is_array() { "proxy" } else { "" };
+    let route = if scenario["names"].is_array() {
+        "proxy"
+    } else {
+        ""
+    };
     let program = format!("operator=python3 -S follow.py steps.json {route}");
     let mut command = workspace.command("run drill.json --keep-files kept", &server("9.1.0"));
     let ended = command.args(["--program", &program]).output().unwrap();
 
-    let log = workspace.path().join("kept/drill-seed-1/programs/operator-1/output.log");
+    let log = workspace
+        .path()
+        .join("kept/drill-seed-1/programs/operator-1/output.log");
     let output = std::fs::read_to_string(log).unwrap_or_else(|_| panic!("{ended:?}"));
     let counts: Vec<Value> = output.lines().flat_map(serde_json::from_str).collect();
     counts.try_into().map_err(|_| output)
@@ -172,7 +178,8 @@ fn follow(scenario: &Value, steps: &[RunbookStep]) -> Result<[Value; 2], String>
 
 fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
     use SettingChange::*;
-    let sentinel = |own, harm, fields| RunbookCase::sentinel(ServerChange::Setting(own), harm, fields);
+    let sentinel =
+        |own, harm, fields| RunbookCase::sentinel(ServerChange::Setting(own), harm, fields);
     let cluster = |own, fields| RunbookCase::cluster(ServerChange::Setting(own), fields);
 
     Some(match setting {
@@ -183,7 +190,14 @@ fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
                 "nodes": [{"name": "a"}, replica("b"), replica("c")],
                 "timeline": [at_drill(json!({"partition": split}))],
             });
-            sentinel(RequireReplicas { count: 1, lag_seconds: 3 }, Loss, fields)
+            sentinel(
+                RequireReplicas {
+                    count: 1,
+                    lag_seconds: 3,
+                },
+                Loss,
+                fields,
+            )
         }
         ImmediateResync => {
             let fields = json!({
@@ -208,7 +222,10 @@ fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
             cluster(NodeTimeout { millis: 5_000 }, fields)
         }
         FailoverOnSigterm => cluster(setting, sigterm()),
-        ReplicaFailover => cluster(setting, json!({"config": {"cluster-replica-no-failover": true}})),
+        ReplicaFailover => cluster(
+            setting,
+            json!({"config": {"cluster-replica-no-failover": true}}),
+        ),
         RequireNoReplica | Backlog { .. } | RebootDownAfter | PartialCoverage | AnyReplicaAge => {
             return None;
         }
@@ -253,8 +270,12 @@ fn procedure_cases(procedure: HandOverProcedure) -> Vec<RunbookCase> {
             vec![RunbookCase::sentinel(change, Outage, sigterm())]
         }
         ClusterBeforeStop => vec![RunbookCase::cluster(change, sigterm())],
-        Pause | PauseAndDisconnect | ClassicBeforeStop | StandaloneBeforeStop
-        | UnforcedClusterFailover | ShutdownFailover => Vec::new(),
+        Pause
+        | PauseAndDisconnect
+        | ClassicBeforeStop
+        | StandaloneBeforeStop
+        | UnforcedClusterFailover
+        | ShutdownFailover => Vec::new(),
     }
 }
 
@@ -300,7 +321,10 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
     match topology {
         CloseProxySessions => {
             let hand_over = at_drill(json!({"command": {"node": "a", "run": ["FAILOVER"]}}));
-            let fields = merged(proxy(false), &json!({"sentinel": null, "timeline": [hand_over]}));
+            let fields = merged(
+                proxy(false),
+                &json!({"sentinel": null, "timeline": [hand_over]}),
+            );
             vec![case(Outage, fields).on_platform(proxy(true))]
         }
         ReadinessProbe => vec![case(Loss, rollout("ready")).on_platform(rollout("in-sync"))],
@@ -312,19 +336,27 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
             ]
         }
         SecondReplica => {
-            vec![with_node(case(Outage, json!({"config": {"min-replicas-to-write": 1}})))]
+            vec![with_node(case(
+                Outage,
+                json!({"config": {"min-replicas-to-write": 1}}),
+            ))]
         }
         SentinelMajority => {
             let pair = json!({"sentinel": {"count": 2}, "config": {"requirepass": true, "primaryauth": true}});
-            let unanimous = json!({"sentinel": {"quorum": 3}, "timeline": [crash("a"), crash("sentinel/0")]});
-            vec![case(Outage, pair).with_spares(idle_sentinels("shop", 2)), case(Outage, unanimous)]
+            let unanimous =
+                json!({"sentinel": {"quorum": 3}, "timeline": [crash("a"), crash("sentinel/0")]});
+            vec![
+                case(Outage, pair).with_spares(idle_sentinels("shop", 2)),
+                case(Outage, unanimous),
+            ]
         }
         FirstSentinels => {
             let fields = json!({"sentinel": null, "phases": {"load_until": "100s"}});
             vec![case(Outage, fields).with_spares(idle_sentinels("mymaster", 0))]
         }
         PersistentVolume => {
-            let fields = json!({"config": {"persistence": "no-volume"}, "timeline": [quick_restart("a")]});
+            let fields =
+                json!({"config": {"persistence": "no-volume"}, "timeline": [quick_restart("a")]});
             // The steps restart each node empty, but with the address of the current primary.
             let spares = json!({"config": {"persistence": "none"}});
             let volumes = json!({"config": {"persistence": "last-sync", "appendonly": true}});
@@ -333,8 +365,13 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
         SeparateHosts => {
             let host_loss = |node| at_drill(json!({"host_down": {"node": node}}));
             let shared = json!({"timeline": [host_loss("a"), host_loss("b")]});
-            let cases = [case(Outage, shared.clone()), RunbookCase::cluster(change, shared)];
-            cases.map(|case| case.on_platform(json!({"timeline": [host_loss("a")]}))).into()
+            let cases = [
+                case(Outage, shared.clone()),
+                RunbookCase::cluster(change, shared),
+            ];
+            cases
+                .map(|case| case.on_platform(json!({"timeline": [host_loss("a")]})))
+                .into()
         }
     }
 }
@@ -343,10 +380,16 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
 fn all_cases() -> Vec<(ServerChange, Vec<RunbookCase>)> {
     let mut all = Vec::new();
     for setting in SettingChange::iter() {
-        all.push((ServerChange::Setting(setting), setting_case(setting).into_iter().collect()));
+        all.push((
+            ServerChange::Setting(setting),
+            setting_case(setting).into_iter().collect(),
+        ));
     }
     for &procedure in HandOverProcedure::VARIANTS {
-        all.push((ServerChange::Procedure(procedure), procedure_cases(procedure)));
+        all.push((
+            ServerChange::Procedure(procedure),
+            procedure_cases(procedure),
+        ));
     }
     for &topology in TopologyChange::VARIANTS {
         all.push((ServerChange::Topology(topology), topology_cases(topology)));
@@ -357,8 +400,14 @@ fn all_cases() -> Vec<(ServerChange, Vec<RunbookCase>)> {
 #[test]
 fn each_change_that_init_can_recommend_has_a_case_with_steps() {
     for (change, cases) in all_cases() {
-        assert!(!change.suits_deployments() || !cases.is_empty(), "{change:?}");
-        assert!(cases.iter().all(|case| !case.steps().is_empty()), "{change:?}");
+        assert!(
+            !change.suits_deployments() || !cases.is_empty(),
+            "{change:?}"
+        );
+        assert!(
+            cases.iter().all(|case| !case.steps().is_empty()),
+            "{change:?}"
+        );
     }
 }
 
@@ -372,7 +421,16 @@ fn the_steps_for_an_aof_keep_the_data_through_a_crash() {
 #[ignore = "slow: runs two or three drills for each change"]
 fn each_runbook_loses_nothing_and_cures_its_drill() {
     for case in all_cases().into_iter().flat_map(|(_, cases)| cases) {
-        if let Ok(only) = std::env::var("ONLY") { if only.split(',').any(|o| format!("{:?}", case.change).contains(o)) { println!("CASE {:?}", case.change); let _ = std::panic::catch_unwind(|| case.verify()); } continue; } //DBG
+        if let Ok(only) = std::env::var("ONLY") {
+            if only
+                .split(',')
+                .any(|o| format!("{:?}", case.change).contains(o))
+            {
+                println!("CASE {:?}", case.change);
+                let _ = std::panic::catch_unwind(|| case.verify());
+            }
+            continue;
+        } //DBG
         case.verify();
     }
 }

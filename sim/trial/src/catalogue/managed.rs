@@ -19,10 +19,13 @@ impl FailoverKind {
     pub fn misfit_on(self, platform: Platform, is_cluster: bool) -> Option<&'static str> {
         let is_imitated = match self {
             Planned | PlannedFailover | Crash | SilentHost | ZoneLoss | FrozenPrimary
-            | LaggingReplica | LostReply | SlotMigration | RetiredNode | Drill => true,
+            | LaggingReplica | LostReply | SlotMigration | RetiredNode | Drill
+            | ClientPartition | ClosedConnection => true,
             PlannedReadonly => !is_cluster && platform.profile().leaves_connections.is_some(),
             // No source says what an endpoint does with a primary that returns.
-            Partition | SplitBrain => is_cluster,
+            Partition | SplitBrain | Failback => is_cluster,
+            // The service decides how long a repair takes, and needs no majority for it.
+            LongOutage | LostMajority => false,
             // A service fails over before it restarts a node, and has no Sentinels.
             SlowHandOver
             | SilentHostAndSentinel

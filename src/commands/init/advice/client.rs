@@ -1,6 +1,7 @@
 //! The advice for clients: the recipe of their library, or a remedy in words if it has none.
 
 use itertools::Itertools;
+use rebound_batch::advice::client::general_sentence;
 use rebound_batch::advice::recipe::{ClientRecipe, RecipeExcerpt, RecipeUse};
 use rebound_batch::advice::server::rule::{HarmKind, OUTAGE_NOISE};
 use rebound_batch::explain::ExplainedOutage;
@@ -107,7 +108,7 @@ pub(super) fn general_remedy(target: AdviceTarget<'_>, plan: &Plan) -> Option<St
         return None;
     }
 
-    let remedy = *outage.remedies().first()?;
+    let remedy = general_sentence(*outage.remedies().first()?);
     Some(format!(
         "In the clients: {remedy} Rebound has no recipe for this library, so the effect is unknown."
     ))

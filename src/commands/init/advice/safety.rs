@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_batch::advice::server::rule::{is_price_of_failover, worsens};
+use rebound_batch::advice::server::rule::{is_price_of_failover, only_delays, worsens};
 use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
@@ -70,7 +70,9 @@ impl SafetyFindings {
                     None => self.untried_drills.insert(case.drill.drill_name()),
                 };
             }
-            CaseSafety::Unfinished => self.objection = Some(RemedyObjection::Unfinished(case.clone())),
+            CaseSafety::Unfinished => {
+                self.objection = Some(RemedyObjection::Unfinished(case.clone()))
+            }
             CaseSafety::Worse(answers) => {
                 let [before, after] = answers.map(|harm| harm.measured);
                 let pays_for_failover = changes.iter().any(DrillChange::enables_failover)
@@ -248,12 +250,4 @@ fn check(
         before = before.worst(harm.measured);
     }
     Ok(CaseSafety::Safe)
-}
-
-//TMP
-pub fn is_disaster(kind: rebound_batch::advice::server::rule::HarmKind, figures: FailoverFigures) -> bool {
-    if kind.to_string() == "loss" { figures.loses_old_data } else { figures.outage().needs_repair() }
-}
-fn only_delays(before: FailoverFigures, after: FailoverFigures) -> bool {
-    after.outage().ends() && !worsens(FailoverFigures { write_outage: after.write_outage, read_outage: after.read_outage, ..before }, after)
 }

@@ -180,7 +180,7 @@ impl<'a> RemedySearch<'a> {
         }
 
         let safety = &self.safety;
-        let mut findings = SafetyFindings::new(super::safety::is_disaster(target.kind, target.harm.measured));
+        let mut findings = SafetyFindings::new(target.kind.is_disaster(target.harm.measured));
         safety.run(&self.runs, &safety.as_assumed, changes, &mut findings)?;
         let extremes = safety.extremes_for(&self.runs, changes);
         safety.run(&self.runs, &extremes, changes, &mut findings)?;
@@ -207,7 +207,10 @@ impl<'a> RemedySearch<'a> {
         findings: &SafetyFindings,
     ) -> Result<Vec<RemedyCost>, Error> {
         let mut costs = Vec::new();
-        let as_assumed = findings.costs.iter().filter(|(case, _)| case.extreme.is_none());
+        let as_assumed = findings
+            .costs
+            .iter()
+            .filter(|(case, _)| case.extreme.is_none());
         for drill in as_assumed.map(|(case, _)| case.drill).dedup() {
             if let Some(before) = self.runs.measure(drill, &[])?
                 && let Some(after) = self.runs.measure(drill, changes)?

@@ -27,7 +27,8 @@ impl RecipeAdvice {
     fn describe(&self) -> String {
         format!(
             "Build the clients as the recipe for {} shows; it states its price. A drill does not \
-             know your own options, so confirm the result with `rebound test`.",
+             know your own options or commands: keep each timeout above your longest blocking call, \
+             and confirm the result with `rebound test`.",
             self.library
         )
     }
@@ -111,7 +112,7 @@ impl DrillRemedy {
             harm,
             set: Vec::new(),
             costs: Vec::new(),
-costs_at_extremes: Vec::new(),
+            costs_at_extremes: Vec::new(),
             untried_drills: Vec::new(),
             untried_assumptions: Vec::new(),
             is_withheld: false,
@@ -248,8 +249,8 @@ fn facts(change: &RecommendedChange, all: &[DrillAdvice]) -> Vec<RowFact> {
                 effects.push(("cost", remedy.effect(cost.drill, cost.before, cost.after)));
             }
             for cost in &remedy.costs_at_extremes {
-effects.push(("cost", cost.clone()));
-}
+                effects.push(("cost", cost.clone()));
+            }
             untried.extend(&remedy.untried_drills);
             untried.extend(&remedy.untried_assumptions);
         }

@@ -7,6 +7,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{BaseVersion, Behaviour, Config, Persistence};
 use rebound_trial::features::{has_coordinated_failover, has_shutdown_failover, oldest_version};
+use rebound_trial::platform::Platform;
 use strum::VariantArray;
 
 use super::change::{SAFE_DETECTION_MILLIS, ServerChange};
@@ -55,7 +56,8 @@ impl ServerChange {
 
         let mut changes: Vec<ServerChange> = settings.into_iter().map(Self::Setting).collect();
         for &procedure in HandOverProcedure::VARIANTS {
-            if supports(plan, behaviour, procedure) && !timeline::edits(procedure, plan).is_empty() {
+            if supports(plan, behaviour, procedure) && !timeline::edits(procedure, plan).is_empty()
+            {
                 changes.push(Self::Procedure(procedure));
             }
         }
@@ -64,7 +66,21 @@ impl ServerChange {
                 changes.push(Self::Topology(topology));
             }
         }
+
+        if let Some(platform) = Platform::of(plan) {
+            changes.retain(|change| change.is_open_to_customers(platform));
+        }
         changes
+    }
+
+    /// The steps of a failover and most settings belong to a managed service.
+    fn is_open_to_customers(self, platform: Platform) -> bool {
+        use TopologyChange::{FirstReplica, SecondReplica};
+        match self {
+            Self::Setting(setting) => platform.lets_customers_set(setting.name()),
+            Self::Procedure(_) => false,
+            Self::Topology(topology) => matches!(topology, FirstReplica | SecondReplica),
+        }
     }
 
     /// Returns whether it acts on a cause of the `symptoms`. Any other gain would be luck.
@@ -74,7 +90,9 @@ impl ServerChange {
         let lacks_replicas = governs("min-replicas-to-write");
 
         match self {
-            Self::Setting(AppendOnly) | Self::Topology(PersistentVolume) => symptoms.loses_in_restart,
+            Self::Setting(AppendOnly) | Self::Topology(PersistentVolume) => {
+                symptoms.loses_in_restart
+            }
             Self::Setting(RequireReplicas { .. }) => symptoms.loses_in_failover,
             Self::Topology(SecondReplica) => symptoms.loses_in_failover || lacks_replicas,
             Self::Setting(Backlog { .. }) => symptoms.has_full_resync,
@@ -83,8 +101,12 @@ impl ServerChange {
                 setting @ (RequireNoReplica | FailoverTimeout | PartialCoverage | AnyReplicaAge),
             ) => governs(setting.name()),
             Self::Setting(
-                DownAfter { .. } | NodeTimeout { .. } | RebootDownAfter | ReplicaPriority
-                | ReplicaFailover | FailoverOnSigterm,
+                DownAfter { .. }
+                | NodeTimeout { .. }
+                | RebootDownAfter
+                | ReplicaPriority
+                | ReplicaFailover
+                | FailoverOnSigterm,
             )
             | Self::Topology(FirstReplica | SentinelMajority | FirstSentinels | SeparateHosts) => {
                 symptoms.has_outage
@@ -220,11 +242,15 @@ fn cluster_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
         changes.push(SettingChange::ReplicaFailover);
     }
     let mut steps = plan.written["timeline"].as_array().into_iter().flatten();
-    if has_shutdown_failover(plan, behaviour) && steps.any(|step| step["do"]["terminate"].is_object()) {
+    if has_shutdown_failover(plan, behaviour)
+        && steps.any(|step| step["do"]["terminate"].is_object())
+    {
         changes.push(SettingChange::FailoverOnSigterm);
     }
 
-    let slowest = configs(plan).map(|config| config.cluster_node_timeout).max();
+    let slowest = configs(plan)
+        .map(|config| config.cluster_node_timeout)
+        .max();
     if let Some(millis) = slowest.and_then(shorter_detection) {
         changes.push(SettingChange::NodeTimeout { millis });
     }

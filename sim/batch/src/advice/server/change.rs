@@ -1,10 +1,11 @@
 //! A change on the servers' side, and its forms for a simulation and for an operator.
 
 use rebound_sim::scenario::Plan;
+use rebound_trial::platform::Platform;
 
 use super::patch::ScenarioPatch;
 use super::procedure::HandOverProcedure;
-use super::runbook::Runbook;
+use super::runbook::{Runbook, RunbookTarget, manual};
 use super::setting::SettingChange;
 use super::timeline;
 use super::topology::{TopologyChange, sentinel_majority};
@@ -48,6 +49,19 @@ impl ServerChange {
             Self::Procedure(procedure) => procedure.runbook(plan),
             Self::Topology(topology) => topology.runbook(plan),
         };
+
+        // A service refuses CONFIG and REPLICAOF, so no test can follow its steps.
+        if let Some(platform) = Platform::of(plan) {
+            let request = manual(format!(
+                "Configure {} through the console or the API of {}. Rebound has not run this step.",
+                self.phrase(plan),
+                platform.title()
+            ));
+            runbook = Runbook::new(runbook.purpose, &runbook.price);
+            runbook.require("Your tier of the service offers this change.");
+            runbook.add(RunbookTarget::Configuration, [request]);
+        }
+
         runbook.require_permissions();
         runbook
     }
@@ -65,7 +79,10 @@ impl ServerChange {
             Self::Topology(TopologyChange::CloseProxySessions) => patch.closes_sessions = true,
             Self::Topology(TopologyChange::SentinelMajority) => {
                 let (count, quorum) = sentinel_majority(plan);
-                patch.overrides = vec![format!("sentinel:count={count}"), format!("quorum={quorum}")];
+                patch.overrides = vec![
+                    format!("sentinel:count={count}"),
+                    format!("quorum={quorum}"),
+                ];
             }
             Self::Topology(TopologyChange::PersistentVolume) => {
                 patch.overrides = vec!["appendonly=yes".into(), "persistence=last-sync".into()];
@@ -91,20 +108,36 @@ impl ServerChange {
                 millis >= SAFE_DETECTION_MILLIS
             }
             Self::Setting(
-                AppendOnly | RequireReplicas { .. } | ImmediateResync | ReplicaPriority
-                | FailoverTimeout | FailoverOnSigterm | ReplicaFailover,
+                AppendOnly
+                | RequireReplicas { .. }
+                | ImmediateResync
+                | ReplicaPriority
+                | FailoverTimeout
+                | FailoverOnSigterm
+                | ReplicaFailover,
             )
             | Self::Procedure(
-                Coordinated | PauseAndDemote | CoordinatedBeforeStop | PausedBeforeStop
+                Coordinated
+                | PauseAndDemote
+                | CoordinatedBeforeStop
+                | PausedBeforeStop
                 | ClusterBeforeStop,
             )
             | Self::Topology(_) => true,
             Self::Setting(
-                RequireNoReplica | Backlog { .. } | RebootDownAfter | PartialCoverage | AnyReplicaAge,
+                RequireNoReplica
+                | Backlog { .. }
+                | RebootDownAfter
+                | PartialCoverage
+                | AnyReplicaAge,
             )
             | Self::Procedure(
-                Pause | PauseAndDisconnect | ClassicBeforeStop | StandaloneBeforeStop
-                | UnforcedClusterFailover | ShutdownFailover,
+                Pause
+                | PauseAndDisconnect
+                | ClassicBeforeStop
+                | StandaloneBeforeStop
+                | UnforcedClusterFailover
+                | ShutdownFailover,
             ) => false,
         }
     }

@@ -2,7 +2,9 @@
 
 use rebound_sim::scenario::Plan;
 
-use super::runbook::RunbookTarget::{EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel};
+use super::runbook::RunbookTarget::{
+    EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel,
+};
 use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, run};
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
@@ -164,7 +166,10 @@ fn coordinate(service: &str, runbook: &mut Runbook) {
     let failover = run(format!("SENTINEL FAILOVER {service} COORDINATED"));
     runbook.add(OneSentinel, [failover]);
     runbook.add(EachSentinel, [await_new_primary(service)]);
-    runbook.add(OldPrimary, [await_reply("INFO replication", &["role:slave"])]);
+    runbook.add(
+        OldPrimary,
+        [await_reply("INFO replication", &["role:slave"])],
+    );
 }
 
 fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {

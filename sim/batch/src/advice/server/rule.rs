@@ -42,6 +42,14 @@ impl HarmKind {
         }
     }
 
+    /// Returns whether this harm is so grave that its remedy may lengthen an outage that ends.
+    pub fn is_disaster(self, figures: FailoverFigures) -> bool {
+        match self {
+            HarmKind::Loss => figures.loses_old_data,
+            HarmKind::Outage => figures.outage().needs_repair(),
+        }
+    }
+
     /// Returns whether most of this harm is known to be gone.
     pub fn is_cured(self, before: FailoverFigures, after: FailoverFigures) -> bool {
         match self {
@@ -75,6 +83,11 @@ pub fn is_price_of_failover(before: FailoverFigures, after: FailoverFigures) -> 
     let keeps_old_data = before.loses_old_data || !after.loses_old_data;
     let recovers = after.outage().ends() || !before.outage().ends();
     keeps_old_data && recovers
+}
+
+/// Returns whether a worse result loses no more writes, and still recovers by itself.
+pub fn only_delays(before: FailoverFigures, after: FailoverFigures) -> bool {
+    after.outage().ends() && !loses_more(before, after)
 }
 
 fn loses_more(before: FailoverFigures, after: FailoverFigures) -> bool {
@@ -123,6 +136,19 @@ mod tests {
             loses_old_data: true,
             ..harm(lost, secs(1))
         }
+    }
+
+    #[test]
+    fn only_a_disaster_justifies_a_delay() {
+        assert!(Loss.is_disaster(wiped(1)));
+        assert!(!Loss.is_disaster(harm(500, secs(1))));
+        assert!(Outage.is_disaster(harm(0, NeverEnds)));
+        assert!(!Outage.is_disaster(harm(0, secs(60))));
+
+        let before = harm(0, secs(1));
+        assert!(only_delays(before, harm(0, secs(9))));
+        assert!(!only_delays(before, harm(50, secs(9))));
+        assert!(!only_delays(before, harm(0, NeverEnds)));
     }
 
     #[test]

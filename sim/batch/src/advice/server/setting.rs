@@ -5,7 +5,8 @@ use rebound_sim::scenario::Plan;
 use super::runbook::RunbookTarget::{Configuration, EachNode, EachReplica, EachSentinel};
 use super::runbook::{Runbook, await_replication, await_reply, manual, run};
 
-const FALSE_ALARM_PRICE: &str = "A stall of that length, such as a slow command, causes a failover.";
+const FALSE_ALARM_PRICE: &str =
+    "A stall of that length, such as a slow command, causes a failover.";
 
 /// A new value for a setting, which needs no restart.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, strum::EnumIter)]

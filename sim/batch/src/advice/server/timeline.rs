@@ -305,7 +305,8 @@ impl TimelineJson<'_> {
 
     fn unforce_cluster_failovers(&self) -> Vec<TimelineStepEdit> {
         let unforced = |_, words: &[String]| (words.len() > 2).then(|| words[..2].join(" "));
-        self.rewrite_commands(&["CLUSTER", "FAILOVER"], unforced).collect()
+        self.rewrite_commands(&["CLUSTER", "FAILOVER"], unforced)
+            .collect()
     }
 
     fn fail_over_in_shutdowns(&self) -> Vec<TimelineStepEdit> {
@@ -314,7 +315,8 @@ impl TimelineJson<'_> {
             (stops.iter().any(|stop| stop.0 == index) && !words.iter().any(|it| it == "FAILOVER"))
                 .then(|| format!("{} FAILOVER", words.join(" ")))
         };
-        self.rewrite_commands(&["SHUTDOWN"], with_failover).collect()
+        self.rewrite_commands(&["SHUTDOWN"], with_failover)
+            .collect()
     }
 
     /// Inserts the result of `actions`, which receives a primary and one of its replicas, before
@@ -331,7 +333,6 @@ impl TimelineJson<'_> {
         });
         edits.collect()
     }
-
 }
 
 /// Returns the edits with which the timeline of `plan` follows `procedure`, in ascending order.
@@ -353,7 +354,11 @@ pub(super) fn edits(procedure: HandOverProcedure, plan: &Plan) -> Vec<TimelineSt
         Pause => timeline.pause_first(),
         PauseAndDisconnect => timeline.pause_and_disconnect(),
         CoordinatedBeforeStop => timeline.insert_before_stops(|_, _| {
-            vec![command("sentinel/0", &format!("{classic} COORDINATED"), PROMOTION)]
+            vec![command(
+                "sentinel/0",
+                &format!("{classic} COORDINATED"),
+                PROMOTION,
+            )]
         }),
         PausedBeforeStop => timeline.insert_before_stops(|primary, _| {
             vec![pause(primary), command("sentinel/0", &classic, PROMOTION)]

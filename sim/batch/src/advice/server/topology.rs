@@ -127,7 +127,9 @@ fn add_sentinels(plan: &Plan) -> Runbook {
     let (count, quorum) = sentinel_majority(plan);
     let set = |setting: &str| run(format!("SENTINEL SET {service} {setting}"));
     let mut runbook = Runbook::new(
-        format!("Run {count} Sentinels with a quorum of {quorum}, so that a failover does not need all of them."),
+        format!(
+            "Run {count} Sentinels with a quorum of {quorum}, so that a failover does not need all of them."
+        ),
         "Each Sentinel needs its own host. A failover loses the writes that no replica has.",
     );
 

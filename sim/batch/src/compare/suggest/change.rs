@@ -30,8 +30,8 @@ impl CandidateChange {
                 recommended: false,
                 overrides,
                 timeline: Vec::new(),
-closes_sessions: false,
-runbooks: Vec::new(),
+                closes_sessions: false,
+                runbooks: Vec::new(),
             },
         }
     }
@@ -75,8 +75,8 @@ runbooks: Vec::new(),
                 recommended: false,
                 overrides: [&ours.overrides[..], &theirs.overrides].concat(),
                 timeline: [&ours.timeline[..], &theirs.timeline].concat(),
-closes_sessions: ours.closes_sessions || theirs.closes_sessions,
-runbooks: [&ours.runbooks[..], &theirs.runbooks].concat(),
+                closes_sessions: ours.closes_sessions || theirs.closes_sessions,
+                runbooks: [&ours.runbooks[..], &theirs.runbooks].concat(),
             },
         })
     }

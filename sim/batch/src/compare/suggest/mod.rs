@@ -322,7 +322,11 @@ impl ScenarioChangeSearch {
     }
 
     /// Makes the remedy for a rare outage a finalist, since the screening seeds may all lack that.
-    fn admit_rare_remedy(&mut self, baseline: &ScenarioVariant, finalists: &mut Vec<SuggestionTrial>) {
+    fn admit_rare_remedy(
+        &mut self,
+        baseline: &ScenarioVariant,
+        finalists: &mut Vec<SuggestionTrial>,
+    ) {
         let Some(RareOutage { remedy, .. }) = &self.rare_outage else {
             return;
         };

@@ -9,7 +9,9 @@ use super::*;
 use crate::advice::server::ServerChange;
 
 fn procedures(baseline: &ScenarioVariant) -> Vec<CandidateChange> {
-    servers::candidate_changes(baseline, |change| matches!(change, ServerChange::Procedure(_)))
+    servers::candidate_changes(baseline, |change| {
+        matches!(change, ServerChange::Procedure(_))
+    })
 }
 
 fn baseline(version: &str, topology: &str, step: &Value) -> ScenarioVariant {

@@ -137,7 +137,6 @@ pub struct SuggestedScenarioChange {
     pub runbooks: Vec<Runbook>,
 }
 
-
 /// The changes that `--suggest` tried and did not rank.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -293,8 +293,7 @@ impl DrillServers {
         }
         let settings = self.nodes.iter_mut().map(|node| &mut node.settings);
         for guessed in settings.filter(|settings| {
-            settings.is_uncertain()
-                && !settings.server_config.contains_key("masteruser")
+            settings.is_uncertain() && !settings.server_config.contains_key("masteruser")
         }) {
             guessed.server_config.extend(
                 ["requirepass", "masterauth"]
