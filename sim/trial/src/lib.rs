@@ -21,6 +21,7 @@ pub mod catalogue;
 pub mod facts;
 #[doc(hidden)]
 pub mod features;
+#[doc(hidden)]
 pub mod figures;
 #[doc(hidden)]
 pub mod judge;

@@ -56,6 +56,15 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
         if let Some(explanation) = explanations.get_mut(index.unwrap_or(0)) {
             explanation.remedies.push(own.describe());
         }
+
+        // A prolonged run only shows more of the first run's outage.
+        let is_prolonged = index.is_some_and(|index| drill.evidence[index].is_prolonged);
+        if is_prolonged
+            && let Some(first) = explanations.first_mut()
+            && first.remedies.is_empty()
+        {
+            first.remedies.push(own.describe());
+        }
     }
 
     if let Some(first) = explanations.first_mut()

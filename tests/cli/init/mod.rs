@@ -7,6 +7,7 @@ mod commands;
 mod connectivity;
 mod containers;
 mod export;
+mod extended;
 mod formats;
 mod guesses;
 mod libraries;

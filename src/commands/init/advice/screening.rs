@@ -1,15 +1,15 @@
 //! Finds the changes that cure one harm in a cheap form of its worst run.
 
 use rebound_batch::Error;
-use rebound_batch::advice::server::rule::{HarmKind, is_price_of_failover, worsens};
+use rebound_batch::advice::server::rule::{HarmKind, cures_client, is_price_of_failover, worsens};
 use rebound_batch::advice::server::{HarmSymptoms, ServerChange};
-use rebound_sim::results::{Cause, CheckId};
+use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::Trial;
 
-use super::AdviceTarget;
 use super::change::DrillChange;
 use super::runs::{AdviceRuns, ScreeningCase};
+use super::{AdviceTarget, client};
 use crate::arguments::RunArguments;
 
 /// The worst run of a harm, under a light load.
@@ -164,7 +164,22 @@ impl AdviceTarget<'_> {
     ) -> bool {
         let is_excused = changes.iter().any(DrillChange::enables_failover)
             && is_price_of_failover(before, after);
-        self.kind.is_cured(before, after) && (is_excused || !worsens(before, after))
+        if worsens(before, after) && !is_excused {
+            return false;
+        }
+
+        let is_recipe = |change: &DrillChange| matches!(change, DrillChange::Client(_));
+        if changes.iter().all(is_recipe)
+            && let Some(outage) = client::own_outage(self)
+            && cures_client(
+                before.outage(),
+                after.outage(),
+                outage.owned_ns(Owner::Client),
+            )
+        {
+            return true;
+        }
+        self.kind.is_cured(before, after)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_diagnosis::report::ExplainedOutage;
+use rebound_diagnosis::report::{ExplainedOutage, OutagePhaseCause};
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{BaseVersion, Behaviour, Config, Persistence};
@@ -19,6 +19,9 @@ use super::topology::TopologyChange;
 /// Replicas acknowledge once a second, so this `min-replicas-max-lag` tolerates a late one.
 const MAX_LAG_SECONDS: u64 = 3;
 
+/// A `failover-timeout` up to this one is not worth lowering.
+const SHORT_FAILOVER_TIMEOUT: Duration = Duration::secs(20);
+
 /// The things that went wrong in some runs.
 #[derive(Default)]
 #[non_exhaustive]
@@ -28,6 +31,8 @@ pub struct HarmSymptoms {
     /// Writes were lost in another way.
     pub loses_in_failover: bool,
     pub has_outage: bool,
+    /// The longest time for which the servers had no primary for one reason.
+    pub longest_wait: Duration,
     pub has_full_resync: bool,
     /// The settings that kept clients waiting.
     pub governing: BTreeSet<String>,
@@ -38,6 +43,9 @@ impl HarmSymptoms {
     pub fn add_outage(&mut self, outage: &ExplainedOutage) {
         self.has_outage = true;
         for (phase, nanos, _) in outage.totals() {
+            if phase.cause == OutagePhaseCause::NoPrimary {
+                self.longest_wait = self.longest_wait.max(Duration(nanos));
+            }
             if let Some(setting) = &phase.setting
                 && nanos >= outage.length_ns() / 5
             {
@@ -96,10 +104,15 @@ impl ServerChange {
             Self::Setting(RequireReplicas { .. }) => symptoms.loses_in_failover,
             Self::Topology(SecondReplica) => symptoms.loses_in_failover || lacks_replicas,
             Self::Setting(Backlog { .. }) => symptoms.has_full_resync,
+            // Whatever aborts an attempt, Sentinel waits for twice the timeout before the next.
+            Self::Setting(FailoverTimeout) => {
+                governs("failover-timeout")
+                    || symptoms.longest_wait.0 > 2 * SHORT_FAILOVER_TIMEOUT.0
+            }
             Self::Setting(ImmediateResync) => symptoms.has_full_resync || lacks_replicas,
-            Self::Setting(
-                setting @ (RequireNoReplica | FailoverTimeout | PartialCoverage | AnyReplicaAge),
-            ) => governs(setting.name()),
+            Self::Setting(setting @ (RequireNoReplica | PartialCoverage | AnyReplicaAge)) => {
+                governs(setting.name())
+            }
             Self::Setting(
                 DownAfter { .. }
                 | NodeTimeout { .. }
@@ -218,7 +231,7 @@ fn sentinel_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
     if let Some(millis) = slowest.and_then(shorter_detection) {
         changes.push(SettingChange::DownAfter { millis });
     }
-    if sentinel.config.failover_timeout > Duration::secs(20) {
+    if sentinel.config.failover_timeout > SHORT_FAILOVER_TIMEOUT {
         changes.push(SettingChange::FailoverTimeout);
     }
 

@@ -65,6 +65,18 @@ impl HarmKind {
     }
 }
 
+/// Returns whether an outage has lost most of the `part_ns` that a client added to it. No client
+/// can shorten the rest, in which the servers are down or out of reach.
+pub fn cures_client(before: OutageLength, after: OutageLength, part_ns: u64) -> bool {
+    match (before, after) {
+        (OutageLength::Ns(old), OutageLength::Ns(new)) => {
+            let gain = old.saturating_sub(new);
+            gain > OUTAGE_NOISE.0 && removes_most(part_ns, part_ns.saturating_sub(gain))
+        }
+        _ => false,
+    }
+}
+
 /// Returns whether a change makes a drill worse.
 pub fn worsens(before: FailoverFigures, after: FailoverFigures) -> bool {
     // A primary can keep writes safe only by delaying or refusing them, in a partition until that
@@ -136,6 +148,15 @@ mod tests {
             loses_old_data: true,
             ..harm(lost, secs(1))
         }
+    }
+
+    #[test]
+    fn a_client_is_cured_of_its_own_part_of_an_outage() {
+        let part = Duration::secs(21).0;
+        assert!(cures_client(secs(51), secs(31), part));
+        assert!(!cures_client(secs(51), secs(45), part));
+        assert!(!cures_client(secs(51), AtLeastNs(1), part));
+        assert!(!cures_client(secs(12), secs(10), Duration::secs(3).0));
     }
 
     #[test]
