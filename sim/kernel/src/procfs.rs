@@ -14,6 +14,13 @@ pub(crate) fn processor_seconds(pid: i32) -> Option<u64> {
     Some(ticks? / TICKS_PER_SECOND)
 }
 
+/// Returns the processor time of one thread. A kernel that does not record it reports zero.
+pub(crate) fn thread_nanos(id: i32) -> Option<u64> {
+    let statistics = fs::read_to_string(format!("/proc/{id}/schedstat")).ok()?;
+    let nanos = statistics.split(' ').next()?.parse().ok()?;
+    (nanos > 0).then_some(nanos)
+}
+
 /// Returns whether all threads of a process are in an interruptible sleep. A thread that waits for
 /// a processor or for the disk is not.
 pub(crate) fn is_asleep(pid: i32) -> bool {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use rebound_preload::traced::Tracee;
 
 use crate::error::KernelError;
-use crate::procfs::{is_thread_asleep, processor_seconds, resident_mebibytes};
+use crate::procfs::{is_thread_asleep, processor_seconds, resident_mebibytes, thread_nanos};
 
 /// The processor time that a thread may use between two stops, and the real time that it may sleep.
 const LIMIT_SECONDS: u64 = 10;
@@ -30,6 +30,8 @@ struct WatchdogState {
     checks_asleep: u64,
     /// The ticks until the awaited thread is interrupted, or zero once it has been.
     ticks_to_interruption: Option<u32>,
+    /// The awaited thread's processor time at the previous tick.
+    nanos_at_tick: Option<u64>,
     ticks: u64,
     memory_limit: u64,
     verdict: Option<KernelError>,
@@ -65,13 +67,19 @@ impl WatchdogState {
         let Some(tracee) = self.awaited else {
             return;
         };
-        if let Some(ticks @ 1..) = &mut self.ticks_to_interruption {
+
+        // On a busy machine, most slow threads only wait for a processor, and need no probe.
+        let nanos = thread_nanos(tracee.real_id());
+        let may_have_run = nanos.is_none() || nanos != self.nanos_at_tick;
+        self.nanos_at_tick = nanos;
+        if may_have_run && let Some(ticks @ 1..) = &mut self.ticks_to_interruption {
             *ticks -= 1;
             if *ticks == 0 {
                 // No thread can block this signal. It fails only if the process has ended.
                 let _ = tracee.send_signal(libc::SIGSTOP);
             }
         }
+
         self.ticks += 1;
         if self.ticks.is_multiple_of(TICKS_PER_CHECK)
             && let Some(verdict) = self.exceeded_limit(tracee)
