@@ -241,6 +241,7 @@ impl InitReport {
         );
         ci_report.heading = self.headline();
         ci_report.table = table.cells();
+        ci_report.recipes = recipe_excerpts(&self.advice).cloned().collect();
         ci_report.explanations = [
             ci::trial::explanations(&change_rows(&self.advice)),
             ci::trial::recipes(recipe_excerpts(&self.advice)),

@@ -93,6 +93,7 @@ fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
     let table = words::table(report, false);
     let notes = words::notes(report);
     ci_report.table = table.cells();
+    ci_report.recipes.clone_from(&report.recipes);
     ci_report.explanations = trial::explanations(&table.rows) + &trial::recipes(&report.recipes);
     if !notes.is_empty() {
         let replay = markdown::code_block(std::slice::from_ref(&report.replay));

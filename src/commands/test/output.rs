@@ -62,6 +62,7 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
         }
     }
 
+    ci_report.recipes = report.recipes().into_iter().cloned().collect();
     ci_report.explanations += &trial::recipes(report.recipes());
 
     let notes = chain!(suite::legend(report), suite::notes(report));

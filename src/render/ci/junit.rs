@@ -1,10 +1,12 @@
 //! JUnit XML, with a test suite for each scenario and a test case for each [`CiCase`].
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_sim::scenario::escape;
 
 use super::report::{CiCase, CiCaseStatus, CiReport};
 use crate::exit::Failure;
+use crate::render::text::recipe;
 
 /// Renders the XML document.
 pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
@@ -12,7 +14,9 @@ pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
     for (scenario, cases) in ci_report.by_scenario() {
         let mut suite = TestSuite::new(escape(scenario));
         suite.extra.insert("file".into(), escape(scenario).into());
-        suite.add_test_cases(cases.into_iter().map(test_case));
+        for case in cases {
+            suite.add_test_case(test_case(case, &ci_report.recipes));
+        }
         report.add_test_suite(suite);
     }
     let skipped = format!(" skipped=\"{}\"", report.skipped);
@@ -32,16 +36,32 @@ fn class_name(scenario: &str) -> String {
     escape(&stem.replace('.', "-").replace('/', ".")).to_string()
 }
 
-fn test_case(case: &CiCase) -> TestCase {
+fn test_case(case: &CiCase, recipes: &[RecipeExcerpt]) -> TestCase {
     let mut test = TestCase::new(escape(&case.name()), status(case));
     test.set_classname(class_name(&case.scenario));
     if is_gitlab() {
         test.extra
             .insert("file".into(), escape(&case.place.file).into());
     }
+
+    // A failure has its details in its description.
+    let mut output = Vec::new();
     let lacks_description = matches!(case.status, CiCaseStatus::Passed | CiCaseStatus::NotJudged);
     if lacks_description && !case.details.is_empty() {
-        test.set_system_out(case.detail_lines().join("\n"));
+        output = case.detail_lines();
+    }
+
+    // CI systems show each case alone, so each remedy needs its own copy of the recipes.
+    if case.details.iter().any(|(label, _)| *label == "remedy") {
+        for excerpt in recipes {
+            output.push(recipe::heading(excerpt));
+            output.extend(recipe::notes(excerpt));
+            output.extend(recipe::lines(excerpt));
+        }
+    }
+
+    if !output.is_empty() {
+        test.set_system_out(output.join("\n"));
     }
     test
 }

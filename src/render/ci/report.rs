@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use itertools::Itertools;
+use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
@@ -29,6 +30,8 @@ pub struct CiReport {
     pub table: Vec<Vec<String>>,
     /// Markdown that explains the table's failovers, in place of a list of their cases.
     pub explanations: String,
+    /// The client recipes to which remedies refer.
+    pub recipes: Vec<RecipeExcerpt>,
     /// Labelled overall figures.
     pub figures: Vec<(&'static str, String)>,
     /// The cases, in the command's order.
@@ -58,6 +61,7 @@ impl CiReport {
             heading: "stopped".to_owned(),
             table: Vec::new(),
             explanations: String::new(),
+            recipes: Vec::new(),
             figures: Vec::new(),
             cases: Vec::new(),
             warnings: Vec::new(),

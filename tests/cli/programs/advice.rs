@@ -77,8 +77,9 @@ fn another_library_gets_a_general_remedy() {
 #[test]
 fn each_format_has_the_lines_of_the_recipes_file() {
     let lab = lab();
-    let command =
-        format!("{TEST} --html p.html --summary s.md -- python3 -S patient.py library=valkey-py");
+    let command = format!(
+        "{TEST} --html p.html --summary s.md --junit j.xml -- python3 -S patient.py library=valkey-py"
+    );
     let result = report(&lab, &command);
 
     let file = include_str!("../../../sim/batch/recipes/valkey_py.py");
@@ -87,7 +88,12 @@ fn each_format_has_the_lines_of_the_recipes_file() {
         .unwrap();
     assert!(printed.lines().all(|line| file.contains(line)), "{printed}");
 
-    for text in [printed, &lab.read("p.html"), &lab.read("s.md")] {
+    for text in [
+        printed,
+        &lab.read("p.html"),
+        &lab.read("s.md"),
+        &lab.read("j.xml"),
+    ] {
         assert!(text.contains("\ndef connect("), "{text}");
         assert!(!text.contains("def connect_cluster"), "{text}");
     }

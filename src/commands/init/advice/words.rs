@@ -11,7 +11,6 @@ use super::safety::{RemedyObjection, SafetyFindings};
 use super::{ChangeInstructions, DrillAdvice, DrillRemedy, RecommendedChange};
 use crate::commands::init::harm::DrillHarm;
 use crate::render::text::format::count;
-use crate::render::text::recipe;
 use crate::render::text::row::{RowExplanation, RowFact, TrialRow};
 
 impl ChangeCondition {
@@ -223,13 +222,6 @@ pub fn changes_for(drill: &str, all: &[DrillAdvice]) -> Vec<(&'static str, Strin
             format!("{}: {}", row.name, row.explanations[0].title),
         ));
         details.extend(row.facts().into_iter().map(|fact| (fact.label, fact.text)));
-    }
-    for excerpt in recipe_excerpts(&own) {
-        details.extend(
-            recipe::lines(excerpt)
-                .into_iter()
-                .map(|line| ("recipe", line)),
-        );
     }
     details
 }
