@@ -8,11 +8,12 @@ use rebound_sim::scenario::programs::ProgramDependencies;
 use super::ClientRecipe;
 
 /// A part of a path that each library opens, for the releases that send no `LIB-NAME`.
-const LIBRARY_PATHS: [(&str, &str); 6] = [
+const LIBRARY_PATHS: [(&str, &str); 7] = [
     ("/redisson-", "redisson"),
     ("/lettuce-core-", "lettuce"),
     ("/jedis-", "jedis"),
     ("/node_modules/ioredis/", "ioredis"),
+    ("/node_modules/iovalkey/", "iovalkey"),
     ("/node_modules/@redis/client/", "node-redis"),
     ("-packages/redis/", "redis-py"),
 ];

@@ -150,6 +150,9 @@ fn a_library_is_recognised_by_its_name_or_else_by_its_files() {
         detect(Some("Lettuce(spring-data-redis_v4)"), ""),
         "spring-boot"
     );
+    assert_eq!(detect(Some("valkey"), ""), "valkey-go");
+    assert_eq!(detect(Some("go-redis(,go1.26.8)"), ""), "go-redis");
     assert_eq!(detect(None, ioredis), "ioredis");
+    assert_eq!(detect(None, "/node_modules/iovalkey/index.js"), "iovalkey");
     assert_eq!(detect(Some("GlideJS"), ioredis), "");
 }
