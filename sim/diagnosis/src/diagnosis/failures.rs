@@ -118,6 +118,12 @@ impl<'a> ClientView<'a> {
         if let Some(lookup) = self.expired_lookup(state).filter(|_| failure.is_dial()) {
             let reason =
                 (self.keeps_relying_on(&lookup)).then_some(StayReason::NotAskedAgain(lookup));
+
+            // A client that never dials the old address again is only slow to retry.
+            let [_, next_failure] = self.failures_around(self.now);
+            if reason.is_none() && next_failure.is_none() && lookup.asked_again_at.is_some() {
+                return Delay(ClientActivity::IdleAfter(failure.clone()));
+            }
             return Stale(Staleness::Stays {
                 old,
                 evidence,

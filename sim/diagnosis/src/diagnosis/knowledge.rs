@@ -1,7 +1,7 @@
 //! The outdated answer on which a real client relies. Its settings are unknown, so only the times of
 //! its queries show why it stays at the wrong node.
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_server::valkey::Addr;
 
 use super::obstacle::LookupProblem;
@@ -48,6 +48,25 @@ pub(super) fn queries_of(
     }
     queries.sort_unstable();
     queries
+}
+
+/// Returns the first instants at which a real client's DNS answers are past their TTL. No event
+/// marks them, but from then on an old address no longer excuses the client.
+pub(super) fn answer_expiries(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> Vec<Time> {
+    let mut expiries = Vec::new();
+    if !recorder.plan.is_external(outage.client) {
+        return expiries;
+    }
+
+    for (at, host, annotation) in &recorder.annotations {
+        if let Annotation::Lookup(_, Some(answer)) = annotation
+            && *host == recorder.plan.client_host(outage.client)
+            && answer.ttl > Duration::ZERO
+        {
+            expiries.push(*at + answer.latency + answer.ttl + Duration(1));
+        }
+    }
+    expiries
 }
 
 impl ClientView<'_> {

@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::attempts::{AttemptFailure, Attempts, FailureCount, ReplyWait};
+use super::knowledge::answer_expiries;
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::subscribers::silence_of;
 use super::view::{AvailableServers, ClientView};
@@ -298,6 +299,7 @@ fn obstacle_segments(
     let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
     times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
+    times.extend(answer_expiries(recorder, outage));
     let silence = silence_of(plan, outage);
     for (period, _) in silence.iter().flat_map(|silence| &silence.subscriptions) {
         times.extend([period.start, period.end]);
