@@ -32,8 +32,8 @@ const POPS: &str = "blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpo
 const CLAIMS: &str = "blmove brpoplpush lmove rpoplpush xread xreadgroup";
 
 /// The writes whose result does not depend on how often they run.
-const OVERWRITES: &str = "del exec expire expireat geoadd getex getset hdel hexpire hexpireat \
-    hmset hpexpire hpexpireat hset hsetex hsetnx json.set lset mset msetnx persist pexpire \
+const OVERWRITES: &str = "del exec expire expireat function geoadd getex getset hdel hexpire \
+    hexpireat hmset hpexpire hpexpireat hset hsetex hsetnx json.set lset mset msetnx persist pexpire \
     pexpireat pfadd psetex sadd set setbit setex setnx setrange srem unlink xack xdel zadd zrem \
     zremrangebylex zremrangebyscore";
 
@@ -160,8 +160,14 @@ pub(crate) fn describe_at_real_node<'a>(
 ) -> (CommandKind, Vec<&'a Arg>) {
     let words = Vec::from_iter(args.iter().map(|arg| &**arg));
     let entry = catalog.and_then(|catalog| catalog.describe(&words));
-    let is_specific =
-        |kind: &CommandKind| !matches!(kind, CommandKind::OtherRead | CommandKind::OtherWrite);
+
+    // `FUNCTION LOAD` is no housekeeping like `SCRIPT LOAD`: it is a write, which a replica refuses.
+    let is_specific = |kind: &CommandKind| {
+        !matches!(
+            kind,
+            CommandKind::OtherRead | CommandKind::OtherWrite | CommandKind::Script
+        )
+    };
     let kind = modelled.or_else(|| unmodelled_kind(args).filter(is_specific));
     let kind = kind.unwrap_or(match &entry {
         Some(entry) if entry.is_write => CommandKind::OtherWrite,

@@ -213,3 +213,21 @@ fn the_added_failovers_work_on_real_servers() {
         crate::programs::extended::check_correct_client(&servers, mode);
     }
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_function_that_a_demoted_primary_keeps_refusing_fails_the_program() {
+    let lab = crate::programs::advice::lab();
+    lab.write(
+        "request",
+        r##"FUNCTION LOAD "#!lua name=l\nredis.register_function('f', function() end)""##,
+    );
+
+    let ended = lab.shell(&format!(
+        "rebound test --server '{}' --max-time 0 --failover planned \
+         -- python3 -S patient.py \"also=$(cat request)\"",
+        super::server("9.1.0").display()
+    ));
+    assert_eq!(ended.code, 1, "{}{}", ended.stdout, ended.stderr);
+    assert!(ended.stdout.contains("READONLY"), "{}", ended.stdout);
+}

@@ -21,7 +21,7 @@ const USAGE_ERRORS: [ErrorKind; 9] = [
 
 /// The starts of the errors with which a healthy server answers a request that makes no sense for
 /// its data. Applications provoke some on purpose, as when they create a group that may exist.
-const USAGE_ERROR_TEXTS: [&str; 20] = [
+const USAGE_ERROR_TEXTS: [&str; 21] = [
     "BUSYGROUP",
     "BUSYKEY",
     "CROSSSLOT",
@@ -29,6 +29,7 @@ const USAGE_ERROR_TEXTS: [&str; 20] = [
     "WRONGTYPE",
     "ERR Can't execute",
     "ERR Command not allowed inside",
+    "ERR Library ",
     "ERR MULTI calls",
     "ERR The ID specified",
     "ERR WATCH inside",
