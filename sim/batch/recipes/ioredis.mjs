@@ -29,7 +29,8 @@ const options = {
   maxRetriesPerRequest: null,
   // [readonly, dns] Leaves a demoted primary, and sends the refused command again.
   reconnectOnError: (error) => (error.message.includes("READONLY") ? 2 : false),
-  // [resend] A resend can repeat a write. Omit this if your callers catch no errors.
+  // [resend, new] A resend can repeat a write. Omit this if your callers catch no errors,
+  // and before ioredis 6, where it leaves calls pending.
   autoResendUnfulfilledCommands: false,
 };
 

@@ -1,5 +1,6 @@
 //! The table and the sentences of `rebound test`, which all of its formats share.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
@@ -145,7 +146,13 @@ pub fn best_change(report: &TestReport) -> Option<String> {
                 .push(row_name(report, program, result));
         }
     }
-    let (remedy, names) = rows.iter().max_by_key(|it| it.1.len())?;
+
+    // A row lists the remedy for its longest delay first, so the earliest of equals is the best.
+    let failures = report.results().flat_map(|(_, result)| &result.failures);
+    let remedy = failures
+        .flat_map(|failure| &failure.remedies)
+        .min_by_key(|remedy| Reverse(rows[remedy].len()))?;
+    let names = &rows[remedy];
     Some(escape(&format!(
         "First change to try, for {}: {remedy}",
         names.join(", ")

@@ -98,3 +98,12 @@ fn each_format_has_the_lines_of_the_recipes_file() {
         assert!(!text.contains("def connect_cluster"), "{text}");
     }
 }
+
+#[test]
+fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
+    let command = "test --behaviour 9.1 --max-time 0 --platform elasticache --failover planned \
+                   -- python3 -S patient.py backoff=11";
+
+    let text = output(&lab(), command, 0);
+    assert_in_order(&text, &["Shorten the longest delay"]);
+}

@@ -2,7 +2,7 @@
 
 pub mod actors;
 mod adapters;
-mod advice;
+pub mod advice;
 mod bounced_clients;
 mod check;
 mod effects;

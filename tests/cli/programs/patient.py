@@ -5,16 +5,19 @@ read      its read timeout, and `connect` its connect timeout
 block     it also pops, with this limit
 retries   it exits after this many failures in a row
 resend    `eof` repeats a write after an orderly close, as Lettuce does
+backoff   it waits this long after each failure
+also      it sends this request too, on a connection that it never replaces
 overlap   it sends without waiting for replies
 """
 
+import contextlib
 import itertools
 import os
 import socket
 import sys
 import time
 
-OPTIONS = dict(argument.split("=") for argument in sys.argv[1:])
+OPTIONS = dict(argument.split("=", 1) for argument in sys.argv[1:])
 ADDRESS = (os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"]))
 
 
@@ -44,11 +47,15 @@ def connect():
 def main():
     end = time.monotonic() + float(os.environ["REBOUND_SECONDS"])
     link = None
+    kept = connect() if "also" in OPTIONS else None
     failures = 0
 
     for number in itertools.count():
         if time.monotonic() > end:
             return
+        if kept:
+            with contextlib.suppress(ConnectionError):
+                call(kept, OPTIONS["also"])
         try:
             link = link or connect()
             call(link, f"INCR visits:{number}")
@@ -65,6 +72,7 @@ def main():
             failures += 1
             if failures == seconds("retries"):
                 sys.exit("gave up")
+            time.sleep(seconds("backoff") or 0)
         time.sleep(0.3)
 
 

@@ -37,7 +37,7 @@ impl RecipeChange {
     fn of_group(plan: &Plan, index: usize) -> Option<RecipeChange> {
         let current = preset_name(plan, index)?;
         let recipe = ClientRecipe::of_preset(current)?;
-        let improved = preset(&format!("{current}-recipe"));
+        let improved = preset(&format!("{current}-recipe"))?;
 
         let group = &plan.groups[index];
         let mode = if group.policy.cluster.is_some() {
@@ -50,12 +50,14 @@ impl RecipeChange {
         };
         let usage = RecipeUse {
             mode: mode.to_owned(),
+            // The presets of older releases are only aliases of a recipe.
+            has_current_release: improved.name.strip_suffix("-recipe") == Some(current),
             ..RecipeUse::default()
         };
 
         Some(RecipeChange {
             group: group.name.clone(),
-            preset: improved?.name,
+            preset: improved.name,
             advice: RecipeAdvice {
                 library: recipe.title(),
                 excerpts: recipe.excerpts(&usage, None),

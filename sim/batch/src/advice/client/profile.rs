@@ -87,10 +87,24 @@ impl ClientProfile {
             .filter_map(|name| ClientRecipe::named(name))
     }
 
+    /// Returns the program's use of one library.
+    pub(super) fn usage_of(&self, recipe: &ClientRecipe) -> RecipeUse {
+        let version = self.libraries[recipe.name].as_deref();
+        RecipeUse {
+            has_current_release: version.is_some_and(|version| recipe.is_current(version)),
+            ..self.usage.clone()
+        }
+    }
+
     /// Returns the recipes of its libraries, fitted to its mode and workloads.
     pub fn excerpts(&self) -> Vec<RecipeExcerpt> {
         self.recipes()
-            .flat_map(|recipe| recipe.excerpts(&self.usage, self.libraries[recipe.name].as_deref()))
+            .flat_map(|recipe| {
+                recipe.excerpts(
+                    &self.usage_of(recipe),
+                    self.libraries[recipe.name].as_deref(),
+                )
+            })
             .collect()
     }
 }

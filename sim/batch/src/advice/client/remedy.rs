@@ -59,7 +59,7 @@ impl ProgramRemedy {
 
         let mut sentences = Vec::new();
         for recipe in profile.recipes() {
-            let options = recipe.quote(&tags, &profile.usage);
+            let options = recipe.quote(&tags, &profile.usage_of(recipe));
             if !options.is_empty() {
                 sentences.push(format!(
                     "Apply the tested recipe for {}, in particular {}.",

@@ -81,6 +81,12 @@ impl ClientRecipe {
         self.files[0].title()
     }
 
+    /// Returns whether `version` has the tested major version, or a later one.
+    pub(super) fn is_current(&self, version: &str) -> bool {
+        let major = |text: &str| text.split('.').next()?.parse::<u32>().ok();
+        major(version) >= self.title().rsplit(' ').next().and_then(major)
+    }
+
     /// Returns the applicable lines of each file.
     /// `own_version` is the user's version of the library, if that is known.
     pub fn excerpts(&self, usage: &RecipeUse, own_version: Option<&str>) -> Vec<RecipeExcerpt> {
@@ -105,10 +111,18 @@ impl ClientRecipe {
         let tested_version = self.title().rsplit(' ').next();
         match own_version {
             Some(_) if own_version == tested_version => {}
+            Some(version) if !self.is_current(version) => notes.push(format!(
+                "Your version is {version}, with which this recipe is untested. Upgrade first: an \
+                 option can be missing there, or do harm."
+            )),
             Some(version) => notes.push(format!(
                 "Your version is {version}, which may lack or ignore an option."
             )),
-            None => notes.push("Another version may lack or ignore an option.".to_owned()),
+            None => notes.push(
+                "If you have an older major version, upgrade first: an option can be missing \
+                 there, or do harm."
+                    .to_owned(),
+            ),
         }
 
         if usage.blocks_endlessly {

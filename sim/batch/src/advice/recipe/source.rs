@@ -37,6 +37,8 @@ pub enum RecipeTag {
     Resend,
     Subscriber,
     Job,
+    /// It does harm in an earlier major release of the library.
+    New,
 }
 
 /// The properties of a program that select and adjust the lines of a recipe.
@@ -50,6 +52,9 @@ pub struct RecipeUse {
     pub longest_command: Duration,
     /// True if it has a blocking call without a limit, which any read timeout would break.
     pub blocks_endlessly: bool,
+    /// True if its library is known to have the tested major version, or a later one.
+    #[serde(skip)]
+    pub has_current_release: bool,
 }
 
 impl RecipeUse {
@@ -155,8 +160,9 @@ impl RecipeFile {
                 }
             }
 
-            let is_harmful = usage.blocks_endlessly && block.tags.contains(&RecipeTag::Timeout);
-            if is_wanted && !is_harmful {
+            let breaks_call = usage.blocks_endlessly && block.tags.contains(&RecipeTag::Timeout);
+            let is_too_new = !usage.has_current_release && block.tags.contains(&RecipeTag::New);
+            if is_wanted && !breaks_call && !is_too_new {
                 blocks.push(block);
             }
         }

@@ -81,6 +81,22 @@ fn a_call_without_a_limit_gets_no_timeout() {
 }
 
 #[test]
+fn an_older_release_gets_no_option_that_harms_it() {
+    let recipe = ClientRecipe::named("ioredis").unwrap();
+    let excerpt = |version| {
+        let usage = RecipeUse {
+            has_current_release: recipe.is_current(version),
+            ..usage("dns")
+        };
+        recipe.excerpts(&usage, Some(version)).remove(0)
+    };
+
+    assert!(excerpt("6.0.1").text.contains("autoResend"));
+    assert!(!excerpt("5.11.1").text.contains("autoResend"));
+    assert!(excerpt("5.11.1").notes[0].contains("Upgrade first"));
+}
+
+#[test]
 fn each_recipe_has_a_price_and_only_known_markers() {
     for file in RECIPES.iter().flat_map(|recipe| recipe.files) {
         assert!(file.title().contains('.'), "{}", file.name);

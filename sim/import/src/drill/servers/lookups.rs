@@ -52,8 +52,8 @@ impl DrillServers {
             "the time of a failed DNS lookup",
             [Variation::FailedLookup(SLOW_LOOKUP_SECONDS)],
             format!(
-                "A DNS lookup of {name} returns at once, even while that server is down. Trying a \
-                 slow one needs --server, or valkey-server in PATH."
+                "A DNS lookup of {name} returns at once, even while that server is down. A slow one \
+                 is tried only on real servers (--server, or valkey-server in PATH)."
             ),
         );
 
