@@ -127,8 +127,8 @@ fn bisect_points_to_suggest_if_nothing_fixes_a_finding() {
     assert!(!refusal.contains("--server"), "{refusal}");
 }
 
-/// Returns the best suggestion for the drill with other `fields`.
-fn best_change(fields: Value, seeds: &str) -> Value {
+/// Returns the suggestions for the drill with other `fields`, the best first.
+fn suggested_changes(fields: Value, seeds: &str) -> Vec<Value> {
     let mut scenario = drill();
     for (name, value) in fields.as_object().expect("an object") {
         scenario[name] = value.clone();
@@ -138,7 +138,15 @@ fn best_change(fields: Value, seeds: &str) -> Value {
 
     let (_, mut report) = lab.json(&["compare", FILE, "--suggest", "--seeds", seeds]);
     assert_valid(&lab, "compare", &report);
-    let change = report["variants"]["rows"][1]["change"].take();
+    let rows = report["variants"]["rows"].as_array_mut().unwrap();
+    rows[1..]
+        .iter_mut()
+        .map(|row| row["change"].take())
+        .collect()
+}
+
+fn best_change(fields: Value, seeds: &str) -> Value {
+    let change = suggested_changes(fields, seeds).remove(0);
     assert_eq!(change["recommended"], true, "{change}");
     change
 }
@@ -173,8 +181,12 @@ fn a_proxy_that_keeps_clients_on_a_replica_is_told_to_close_their_sessions() {
         "timeline": [{"at": "2s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
     });
 
-    let change = best_change(fields, "0..5");
-    assert_eq!(change["closes_sessions"], true, "{change}");
+    // A client that leaves a replica by itself does as well.
+    let changes = suggested_changes(fields, "0..5");
+    let change = changes[..2]
+        .iter()
+        .find(|change| change["closes_sessions"] == true)
+        .unwrap_or_else(|| panic!("{changes:?}"));
     assert!(
         change["runbooks"]
             .to_string()

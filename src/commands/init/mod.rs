@@ -161,7 +161,7 @@ fn build(
     keep_relevant(&mut notes, &prepared, selection, arguments);
 
     let (drills, ended) = if prepared.len() > 1 || arguments.wants_results() {
-        if !out.quiet() {
+        if !out.quiet() && !out.json_wanted() {
             inputs::announce_missing(&deployment, &notes, &plan);
         }
         batch::run(&rehearsal, &prepared, arguments, out)?

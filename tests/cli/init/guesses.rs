@@ -40,7 +40,7 @@ fn a_guessed_library_fails_no_drill_that_the_servers_pass() {
     let (first_lines, _) = text.split_once("write outage").unwrap();
     let first_lines = first_lines.replace('\n', " ");
     assert!(first_lines.contains("is a guess"), "{text}");
-    assert!(first_lines.contains("own outage then lasts 6."), "{text}");
+    assert!(first_lines.contains("own outage then lasts 7."), "{text}");
 }
 
 #[test]

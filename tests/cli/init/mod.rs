@@ -241,7 +241,7 @@ fn info_on_standard_input_gives_the_version_the_replicas_and_the_load() {
                 used_memory_peak_perc:99.10%\r\n\
                 slave0:ip=fd00::2,port=7000,state=online,offset=1,lag=0\r\n";
     lab.write("info", info);
-    let ended = lab.shell("rebound init - < info");
+    let ended = lab.shell("rebound init --no-variations - < info");
     let scenario: Value = serde_json::from_str(&ended.stdout).expect("a scenario");
     assert_eq!(scenario["behaviour"], "8.1.1");
     assert_eq!(names(&scenario), ["valkey-0", "[fd00::2]:7000"]);

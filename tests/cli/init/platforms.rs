@@ -134,7 +134,10 @@ fn a_script_can_calculate_hash_and_start_two_processes() {
         scenario("hashed-acl.yml")["server_config"]["user"][0],
         "default on >password-1 ~* &* +@all"
     );
-    let both = scenario("two-processes.yml --drill primary-crash");
+
+    let mut report = init(&lab, "two-processes.yml --drill primary-crash");
+    assert!(warnings(&report).lines().all(|line| line.contains("TILT")));
+    let both = report["scenario"].take();
     assert_eq!(names(&both), ["a", "b-1", "b-2"]);
     assert_eq!(both["sentinel"]["count"], 3);
     assert_eq!(both["timeline"][1]["do"]["crash"]["node"], "sentinel/0");
@@ -178,9 +181,9 @@ fn a_dockerfile_gives_its_files_variables_and_command() {
     let lab = lab();
     lab.write(
         "compose",
-        "services:\n  a: {image: redis}\n  watch: {build: ., scale: 3}",
+        "services:\n  a: {image: redis}\n  sentinel: {build: ., scale: 3}",
     );
-    assert!(warnings(&init(&lab, "compose")).contains("the service watch is not simulated"));
+    assert!(warnings(&init(&lab, "compose")).contains("the service sentinel is not simulated"));
     lab.write("s.conf", SENTINEL);
     let steps = [
         "FROM redis:7.2",
@@ -261,7 +264,7 @@ fn the_other_workloads_of_a_namespace_make_one_unknown() {
     let lab = lab();
     let workload = |index| {
         format!(
-            "---\n{{kind: Pod, metadata: {{name: web-{index}}}, spec: {{containers: [{{name: web, image: shop}}]}}}}\n"
+            "---\n{{kind: Pod, metadata: {{name: web-{index}}}, spec: {{containers: [{{name: web, image: envoy}}]}}}}\n"
         )
     };
     lab.write("others", &(0..30).map(workload).collect::<String>());

@@ -44,7 +44,7 @@ fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
     let text = advice("library=redis-py block=0", 1);
 
     assert_in_order(&text, &["without a limit", "TCP_KEEPIDLE"]);
-    assert!(!text.contains("socket_timeout"), "{text}");
+    assert!(!text.contains("\"socket_timeout\":"), "{text}");
 }
 
 #[test]

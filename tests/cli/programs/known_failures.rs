@@ -65,7 +65,7 @@ fn a_failure_has_its_phases_a_tested_setting_and_an_option_that_accepts_it() {
             "phase",
             "had not recovered after",
             "remedy",
-            "socket_timeout=1",
+            "\"socket_timeout\": 2 + 1",
             "--accept silent-host:stuck-client",
         ],
     );

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rebound_engine::Duration;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use serde_json::Value;
 
@@ -29,8 +30,12 @@ fn rows(lab: &Lab, options: &str, failover: &str) -> (Value, Value) {
     let placed = report(lab, &command)["programs"][0]["failovers"][0].take();
 
     // Some counts grow for as long as the program runs. It starts after one second.
-    let load_until = placed["scenario"]["phases"]["load_until"].as_str().unwrap();
-    let end = load_until.trim_end_matches('s').parse::<u64>().unwrap() - 1;
+    let load_until = placed["scenario"]["phases"]["load_until"].clone();
+    let end = serde_json::from_value::<Duration>(load_until)
+        .unwrap()
+        .as_nanos()
+        / 1_000_000_000
+        - 1;
 
     let command = format!("test {options} --on-request {FOLLOWER} {failover} {stage} 1 {end}");
     (placed, report(lab, &command)["failovers"][0].take())

@@ -1,3 +1,5 @@
+//! Tests of the recipes' markers, their excerpts and the detection of libraries.
+
 use rebound_engine::Duration;
 use rebound_sim::scenario::programs::ProgramDependencies;
 
