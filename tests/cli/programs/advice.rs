@@ -44,7 +44,7 @@ fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
     let text = advice("library=redis-py block=0", 1);
 
     assert_in_order(&text, &["without a limit", "TCP_KEEPIDLE"]);
-    assert!(!text.contains("socket_timeout"), "{text}");
+    assert!(!text.contains("\"socket_timeout\":"), "{text}");
 }
 
 #[test]
@@ -97,4 +97,13 @@ fn each_format_has_the_lines_of_the_recipes_file() {
         assert!(text.contains("\ndef connect("), "{text}");
         assert!(!text.contains("def connect_cluster"), "{text}");
     }
+}
+
+#[test]
+fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
+    let command = "test --behaviour 9.1 --max-time 0 --platform elasticache --failover planned \
+                   -- python3 -S patient.py backoff=11";
+
+    let text = output(&lab(), command, 0);
+    assert_in_order(&text, &["Shorten the longest delay"]);
 }

@@ -1,3 +1,5 @@
+//! Tests of the recipes' markers, their excerpts and the detection of libraries.
+
 use rebound_engine::Duration;
 use rebound_sim::scenario::programs::ProgramDependencies;
 
@@ -81,6 +83,22 @@ fn a_call_without_a_limit_gets_no_timeout() {
 }
 
 #[test]
+fn an_older_release_gets_no_option_that_harms_it() {
+    let recipe = ClientRecipe::named("ioredis").unwrap();
+    let excerpt = |version| {
+        let usage = RecipeUse {
+            has_current_release: recipe.is_current(version),
+            ..usage("dns")
+        };
+        recipe.excerpts(&usage, Some(version)).remove(0)
+    };
+
+    assert!(excerpt("6.0.1").text.contains("autoResend"));
+    assert!(!excerpt("5.11.1").text.contains("autoResend"));
+    assert!(excerpt("5.11.1").notes[0].contains("Upgrade first"));
+}
+
+#[test]
 fn each_recipe_has_a_price_and_only_known_markers() {
     for file in RECIPES.iter().flat_map(|recipe| recipe.files) {
         assert!(file.title().contains('.'), "{}", file.name);
@@ -150,6 +168,9 @@ fn a_library_is_recognised_by_its_name_or_else_by_its_files() {
         detect(Some("Lettuce(spring-data-redis_v4)"), ""),
         "spring-boot"
     );
+    assert_eq!(detect(Some("valkey"), ""), "valkey-go");
+    assert_eq!(detect(Some("go-redis(,go1.26.8)"), ""), "go-redis");
     assert_eq!(detect(None, ioredis), "ioredis");
+    assert_eq!(detect(None, "/node_modules/iovalkey/index.js"), "iovalkey");
     assert_eq!(detect(Some("GlideJS"), ioredis), "");
 }
