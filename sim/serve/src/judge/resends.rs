@@ -324,6 +324,9 @@ impl<'a> ResendFinder<'a> {
             !went_on || (is_prompt && is_concurrent)
         };
         let is_early = || usual.is_some_and(|usual| usual.is_early(interval));
-        is_resend.then(|| (is_next && usual_pause.is_none()) || is_early())
+
+        // An error can skip the rest of a loop's turn, so the next turn begins with the same request.
+        let keeps_pace = || usual.is_some_and(|usual| usual.is_pace(pause));
+        is_resend.then(|| (is_next && usual_pause.is_none() && !keeps_pace()) || is_early())
     }
 }

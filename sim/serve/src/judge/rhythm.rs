@@ -18,11 +18,18 @@ impl UsualIntervals {
     }
 
     /// Returns whether the client spends most of its time in pauses of this length, within a tenth.
-    /// A short pause proves nothing, because a library's backoff can have the same length.
+    pub(super) fn is_pace(&self, pause: Duration) -> bool {
+        let all = self.0.iter().map(|interval| interval.0);
+        let alike = all
+            .clone()
+            .filter(|nanos| nanos.abs_diff(pause.0) <= nanos / 10);
+        2 * alike.sum::<u64>() > all.sum()
+    }
+
+    /// Returns whether a request after `pause` is certainly the next one. A short pause proves
+    /// nothing, because a library's backoff can have the same length.
     pub(super) fn is_period(&self, pause: Duration) -> bool {
-        let all = self.0.iter().map(|it| it.0);
-        let alike = all.clone().filter(|it| it.abs_diff(pause.0) <= it / 10);
-        pause > MAX_RESEND_DELAY && 2 * alike.sum::<u64>() > all.sum()
+        pause > MAX_RESEND_DELAY && self.is_pace(pause)
     }
 }
 
@@ -40,6 +47,12 @@ mod tests {
         assert!(!usual(&[100; 5]).is_early(Duration::millis(90)));
         assert!(!usual(&[100; 4]).is_early(Duration::millis(11)));
         assert!(!usual(&[100, 100, 10, 100, 100]).is_early(Duration::millis(11)));
+    }
+
+    #[test]
+    fn a_short_pause_can_be_the_clients_pace() {
+        assert!(usual(&[503; 9]).is_pace(Duration::millis(500)));
+        assert!(!usual(&[503; 9]).is_pace(Duration::secs(1)));
     }
 
     #[test]
