@@ -76,6 +76,7 @@ pub fn discount(
         Some(other) => (OTHER_LIBRARY, other),
         None => (guess, &row),
     };
+    own.keep_client_findings(&row);
     own.depend_on_library(LibraryDependence {
         library: library.to_owned(),
         summary: example.summary.clone(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_import::drill::START;
-use rebound_sim::results::{Cause, Verdict};
+use rebound_sim::results::{Cause, Owner, Verdict};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::{
@@ -104,7 +104,7 @@ pub struct DrillFigures {
     pub harm: DrillHarm,
     /// The checks that have findings.
     findings: Vec<String>,
-    /// The same by the findings' owners.
+    /// The same by the findings' owners. Those of `client` can concern a guessed library.
     owners: BTreeMap<String, Vec<String>>,
     /// False if the run stopped early or missed a step. The figures are then lower bounds.
     is_complete: bool,
@@ -308,6 +308,23 @@ impl DrillOutcome {
             figures: Some(DrillFigures::new(measured, &judgement)),
             evidence: DrillEvidence::of_trial(measured, &judgement),
             ..Self::not_run(drill, Some(result), "")
+        }
+    }
+
+    /// Lists the checks that the guessed library failed, although they decide nothing in this row.
+    pub fn keep_client_findings(&mut self, guessed: &DrillOutcome) {
+        let client = Owner::Client.name();
+        if let Some((own, guessed)) = self.figures.as_mut().zip(guessed.figures.as_ref())
+            && let Some(checks) = guessed.owners.get(client)
+        {
+            own.owners.insert(client.to_owned(), checks.clone());
+            own.findings = own
+                .findings
+                .iter()
+                .chain(checks)
+                .unique()
+                .cloned()
+                .collect();
         }
     }
 

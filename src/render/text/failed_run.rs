@@ -1,7 +1,7 @@
 //! One run of `rebound test` that was not ok: its cause, its remedy and the commands for it.
 
 use itertools::Itertools;
-use rebound_batch::advice::client::NEGLIGIBLE_DELAY;
+use rebound_batch::advice::client::{NONE_NEEDED, is_prompt};
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::suite::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
@@ -70,15 +70,9 @@ impl<'a> FailedRun<'a> {
                 Some(ReasonKind::Outage | ReasonKind::Limit(LimitKind::Outage))
             )
         });
-        let is_prompt = self.row.worst.is_some_and(|worst| {
-            worst.recovered
-                && worst
-                    .client_outage_ns
-                    .is_some_and(|nanos| nanos < NEGLIGIBLE_DELAY.as_nanos())
-        });
 
-        if is_only_outage && is_prompt {
-            "The program needs none: it was served within 1 s of the servers' recovery."
+        if is_only_outage && self.row.worst.is_some_and(is_prompt) {
+            NONE_NEEDED
         } else {
             NO_REMEDY
         }

@@ -88,7 +88,7 @@ fn a_change_that_worsens_another_drill_is_not_recommended() {
     let found = advice("sentinel-fast.conf --replicas 2 --drill partition");
     let obstacle = found["obstacle"].to_string();
 
-    assert!(found["remedy"].is_null(), "{found}");
+    assert_eq!(found["remedy"]["with"], "no change", "{found}");
     assert!(obstacle.contains("min-replicas-to-write 1"), "{found}");
     assert!(obstacle.contains("whereas it now"), "{found}");
 }
@@ -113,7 +113,7 @@ fn a_stuck_client_gets_its_librarys_own_options() {
 fn a_library_without_a_recipe_gets_no_promise() {
     let found = &all_advice("sentinel-fast.conf --client fred --drill host-loss")[0];
 
-    assert!(found["remedy"].is_null(), "{found}");
+    assert_eq!(found["remedy"]["with"], "no change", "{found}");
     assert!(
         found["general_remedy"].to_string().contains("timeout"),
         "{found}"

@@ -10,7 +10,7 @@ use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::{TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
+use rebound_trial::judge::{ReasonKind, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
@@ -23,7 +23,7 @@ use super::TestOptions;
 use super::opened_files::OpenedFiles;
 use super::placement::{Placement, WIND_DOWN};
 use super::report::{TestDiagnosis, TestFinding};
-use crate::advice::client::{ClientAdviser, ClientProfile};
+use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
 use crate::error::RunError;
 use crate::verify::RunSpec;
 use crate::{Error, saved_seed, trials};
@@ -427,7 +427,11 @@ impl Placement<'_> {
             profile: &profile,
             placed_at: Some(self.kind.example.risk),
         };
-        let remedies = adviser.remedies(remark);
+        let mut remedies = adviser.remedies(remark);
+        if remedies.is_empty() && reason.kind() == ReasonKind::Outage && is_prompt(measured.figures)
+        {
+            remedies.push(ProgramRemedy::NoneNeeded);
+        }
 
         let has_failed = remark.result == TrialResult::Failed;
         if has_failed || remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {

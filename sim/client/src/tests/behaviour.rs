@@ -142,7 +142,7 @@ fn p3_sleeps_before_it_moves() {
 
 #[test]
 fn p4_follows_per_command_by_warm_connections() {
-    let mut rig = ClientRig::preset("redisson", sets(), 2);
+    let mut rig = ClientRig::preset("redisson-redirect", sets(), 2);
     rig.run(ms(1_000), window(ms(20)));
     // Sent at 2, 3, 4 … ms; `old` at even ones.
     assert_eq!(
@@ -158,7 +158,7 @@ fn p4_follows_per_command_by_warm_connections() {
 
 #[test]
 fn p4s_sends_to_the_same_node_again() {
-    let mut rig = ClientRig::preset("redisson-single", sets(), 1);
+    let mut rig = ClientRig::preset("redisson-single-redirect", sets(), 1);
     rig.run(ms(30), window(ms(0)));
     assert!(rig.ended().is_empty());
     assert_eq!(rig.dials(), [(ms(0), OLD)]);

@@ -40,7 +40,7 @@ fn a_stale_redirect_is_retried_at_its_sender() {
     for name in [
         "warm",
         "valkey-go",
-        "redisson",
+        "redisson-redirect",
         "valkey-java",
         "valkey-swift",
     ] {

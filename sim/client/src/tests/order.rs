@@ -118,7 +118,7 @@ fn an_aborted_exec_is_run_again_if_something_was_redirected() {
 
 #[test]
 fn a_redirected_exec_leaves_a_connection_to_be_cleaned() {
-    let mut rig = ClientRig::preset("redisson", transactions(), 2);
+    let mut rig = ClientRig::preset("redisson-redirect", transactions(), 2);
     rig.run(ms(100), |addr, command, _| match command {
         Command::Exec if addr == OLD => redirect(NEW),
         _ => served(command),
@@ -167,7 +167,7 @@ fn nothing_gets_into_a_transaction() {
 
 #[test]
 fn a_timed_out_command_is_resent_on_a_new_connection() {
-    let mut rig = ClientRig::preset("redisson", sets(), 1);
+    let mut rig = ClientRig::preset("redisson-redirect", sets(), 1);
     rig.spec.policy.timeout_resends = Some(2);
     rig.run(ms(20_000), |_, command, _| match command {
         Command::Set(..) => ServerResponse::Silence,

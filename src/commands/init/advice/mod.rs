@@ -17,7 +17,7 @@ use rebound_batch::advice::server::Runbook;
 use rebound_batch::advice::server::rule::HarmKind;
 use rebound_trial::judge::TrialResult;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::Arguments;
 use super::harm::DrillHarm;
@@ -59,6 +59,7 @@ pub struct DrillRemedy {
     /// Their meaning and their cost, as sentences.
     details: String,
     /// The drill's answer after the changes.
+    #[serde(serialize_with = "serialize_with_losses")]
     harm: DrillHarm,
     /// The values of `--set` that are part of them.
     set: Vec<String>,
@@ -70,10 +71,21 @@ pub struct DrillRemedy {
     untried_drills: Vec<&'static str>,
     /// The assumptions with an extreme at which it could not be tried.
     untried_assumptions: Vec<&'static str>,
-    /// True if it changes nothing, because the remaining changes concern a guessed library.
+    /// True if it changes nothing, because no change was found for a guessed library or guessed settings.
     is_withheld: bool,
     /// The instructions for each change.
     changes: Vec<RecommendedChange>,
+}
+
+/// Also writes the kinds of loss that a remedy has removed, for the scripts that read those fields.
+fn serialize_with_losses<S: Serializer>(
+    harm: &DrillHarm,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let mut fields = serde_json::to_value(harm).map_err(serde::ser::Error::custom)?;
+    fields["measured"]["loses_old_data"] = harm.measured.loses_old_data.into();
+    fields["measured"]["probe_lost_writes"] = harm.measured.probe_lost_writes.into();
+    fields.serialize(serializer)
 }
 
 /// The answers of another drill without and with a remedy.

@@ -59,6 +59,10 @@ impl<'a> RemedySearch<'a> {
         };
         if target.row.whole_harm().is_none() {
             advice.obstacle = Some(NO_FIRM_ANSWER.to_owned());
+            if target.row.library_dependence.is_some() {
+                advice.missing_inputs.push("--client");
+                advice.remedy = Some(DrillRemedy::withheld(&advice));
+            }
             return Ok(advice);
         }
         let drill = self.runs.rehearsal.vary(target.row.failover, &[]);
@@ -91,8 +95,24 @@ impl<'a> RemedySearch<'a> {
                 return Ok(advice);
             }
         }
-        advice.remedy = DrillRemedy::withheld(&advice);
+
+        let lacks_settings = self
+            .runs
+            .rehearsal
+            .deployment
+            .missing_source("save")
+            .is_some();
+        if lacks_settings || self.guesses_library(target) {
+            advice.remedy = Some(DrillRemedy::withheld(&advice));
+        }
         Ok(advice)
+    }
+
+    fn guesses_library(&self, target: AdviceTarget<'_>) -> bool {
+        let ranges = self.runs.assumptions(target.row.failover);
+        ranges
+            .iter()
+            .any(|range| range.subject == AssumedRange::LIBRARY)
     }
 
     /// Returns the recipes to try, and notes in `advice` what takes the place of a missing one.
@@ -102,11 +122,7 @@ impl<'a> RemedySearch<'a> {
         plan: &Plan,
         advice: &mut DrillAdvice,
     ) -> Vec<DrillChange> {
-        let ranges = self.runs.assumptions(target.row.failover);
-        if ranges
-            .iter()
-            .any(|range| range.subject == AssumedRange::LIBRARY)
-        {
+        if self.guesses_library(target) {
             if client::own_outage(target).is_some() {
                 advice.missing_inputs.push("--client");
             }

@@ -119,14 +119,14 @@ impl DrillRemedy {
         }
     }
 
-    /// Returns the request for the inputs that `advice` lacks. Null would mean that no change helps.
-    pub(super) fn withheld(advice: &DrillAdvice) -> Option<DrillRemedy> {
-        Some(DrillRemedy {
+    /// Returns the result of a search that rests on guesses. Null would mean that no change helps.
+    pub(super) fn withheld(advice: &DrillAdvice) -> DrillRemedy {
+        DrillRemedy {
             with: "no change".to_owned(),
-            details: ask_for(advice.missing_inputs.iter())?,
+            details: ask_for(advice.missing_inputs.iter()).unwrap_or_else(|| advice.describe()),
             is_withheld: true,
             ..DrillRemedy::new(Vec::new(), advice.harm)
-        })
+        }
     }
 
     /// Returns a phrase such as "changes 1 and 2".

@@ -12,16 +12,23 @@ use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ConnectionStall;
 use rebound_sim::scenario::programs::requests::RequestRisk;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialReason, TrialRemark, TrialResult};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
 
 pub use profile::ClientProfile;
-pub use remedy::{AUTHENTICATE, ProgramRemedy, general_sentence};
+pub use remedy::{AUTHENTICATE, NONE_NEEDED, ProgramRemedy, general_sentence};
 use timeouts::MissingTimeouts;
 
 /// A client that follows the servers within this time has nothing to improve.
-pub const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
+const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
+
+/// Returns whether the clients are known to have added next to nothing to an outage.
+pub fn is_prompt(figures: FailoverFigures) -> bool {
+    let is_negligible = |nanos| nanos < NEGLIGIBLE_DELAY.as_nanos();
+    figures.recovered && figures.client_outage_ns.is_some_and(is_negligible)
+}
 
 /// The evidence about one failover.
 pub struct ClientAdviser<'a> {

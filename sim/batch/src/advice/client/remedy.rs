@@ -9,6 +9,9 @@ use crate::advice::recipe::{RecipeTag, RecipeUse};
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
     REBOUND_PASSWORD, so that it authenticates on every new connection.";
 
+pub const NONE_NEEDED: &str =
+    "The program needs none: it was served within 1 s of the servers' recovery.";
+
 /// A change to a program.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ProgramRemedy {
@@ -21,6 +24,8 @@ pub enum ProgramRemedy {
     MakeRequestsUnique,
     CatchInLoop,
     ConfirmWithWait,
+    /// The outage is that of the servers.
+    NoneNeeded,
 }
 
 /// A sentence for any library, and the tags of the options that do what it says.
@@ -76,6 +81,7 @@ impl ProgramRemedy {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
+            Self::NoneNeeded => (NONE_NEEDED, &[]),
             Self::CatchAndRetry => (
                 "The program exited before it was served again. Catch the error, and retry on a \
                  new connection. Repeat a write only if it may run twice.",
@@ -118,7 +124,7 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         ));
         if usage.mode == "sentinel" {
             parts.push((
-                "Leave that server when a Sentinel announces +switch-master.",
+                "If a Sentinel announces +switch-master, leave that server at once.",
                 &[Sentinel],
             ));
         }
@@ -216,7 +222,8 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
         ),
         Remedy::ReliableQueue => (
             "Keep each job on the server until it is done, with LMOVE or a stream's consumer \
-             group.",
+             group. If a framework pops for you, turn on its acknowledgements; without those, it \
+             can lose a job.",
             &[Tag::Job],
         ),
         Remedy::FollowRedirects => (
