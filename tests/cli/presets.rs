@@ -8,7 +8,11 @@ use crate::program::Lab;
 const STUCK: f64 = 69.0;
 
 /// Returns the longest outage of one writer, in seconds.
-fn outage(mut scenario: Value, policy: Value) -> f64 {
+fn outage(scenario: Value, policy: Value) -> f64 {
+    outage_with_seed(scenario, policy, 1)
+}
+
+fn outage_with_seed(mut scenario: Value, policy: Value, seed: u64) -> f64 {
     scenario["name"] = "outage".into();
     scenario["behaviour"] = "9.1".into();
     scenario["nodes"] = json!([{"name": "a"}, {"name": "b", "replica_of": "a"}]);
@@ -20,7 +24,7 @@ fn outage(mut scenario: Value, policy: Value) -> f64 {
 
     let lab = Lab::empty();
     lab.write("outage.json", &scenario.to_string());
-    let (_, report) = lab.json(&["run", "outage.json"]);
+    let (_, report) = lab.json(&["run", "outage.json", "--seed", &seed.to_string()]);
 
     let seconds = |field: &str| report["outages"][0][field].as_f64().expect("an outage") / 1e9;
     seconds("until_ns") - seconds("since_ns")
@@ -64,7 +68,10 @@ fn master_replica_leaves_a_silent_primary_when_its_refresh_ends() {
     for (timeout, measured) in [("60s", 16.6), ("2s", 12.6)] {
         let policy =
             json!({"preset": "lettuce-master-replica-sentinel", "command_timeout": timeout});
-        let predicted = outage(silent_host(), policy);
+
+        // The Sentinels' timers move a single run by more than the tolerance.
+        let outages = (0..10).map(|seed| outage_with_seed(silent_host(), policy.clone(), seed));
+        let predicted = outages.sum::<f64>() / 10.0;
         assert!((predicted - measured).abs() < 1.5, "{timeout}: {predicted}");
     }
 }
