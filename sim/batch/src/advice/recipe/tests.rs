@@ -1,3 +1,5 @@
+//! Tests of the recipes' markers, their excerpts and the detection of libraries.
+
 use rebound_engine::Duration;
 use rebound_sim::scenario::programs::ProgramDependencies;
 
@@ -78,6 +80,22 @@ fn a_call_without_a_limit_gets_no_timeout() {
 
     assert!(SAMPLE.excerpt(&endless).ends_with("    connect=1,\n)"));
     assert!(SAMPLE.quote(&[RecipeTag::Timeout], &endless).is_empty());
+}
+
+#[test]
+fn an_older_release_gets_no_option_that_harms_it() {
+    let recipe = ClientRecipe::named("ioredis").unwrap();
+    let excerpt = |version| {
+        let usage = RecipeUse {
+            has_current_release: recipe.is_current(version),
+            ..usage("dns")
+        };
+        recipe.excerpts(&usage, Some(version)).remove(0)
+    };
+
+    assert!(excerpt("6.0.1").text.contains("autoResend"));
+    assert!(!excerpt("5.11.1").text.contains("autoResend"));
+    assert!(excerpt("5.11.1").notes[0].contains("Upgrade first"));
 }
 
 #[test]
