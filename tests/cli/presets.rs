@@ -76,6 +76,17 @@ fn master_replica_leaves_a_silent_primary_when_its_refresh_ends() {
     }
 }
 
+/// Jedis 8.0.2 survives `silent-host-and-sentinel`, because it listens to every Sentinel.
+#[test]
+fn jedis_follows_a_switch_despite_a_silent_sentinel() {
+    let mut scenario = silent_host();
+    let steps = scenario["timeline"].as_array_mut().expect("steps");
+    steps.push(json!({"at": "11s", "do": {"host_down": {"node": "sentinel/0"}}}));
+
+    let predicted = outage(scenario, json!("jedis-sentinel"));
+    assert!(predicted < 12.0, "{predicted}");
+}
+
 /// Before 3.0.25 the library ignores `+switch-master`, so only the closed connection frees it.
 #[test]
 fn stackexchange_redis_closes_a_connection_after_four_timeouts() {

@@ -11,7 +11,7 @@ use crate::policy::{
     Backoff, ClusterClientPolicy, ConnectBackoffScope, ErrorAction, InitialTargetNode,
     InternalQueryConnMode, KeepalivePolicy, PipelineResendScope, Policy, ReadFrom, RedirectAction,
     RedirectConnectionMode, RedirectScope, RefreshPolicy, RefreshTrigger, RetryTarget,
-    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -347,11 +347,14 @@ pub(super) fn node_redis_cluster() -> Policy {
 }
 
 /// The library treats a second `MOVED` to the same address as an error; the model follows it.
+/// After a timeout the library keeps its connections, and resends only an idempotent command; the
+/// model resends none.
 pub(super) fn redisson() -> Policy {
     let standalone_policy = redirecting::redisson();
     let again = standalone_policy.on_readonly;
     Policy {
         readonly: true,
+        on_timeout: TimeoutAction::Keep,
         ..in_cluster(standalone_policy, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = RefreshPolicy::Never;

@@ -466,7 +466,7 @@ pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "RedisExecutor.java:635-647: on_readonly on_loading on_masterdown on_noreplicas",
         "RedisExecutor.java:635-647: cluster.on_tryagain cluster.on_clusterdown",
         "ConnectionWatchdog.java:67: notices_close",
-        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "RedisExecutor.java:467-483, which keeps the connection: on_timeout",
         "CommandDecoder.java:384-443: on_transient",
         "RedisExecutor.java:330-375: unsent_timeout",
         "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",

@@ -2,6 +2,7 @@
 //!
 //! `init` promises the outages of these policies. Where a recipe's time varies, they take the longest.
 
+use super::neutral::retries_and_redirects;
 use crate::policy::{
     Backoff, DisconnectAction, ErrorAction, KeepalivePolicy, Policy, RefreshPolicy, RetryTarget,
     TimeoutAction,
@@ -148,6 +149,9 @@ pub(super) fn lettuce(defaults: Policy) -> Policy {
         ..common(defaults)
     };
     policy.dial_backoff.high = SECOND;
+    if let DisconnectAction::Rediscover { backoff, .. } = &mut policy.on_disconnect {
+        backoff.high = SECOND;
+    }
 
     // The node filter reroutes the commands that wait for a dead node.
     if let Some(cluster) = &mut policy.cluster {
@@ -162,7 +166,10 @@ pub(super) fn jedis(defaults: Policy) -> Policy {
 
     if let Some(cluster) = &mut policy.cluster {
         cluster.every = Some(REFRESH_INTERVAL);
-        policy.dial_backoff.low = SECOND;
+        policy.dial_backoff = Backoff::constant(Duration::millis(500));
+        policy.dial_attempts = Some(20);
+        policy.max_redirects = Some(19);
+        policy.retry_budget = retries_and_redirects(19);
     }
     if is_standalone(&policy) {
         policy.on_readonly = ErrorAction::Leave;

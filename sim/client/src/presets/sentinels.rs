@@ -201,8 +201,12 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         "DefaultCommandExecutor.java:22-26: unsent_timeout on_disconnect",
         "ConnectionPoolConfig.java:8-15: warm_up",
         "Connection.java:477-488: on_timeout",
+        "measured (reports/presets.md): refresh",
     ],
     build: || Policy {
+        // The library listens to every Sentinel, and the model to one. Polling stands for the
+        // others, so that one silent Sentinel does not hide the switch.
+        refresh: Some(Duration::secs(2)),
         sentinel: Some(SentinelClientPolicy {
             each_connection: false,
             on_switch: Some(Duration::ZERO),
@@ -224,6 +228,11 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
         "as in lettuce: *",
     ],
     build: || Policy {
+        // Commands stay queued while no Sentinel answers.
+        on_disconnect: DisconnectAction::Rediscover {
+            attempts: u32::MAX,
+            backoff: super::standalone::lettuce().dial_backoff,
+        },
         sentinel: Some(QUERY_BEFORE_CONNECT),
         ..super::standalone::lettuce()
     },
