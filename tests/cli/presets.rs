@@ -8,7 +8,11 @@ use crate::program::Lab;
 const STUCK: f64 = 69.0;
 
 /// Returns the longest outage of one writer, in seconds.
-fn outage(mut scenario: Value, policy: Value) -> f64 {
+fn outage(scenario: Value, policy: Value) -> f64 {
+    outage_with_seed(scenario, policy, 1)
+}
+
+fn outage_with_seed(mut scenario: Value, policy: Value, seed: u64) -> f64 {
     scenario["name"] = "outage".into();
     scenario["behaviour"] = "9.1".into();
     scenario["nodes"] = json!([{"name": "a"}, {"name": "b", "replica_of": "a"}]);
@@ -20,7 +24,7 @@ fn outage(mut scenario: Value, policy: Value) -> f64 {
 
     let lab = Lab::empty();
     lab.write("outage.json", &scenario.to_string());
-    let (_, report) = lab.json(&["run", "outage.json"]);
+    let (_, report) = lab.json(&["run", "outage.json", "--seed", &seed.to_string()]);
 
     let seconds = |field: &str| report["outages"][0][field].as_f64().expect("an outage") / 1e9;
     seconds("until_ns") - seconds("since_ns")
@@ -64,9 +68,23 @@ fn master_replica_leaves_a_silent_primary_when_its_refresh_ends() {
     for (timeout, measured) in [("60s", 16.6), ("2s", 12.6)] {
         let policy =
             json!({"preset": "lettuce-master-replica-sentinel", "command_timeout": timeout});
-        let predicted = outage(silent_host(), policy);
+
+        // The Sentinels' timers move a single run by more than the tolerance.
+        let outages = (0..10).map(|seed| outage_with_seed(silent_host(), policy.clone(), seed));
+        let predicted = outages.sum::<f64>() / 10.0;
         assert!((predicted - measured).abs() < 1.5, "{timeout}: {predicted}");
     }
+}
+
+/// Jedis 8.0.2 survives `silent-host-and-sentinel`, because it listens to every Sentinel.
+#[test]
+fn jedis_follows_a_switch_despite_a_silent_sentinel() {
+    let mut scenario = silent_host();
+    let steps = scenario["timeline"].as_array_mut().expect("steps");
+    steps.push(json!({"at": "11s", "do": {"host_down": {"node": "sentinel/0"}}}));
+
+    let predicted = outage(scenario, json!("jedis-sentinel"));
+    assert!(predicted < 12.0, "{predicted}");
 }
 
 /// Before 3.0.25 the library ignores `+switch-master`, so only the closed connection frees it.
