@@ -17,6 +17,7 @@ pub struct ClusterNodesLine<'a> {
     pub link: &'a str,
     address: &'a str,
     flags: &'a str,
+    ping_sent: &'a str,
     epoch: &'a str,
     slots: SplitAsciiWhitespace<'a>,
 }
@@ -27,14 +28,17 @@ impl<'a> ClusterNodesLine<'a> {
         let mut words = line.split_ascii_whitespace();
         let (id, address, flags, primary) =
             (words.next()?, words.next()?, words.next()?, words.next()?);
-        // The times of the last `PING` and `PONG` come before the epoch.
-        let (epoch, link) = (words.nth(2)?, words.next()?);
+        let ping_sent = words.next()?;
+        // The time of the last `PONG` comes before the epoch.
+        let epoch = words.nth(1)?;
+        let link = words.next()?;
         Some(ClusterNodesLine {
             id,
             primary: (primary != "-").then_some(primary),
             link,
             address,
             flags,
+            ping_sent,
             epoch,
             slots: words,
         })
@@ -59,6 +63,11 @@ impl<'a> ClusterNodesLine<'a> {
     /// Returns whether the node is a primary.
     pub fn is_primary(&self) -> bool {
         self.has_flag("master") || self.has_flag("primary")
+    }
+
+    /// Returns the time of the unanswered `PING` in milliseconds since 1970, if there is one.
+    pub(crate) fn ping_sent(&self) -> Option<u64> {
+        self.ping_sent.parse().ok().filter(|millis| *millis > 0)
     }
 
     /// Returns the configuration epoch.

@@ -18,8 +18,13 @@ pub(crate) enum ClusterStage {
     /// These voters have forgotten the primary.
     Forgotten(Vec<NodeId>),
     OptedOut,
+    /// Too few voters have an unanswered PING, which starts the node timeout.
+    NotPinged,
     NotMarkedFailed,
+    /// The node timeout has passed for a majority of the voters.
+    AwaitingReports,
     NotStarted(NodeId),
+    Delaying(NodeId),
     Standing(NodeId),
     Lost(NodeId),
     /// In this epoch, these candidates each got fewer votes than this majority.
@@ -42,7 +47,7 @@ pub(crate) enum ClusterDownReason {
 
 impl DeploymentState {
     /// Returns the newest primary of each shard that has slots.
-    fn voting_primaries(&self) -> Vec<NodeId> {
+    pub(super) fn voting_primaries(&self) -> Vec<NodeId> {
         let mut voters: Vec<NodeId> = (self.nodes())
             .filter(|(_, node)| node.is.primary.is_none() && !node.membership.is_empty)
             .map(|(id, _)| id)
@@ -91,9 +96,8 @@ impl DeploymentState {
                 ClusterStage::Resyncing(replica, why)
             }
             (ElectionState::Barred(why), _) => ClusterStage::Barred(replica, why),
-            (ElectionState::Planned, _) | (ElectionState::Asks { .. }, None) => {
-                ClusterStage::Standing(replica)
-            }
+            (ElectionState::Planned, _) => ClusterStage::Delaying(replica),
+            (ElectionState::Asks { .. }, None) => ClusterStage::Standing(replica),
             (_, Some(refusal)) => {
                 (self.split_vote(replica)).unwrap_or(ClusterStage::Refused(replica, refusal))
             }

@@ -9,8 +9,10 @@
 //! to the first one (`failures`).
 
 pub(crate) mod attempts;
+mod breakdown;
 mod client;
 pub(crate) mod cluster;
+mod detection;
 pub(crate) mod failures;
 pub mod findings;
 pub(crate) mod knowledge;
@@ -25,5 +27,6 @@ pub(crate) mod servers;
 mod subscribers;
 mod view;
 
+pub use breakdown::FailoverPhase;
 pub use obstacle::OutagePhaseCause;
 pub use phases::{DiagnosedOutage, OutageSpread};

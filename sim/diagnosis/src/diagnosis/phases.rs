@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::attempts::{AttemptFailure, Attempts, FailureCount, ReplyWait};
+use super::detection::FailureTimers;
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::subscribers::silence_of;
 use super::view::{AvailableServers, ClientView};
@@ -298,6 +299,8 @@ fn obstacle_segments(
     let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
     times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
+    let timers = FailureTimers::new(recorder);
+    times.extend(timers.instants());
     let silence = silence_of(plan, outage);
     for (period, _) in silence.iter().flat_map(|silence| &silence.subscriptions) {
         times.extend([period.start, period.end]);
@@ -336,7 +339,11 @@ fn obstacle_segments(
         }
         let mut is_served = false;
         let obstacle = match &servers {
-            Err(obstacle) => Some(Obstacle::Servers(obstacle.clone())),
+            Err(obstacle) => {
+                let mut obstacle = obstacle.clone();
+                timers.refine(&mut obstacle, state, now);
+                Some(Obstacle::Servers(obstacle))
+            }
             Ok(nodes) => {
                 let available = AvailableServers {
                     nodes,

@@ -18,6 +18,8 @@ pub(crate) enum SentinelStage {
         running: usize,
     },
     Unmonitored,
+    /// Too few Sentinels have an unanswered PING, which starts `down-after-milliseconds`.
+    NotPinged,
     NotMarkedDown,
     AwaitingReports,
     Tilt(Option<SentinelStall>),

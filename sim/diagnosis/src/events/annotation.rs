@@ -29,6 +29,8 @@ pub enum Annotation {
     /// Until this time, a delay or packet loss is severe enough to keep that host from serving this
     /// one. A node that is itself that slow names its own host.
     Degraded(HostId, Time),
+    /// A real cluster node has flagged this peer, whose reply it has awaited since this time.
+    UnansweredPing(NodeId, Time),
     /// A process has logged a failure.
     Complaint {
         /// The line, to be quoted.

@@ -163,6 +163,15 @@ impl<'a> OutageRecorder<'a> {
         }
     }
 
+    /// Watches every client for the whole run, so that its outages need no second run.
+    pub fn of_all_clients(plan: &'a Arc<Plan>) -> OutageRecorder<'a> {
+        let mut recorder = OutageRecorder::new(plan, std::iter::empty());
+        for client in (0..plan.clients()).map(ClientId) {
+            recorder.clients.entry(client).or_default().period = (Time::ZERO, Time::NEVER);
+        }
+        recorder
+    }
+
     pub(crate) fn cursor(&self) -> RecordingCursor<'_> {
         RecordingCursor {
             state: DeploymentState::new(self.plan, self.plan.behaviour),

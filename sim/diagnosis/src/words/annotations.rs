@@ -33,6 +33,7 @@ impl Wording<'_> {
             | Annotation::Monitors(_)
             | Annotation::Intervention(_)
             | Annotation::Degraded(..)
+            | Annotation::UnansweredPing(..)
             | Annotation::WaitsToShutDown
             | Annotation::Complaint { .. } => return None,
         })

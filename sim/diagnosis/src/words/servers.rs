@@ -138,6 +138,13 @@ impl Wording<'_> {
             ),
             OptedOut => clause!("its replicas were not allowed to fail over")
                 .governed_by("cluster-replica-no-failover"),
+            NotPinged => {
+                clause!("too few primaries had sent it the PING that starts their timeout")
+            }
+            AwaitingReports => {
+                clause!("enough primaries had timed out, but had not yet agreed on its failure")
+            }
+            Delaying(id) => clause!("{} was waiting out its election delay", self.node(id)),
             NotMarkedFailed => clause!("the other primaries had not yet marked it as failed")
                 .governed_by("cluster-node-timeout"),
             NotStarted(id) => clause!("{} had not started an election yet", self.node(id)),
@@ -183,6 +190,7 @@ impl Wording<'_> {
             }
             BelowMajority { running } => clause!("{}, too few to elect a leader", only(running)),
             Unmonitored => clause!("no Sentinel monitored it as the primary"),
+            NotPinged => clause!("too few Sentinels had started their timeout"),
             NotMarkedDown => clause!("too few Sentinels had marked it down")
                 .governed_by("down-after-milliseconds"),
             AwaitingReports => {

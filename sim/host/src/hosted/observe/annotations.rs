@@ -1,10 +1,13 @@
-//! The facts in a log for which the trace has no event.
+//! The facts in a log or a node table for which the trace has no event.
 
+use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Annotation;
 
+use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::addresses;
+use crate::hosted::cluster_ids::ClusterIds;
 
 /// Parts of log lines that give the reason for a refusal.
 const REASONS: &[&str] = &[
@@ -56,4 +59,22 @@ pub(crate) fn of_log_line(plan: &Plan, line: &str) -> Option<Annotation> {
         line: addresses::with_names(plan, line),
         gives_reason,
     })
+}
+
+/// Returns the unanswered PING of each flagged peer in a reply to `CLUSTER NODES`. `time_zero` is the
+/// start of the scenario on the node's wall clock.
+pub(crate) fn of_node_table(
+    table: &str,
+    ids: &ClusterIds,
+    time_zero: Duration,
+) -> impl Iterator<Item = Annotation> {
+    table
+        .lines()
+        .filter_map(ClusterNodesLine::parse)
+        .filter(|line| line.has_flag("fail") || line.has_flag("fail?"))
+        .filter_map(move |line| {
+            let wall_clock = Duration::millis(1).times(line.ping_sent()?);
+            let sent_at = Time(wall_clock.0.saturating_sub(time_zero.0));
+            Some(Annotation::UnansweredPing(ids.node(line.id)?, sent_at))
+        })
 }

@@ -7,7 +7,7 @@
 
 mod delays;
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_kernel::{EmulatedKernel, KernelError, KernelOutput, ProcessExit};
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::scenario::{Plan, Trigger};
@@ -438,6 +438,12 @@ impl Turn<'_> {
                     let incarnation = self.servers[self.index].incarnation();
                     let table = reply.text().unwrap_or_default();
                     self.servers.cluster_ids.learn(node, incarnation, &table);
+
+                    let time_zero =
+                        self.servers[self.index].wall_clock(self.servers.clock(), Time::ZERO);
+                    let pings =
+                        annotations::of_node_table(&table, &self.servers.cluster_ids, time_zero);
+                    context.effects.extend(pings.map(Effect::Annotate));
                 }
                 let ids = &self.servers.cluster_ids;
                 if let Some(status) =
