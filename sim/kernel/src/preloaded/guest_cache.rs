@@ -79,10 +79,12 @@ impl EmulatedKernel {
     /// Applies the calls that the guest has served itself.
     pub(super) fn replay_journal(&mut self, pid: u32) -> Result<(), KernelError> {
         let mut journal = std::mem::take(&mut self.journal);
-        journal.resize(self.channel.journal.used(), 0);
-        self.channel.journal.read(0, &mut journal);
+        let used = self.channel.journal.used();
+        // The buffer never shrinks, so that it is not zeroed again for each turn.
+        journal.resize(used.max(journal.len()), 0);
+        self.channel.journal.read(0, &mut journal[..used]);
         self.channel.journal.clear();
-        let mut rest = journal.as_slice();
+        let mut rest = &journal[..used];
         while let Some((header, tail)) = rest.split_first_chunk() {
             let header = u64::from_le_bytes(*header);
             let (fd, length) = (header as u32, (header >> 32) as u32);

@@ -109,7 +109,8 @@ impl ClusterNodeRules {
                 || !node.has_address
                 || !context.is_past(heard.max(running_since), limit)
         });
-        if reachable.count() < majority(self.previous_view.voters().count()) {
+        let needed = majority(self.previous_view.voters().count());
+        if reachable.take(needed).count() < needed {
             self.writes.in_minority_at = Some(context.now);
         }
     }
