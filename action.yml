@@ -59,6 +59,9 @@ inputs:
   baseline:
     description: "compare, audit: the build to compare the server with; empty for an audit that reports only broken guarantees"
     default: ""
+  max-regression:
+    description: "compare: fail if a case is slower by more than this, such as 1s, or newly loses writes, bounces or fails to recover"
+    default: ""
   diff:
     description: "audit: the patch as a unified diff, to report which of its lines were reached"
     default: ""
@@ -119,6 +122,7 @@ runs:
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
         BEHAVIOUR: ${{ inputs.behaviour }}
+        MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
         FAIL_ON: ${{ inputs.fail-on }}
@@ -169,6 +173,9 @@ runs:
         fi
         if [ "$COMMAND" != audit ] && [ "$COMMAND" != compare ] && [ -n "$BASELINE$DIFF$SUITE" ]; then
             refuse "The inputs baseline, diff and suite are for an audit: expected command: audit."
+        fi
+        if [ "$COMMAND" != compare ] && [ -n "$MAX_REGRESSION" ]; then
+            refuse "The input max-regression is for the benchmark: expected command: compare."
         fi
         case $COMMAND in
         check)
@@ -281,6 +288,7 @@ runs:
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
         BEHAVIOUR: ${{ inputs.behaviour }}
+        MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
         FAIL_ON: ${{ inputs.fail-on }}
@@ -317,7 +325,7 @@ runs:
         /*) ;;
         */*) BINARY=$GITHUB_WORKSPACE/$BINARY ;;
         esac
-        # A benchmark has no verdict for these formats.
+        # A benchmark does not write these formats.
         if [ "$COMMAND" = compare ]; then JUNIT='' SARIF='' ANNOTATIONS=false; fi
         for file in "$JUNIT" "$SARIF" "$HTML"; do
             if [ -n "$file" ]; then mkdir -p -- "$(dirname -- "$file")"; fi
@@ -366,6 +374,7 @@ runs:
             arguments+=(-- "$SCENARIO")
             ;;
         compare)
+            option --max-regression "$MAX_REGRESSION"
             option --server "$BASELINE"
             option --server "$SERVER"
             option --seeds "$SEEDS"

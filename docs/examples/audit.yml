@@ -38,7 +38,7 @@ jobs:
         if: github.event_name == 'pull_request'
         run: >
           rebound compare --server ../baseline/src/valkey-server --server src/valkey-server
-          --label base,patch --summary "$GITHUB_STEP_SUMMARY"
+          --label base,patch --max-regression 2s --summary "$GITHUB_STEP_SUMMARY"
       - name: Run its tests on both builds
         if: github.event_name == 'pull_request'
         run: >

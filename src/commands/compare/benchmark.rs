@@ -10,12 +10,11 @@ use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkedBuild};
 use rebound_batch::{Seeds, files};
 use rebound_sim::scenario::no_such;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::benchmark::{BENCHMARK_CASES, BenchmarkCase};
-use rebound_trial::measure::Trial;
+use rebound_trial::benchmark::{BENCHMARK_CASES, BenchmarkCase, PreparedCase, RegressionCheck};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Arguments, TableFormat};
-use crate::arguments::{behaviour_named, check_runnable, parse_wall_time};
+use crate::arguments::{behaviour_named, check_runnable, load_plan, parse_wall_time};
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -30,33 +29,49 @@ const DEFAULT_SEEDS: Seeds = Seeds(0..200);
 /// The folder for the scenarios that replay commands name, without `--keep`.
 const DEFAULT_FOLDER: &str = "rebound-benchmark";
 
-const HEADING: &str = "The benchmark, which runs without a scenario";
+const HEADING: &str = "The benchmark of builds";
 
 /// The options that only the benchmark has.
 #[derive(Args)]
-#[group(conflicts_with = "scenarios")]
 pub struct BenchmarkArguments {
     /// Name the builds, in the order of --behaviours and then --server [default: their paths]
     #[arg(long = "label", alias = "labels", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
     labels: Vec<String>,
-    /// Run only these cases, such as cluster/crash, or all of a mode or a failover, such as sentinel
-    #[arg(long = "case", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
+    /// Run only these cases: a name such as cluster/crash, a mode or a failover such as sentinel, or a
+    /// scenario file
+    #[arg(long = "case", conflicts_with = "scenarios", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
     cases: Vec<String>,
+    /// Exit with 1 if a case is slower by more than this, or newly loses writes, bounces or fails to
+    /// recover
+    #[arg(long, value_name = "DURATION", value_parser = rebound_engine::Duration::parse, help_heading = HEADING)]
+    max_regression: Option<rebound_engine::Duration>,
     /// Start no further seed after this much wall time; each case runs at least once [default: 4m for
     /// each build, divided by --jobs, or no limit with --seeds]
-    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time, help_heading = HEADING)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time, conflicts_with = "scenarios", help_heading = HEADING)]
     max_time: Option<Duration>,
-    /// Save the scenario of each case in this folder, for `run`, `replay` and `shrink`
-    #[arg(long, value_name = "DIR", help_heading = HEADING)]
+    /// Save the scenario of each built-in case in this folder, for `run`, `replay` and `shrink`
+    #[arg(long, value_name = "DIR", conflicts_with = "scenarios", help_heading = HEADING)]
     keep: Option<PathBuf>,
+}
+
+impl BenchmarkArguments {
+    /// Returns whether an option makes the command's scenarios the cases of a benchmark.
+    pub fn takes_scenarios(&self) -> bool {
+        !self.labels.is_empty() || self.max_regression.is_some()
+    }
+}
+
+/// A user's scenario already has a file.
+fn is_built_in(name: &str) -> bool {
+    BENCHMARK_CASES.iter().any(|case| case.name == name)
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let options = options(arguments)?;
     if let Some(folder) = &arguments.benchmark.keep {
         files::prepare_folder(folder)?;
-        for (_, trials) in &options.cases {
-            let plan = &trials[0].plan;
+        for case in options.cases.iter().filter(|case| is_built_in(&case.name)) {
+            let plan = &case.trials[0].plan;
             writer::write_scenario(Path::new(&plan.path), &plan.written)?;
         }
     }
@@ -67,7 +82,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .iter()
         .flat_map(|comparison| &comparison.cases);
     let plans = rows
-        .filter(|row| text::benchmark::is_notable(row))
+        .filter(|row| is_built_in(&row.case) && text::benchmark::is_notable(row))
         .map(|row| &row.first_runs[0].plan);
     replay_files::save_or_warn(plans.map(|plan| (plan.path.as_str(), &*plan.written)));
 
@@ -82,10 +97,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         writer::write_report(path, report::benchmark::page(&result))?;
     }
     ended?;
-    Ok(if result.is_conclusive() {
-        Exit::Clean
-    } else {
-        Exit::Inconclusive
+    Ok(match result.check() {
+        RegressionCheck::Passed => Exit::Clean,
+        RegressionCheck::Undecided => Exit::Inconclusive,
+        RegressionCheck::Failed => Exit::Flagged,
     })
 }
 
@@ -101,6 +116,11 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
         (seeds.is_some_and(|it| it.resume.is_some()), "--resume"),
     ];
     if let Some((_, option)) = others.iter().find(|(is_given, _)| *is_given) {
+        if !arguments.scenarios.is_empty() {
+            return Err(Failure::usage(format!(
+                "--label and --max-regression cannot be used with {option}: remove either"
+            )));
+        }
         return Err(Failure::usage(format!(
             "{option} needs a scenario: name one, or leave it out to run the benchmark of builds"
         )));
@@ -110,7 +130,11 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
         .iter()
         .map(|it| behaviour_named(it.trim()));
     let builds = [modelled.try_collect()?, arguments.servers.each()?].concat();
-    if builds.len() < 2 {
+    if builds.len() < 2 && !arguments.scenarios.is_empty() {
+        return Err(Failure::usage(
+            "--label and --max-regression need two builds: add --server OLD --server NEW",
+        ));
+    } else if builds.len() < 2 {
         return Err(Failure::usage(
             "there is nothing to compare: name a scenario, or benchmark two builds with --server OLD --server NEW",
         ));
@@ -134,11 +158,8 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
     let threads = arguments.jobs.threads();
     let default_time = DEFAULT_TIME
         .mul_f64(builds.len() as f64 / threads.min(rebound_batch::available_threads()) as f64);
-    let cases = select(&arguments.benchmark.cases)?.into_iter();
     Ok(BenchmarkOptions {
-        cases: cases
-            .map(|case| trials(case, &builds, arguments).map(|it| (case, it)))
-            .try_collect()?,
+        cases: select(&builds, arguments)?,
         builds: Vec::from_iter(labels.into_iter().zip(&builds).map(|(label, it)| {
             BenchmarkedBuild {
                 label,
@@ -152,44 +173,84 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
             .benchmark
             .max_time
             .or(seeds.is_none().then_some(default_time)),
+        stops_when_settled: seeds.is_none(),
+        max_regression: arguments.benchmark.max_regression,
         threads,
     })
 }
 
-fn select(names: &[String]) -> Result<Vec<&'static BenchmarkCase>, Failure> {
+/// Returns the built-in cases that the command names, and then its scenario files.
+fn select(
+    builds: &[&'static Behaviour],
+    arguments: &Arguments,
+) -> Result<Vec<PreparedCase>, Failure> {
+    let names = &arguments.benchmark.cases;
     let is_named = |case: &BenchmarkCase, name: &str| {
         case.name == name || case.name.split('/').contains(&name)
     };
-    let all = || BENCHMARK_CASES.iter();
-    if let Some(name) = names
+
+    let mut files = arguments
+        .scenarios
         .iter()
-        .find(|name| !all().any(|case| is_named(case, name)))
-    {
-        let error = no_such(
-            "case",
-            "cases",
-            name,
-            &all().map(|it| it.name).collect_vec(),
-        );
-        return Err(Failure::usage(format!("--case: {error}")));
+        .map(PathBuf::as_path)
+        .collect_vec();
+    for name in names {
+        if BENCHMARK_CASES.iter().any(|case| is_named(case, name)) {
+            continue;
+        }
+
+        let path = Path::new(name);
+        if path.extension().is_none() && !path.is_file() {
+            let known = BENCHMARK_CASES.iter().map(|case| case.name).collect_vec();
+            let error = no_such("case", "cases", name, &known);
+            return Err(Failure::usage(format!("--case: {error}")));
+        }
+        files.push(path);
     }
-    Ok(all()
-        .filter(|case| names.is_empty() || names.iter().any(|name| is_named(case, name)))
-        .collect())
+
+    let wants_all = names.is_empty() && files.is_empty();
+    let built_in = BENCHMARK_CASES
+        .iter()
+        .filter(|case| wants_all || names.iter().any(|name| is_named(case, name)))
+        .map(|case| prepare_built_in(case, builds, arguments));
+    let own = files
+        .into_iter()
+        .unique()
+        .map(|file| prepare_file(file, builds, arguments));
+    built_in.chain(own).collect()
 }
 
-fn trials(
+fn prepare_file(
+    file: &Path,
+    builds: &[&'static Behaviour],
+    arguments: &Arguments,
+) -> Result<PreparedCase, Failure> {
+    let name = file.to_string_lossy();
+    let plan = load_plan(file, &arguments.overrides)?;
+    if plan.clients() == 0 {
+        return Err(Failure::usage(format!(
+            "{name}: a case needs a client that measures its outage: add one to \"clients\""
+        )));
+    }
+
+    for build in builds {
+        check_runnable(&plan, build)?;
+    }
+    Ok(PreparedCase::of_scenario(&name, &plan, builds))
+}
+
+fn prepare_built_in(
     case: &BenchmarkCase,
     builds: &[&'static Behaviour],
     arguments: &Arguments,
-) -> Result<Vec<Trial>, Failure> {
+) -> Result<PreparedCase, Failure> {
     let deployment = arguments.overrides.apply(&case.deployment())?;
     let folder = arguments.benchmark.keep.clone().unwrap_or_default();
     let file = folder.join(format!("{}.json", deployment.name));
-    let mut trials = case
-        .trials(&deployment, builds, &file.to_string_lossy())
+    let mut prepared = case
+        .prepare(&deployment, builds, &file.to_string_lossy())
         .map_err(Failure::usage)?;
-    for trial in &mut trials {
+    for trial in &mut prepared.trials {
         // The hash keeps a later benchmark from changing what an earlier command replays.
         if arguments.benchmark.keep.is_none() {
             let hash = xxh3_64(trial.plan.written.to_string().as_bytes()) as u32;
@@ -198,5 +259,5 @@ fn trials(
         }
         check_runnable(&trial.plan, trial.behaviour)?;
     }
-    Ok(trials)
+    Ok(prepared)
 }

@@ -128,7 +128,7 @@ impl Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
-    if arguments.scenarios.is_empty() {
+    if arguments.scenarios.is_empty() || arguments.benchmark.takes_scenarios() {
         return benchmark::run(arguments, out);
     }
     // Real servers follow the modelled versions that `--behaviours` names, if any.

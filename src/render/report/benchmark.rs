@@ -1,14 +1,18 @@
 //! The HTML page and the Markdown summary of the benchmark of builds.
 
+use std::cmp::Reverse;
+
 use itertools::Itertools;
 use rebound_batch::benchmark::{BenchmarkReport, BenchmarkRow, BuildComparison};
 
 use super::{assets, trial};
 use crate::render::ci::markdown::{self, escape};
 use crate::render::ci::trial::explanations;
-use crate::render::html::chart::outage_strips;
+use crate::render::html::chart::{outage_strips, phase_bars};
 use crate::render::html::{self, Markup, markup};
 use crate::render::text::benchmark as words;
+use crate::render::text::benchmark::sentences::headline;
+use crate::render::text::row::TrialRow;
 
 const TITLE: &str = "Failover benchmark";
 
@@ -20,8 +24,8 @@ pub fn markdown(report: &BenchmarkReport) -> String {
         format!(
             "## {TITLE}: {}\n\n**{}** {}\n\n{}\n{}\n{}",
             escape(&words::title(comparison)),
-            escape(&words::headline(comparison)),
-            words::totals(&table),
+            escape(&headline(comparison)),
+            words::totals(comparison),
             markdown::table(table.columns, &rows),
             escape(&words::legend(report, comparison)),
             explanations(&table.rows)
@@ -37,24 +41,44 @@ fn distributions(comparison: &BuildComparison, row: &BenchmarkRow) -> Markup {
         runs.filter_map(|([old, new], seed)| Some((seed, [old.sample()?, new.sample()?]))),
     );
     let chart =
-        (!seeds.is_empty()).then(|| outage_strips(row.case, &row.description, labels, &seeds));
+        (!seeds.is_empty()).then(|| outage_strips(&row.case, &row.description, labels, &seeds));
     chart.unwrap_or_default()
+}
+
+fn phases(comparison: &BuildComparison, row: &BenchmarkRow, shown: &TrialRow) -> Markup {
+    if row.result.phases.is_empty() {
+        return Markup::default();
+    }
+    let labels = comparison.builds.each_ref().map(|build| &*build.label);
+    phase_bars(&shown.name, &shown.result, labels, &row.result.phases)
 }
 
 pub fn page(report: &BenchmarkReport) -> String {
     let sections = report.comparisons.iter().map(|comparison| {
         let table = words::table(comparison);
+        let rows = comparison.cases.iter().zip(&table.rows);
+
+        // The bars of a changed case stand above the table, and those of the others in their rows.
+        let changed: Markup = rows
+            .clone()
+            .filter(|(row, _)| words::is_notable(row))
+            .sorted_by_key(|(row, shown)| {
+                let size = row.result.mean_outage.map(|mean| mean.change_ns.abs());
+                Reverse((shown.severity, size))
+            })
+            .map(|(row, shown)| phases(comparison, row, shown))
+            .collect();
+        let details = rows.map(|(row, shown)| {
+            let bars = (!words::is_notable(row)).then(|| phases(comparison, row, shown));
+            markup!("{}{}", bars, distributions(comparison, row))
+        });
+
         let body = markup!(
-            "{}{}{}<p class=\"note\">{} Bars show the median outage of the second build.</p>\n",
-            trial::verdict(table.tone(), &words::headline(comparison)),
-            trial::paragraphs([words::totals(&table)]),
-            trial::table(
-                &table,
-                comparison
-                    .cases
-                    .iter()
-                    .map(|row| distributions(comparison, row))
-            ),
+            "{}{}{}{}<p class=\"note\">{} The bar in a row is the second build's median.</p>\n",
+            trial::verdict(table.tone(), &headline(comparison)),
+            trial::paragraphs([words::totals(comparison)]),
+            changed,
+            trial::table(&table, details),
             words::legend(report, comparison)
         );
         html::section(&words::title(comparison), &body)

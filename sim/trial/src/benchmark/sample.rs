@@ -1,30 +1,54 @@
 //! The figures of one run of the benchmark.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_scenario::results::RunReport;
+use rebound_diagnosis::diagnosis::{DiagnosedOutage, FailoverPhase};
+use rebound_diagnosis::events::Sink;
+use rebound_diagnosis::state::recording::OutageRecorder;
+use rebound_scenario::results::{RunReport, StepOutcome};
 use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+use strum::{EnumCount, VariantArray};
 
+use super::recording::RecordingObserver;
 use crate::facts::{FindingFact, ServerOutcome, TrialFacts, TrialMiss};
 use crate::judge::{TrialPolicy, TrialResult, judge};
 use crate::measure::Trial;
 use crate::observation::TrialObserver;
 use crate::tally::{HarmTally, MeasuredOutage};
 
+/// With more clients, a second run that records only the worst one needs far less memory.
+const MAX_RECORDED_CLIENTS: u32 = 16;
+
+/// The nanoseconds of each [`FailoverPhase`].
+type PhaseNanos = [u64; FailoverPhase::COUNT];
+
+/// One seed on the first and on the second build.
+pub(super) type SamplePair = [BenchmarkSample; 2];
+
 /// The figures of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct BenchmarkSample {
     /// The client's longest outage. It is a lower bound unless the run `recovered`.
     pub outage_ns: u64,
-    /// False if the client was not served again, if no replica took over where one should have, or
-    /// if a shard is left with two primaries or none.
+    /// False if the client was not served again, if no replica took over where one should have, if
+    /// a requested failover did not finish, or if a shard is left with two primaries or none.
     pub recovered: bool,
     /// Acknowledged writes that were lost. Null if the run could not be judged for that.
     pub lost_writes: Option<u64>,
     /// Redirects back to a node that had already redirected the command.
     pub bounces: u64,
+    /// The phases of that outage by their names. They add up to `outage_ns`.
+    #[serde(serialize_with = "serialize_phases")]
+    #[schemars(with = "BTreeMap<String, u64>")]
+    pub phases_ns: PhaseNanos,
+}
+
+fn serialize_phases<S: Serializer>(nanos: &PhaseNanos, serializer: S) -> Result<S::Ok, S::Error> {
+    let names = FailoverPhase::VARIANTS.iter().map(|phase| phase.name());
+    serializer.collect_map(names.zip(nanos).filter(|(_, nanos)| **nanos > 0))
 }
 
 /// One seed on one build.
@@ -42,16 +66,9 @@ impl BenchmarkRun {
     /// repeated with a longer load, to tell a late recovery from none.
     pub fn measure<E>(
         trial: &Trial,
-        mut execute: impl FnMut(Arc<Plan>, &mut TrialObserver) -> Result<RunReport, E>,
+        mut execute: impl FnMut(Arc<Plan>, &mut dyn Sink) -> Result<RunReport, E>,
     ) -> Result<BenchmarkRun, E> {
-        let mut observe = |trial: &Trial| {
-            let mut observer = TrialObserver::with_final_state(&trial.plan);
-            let report = execute(Arc::clone(&trial.plan), &mut observer)?;
-            let facts = collect_facts(trial, &observer, &report);
-            Ok((Self::new(&facts), report))
-        };
-
-        let (run, report) = observe(trial)?;
+        let (run, report) = Self::observe(trial, &mut execute)?;
         let has_waited = report.commands.unfinished > 0;
         let is_down = run.sample().is_some_and(|sample| !sample.recovered);
 
@@ -59,13 +76,46 @@ impl BenchmarkRun {
             && !has_waited
             && let Some(longer) = trial.with_longer_load()
         {
-            let (longer_run, _) = observe(&longer)?;
+            let (longer_run, _) = Self::observe(&longer, &mut execute)?;
             return Ok(longer_run);
         }
         Ok(run)
     }
 
-    fn new(facts: &TrialFacts) -> BenchmarkRun {
+    fn observe<E>(
+        trial: &Trial,
+        execute: &mut impl FnMut(Arc<Plan>, &mut dyn Sink) -> Result<RunReport, E>,
+    ) -> Result<(BenchmarkRun, RunReport), E> {
+        let plan = &trial.plan;
+        let mut observer = TrialObserver::with_final_state(plan);
+        let mut recorder = OutageRecorder::of_all_clients(plan);
+
+        let is_recorded = plan.clients() <= MAX_RECORDED_CLIENTS;
+        let report = if is_recorded {
+            let mut both = RecordingObserver {
+                observer: &mut observer,
+                recorder: &mut recorder,
+            };
+            execute(Arc::clone(plan), &mut both)?
+        } else {
+            execute(Arc::clone(plan), &mut observer)?
+        };
+
+        let mut phases_ns = PhaseNanos::default();
+        let outages = observer.outages.iter().map(|(outage, _)| outage);
+        if let Some(longest) = outages.max_by_key(|outage| outage.until.since(outage.since)) {
+            if !is_recorded {
+                recorder = OutageRecorder::new(plan, std::iter::once(longest));
+                execute(Arc::clone(plan), &mut recorder)?;
+            }
+            phases_ns = DiagnosedOutage::new(&recorder, longest).breakdown();
+        }
+
+        let facts = collect_facts(trial, &observer, &report);
+        Ok((Self::new(&facts, phases_ns), report))
+    }
+
+    fn new(facts: &TrialFacts, phases_ns: PhaseNanos) -> BenchmarkRun {
         let judgement = judge(facts, &TrialPolicy::benchmark());
         let mut remarks = judgement.remarks.iter();
 
@@ -82,6 +132,7 @@ impl BenchmarkRun {
             recovered: facts.figures.recovered && facts.servers == ServerOutcome::Recovered,
             lost_writes: facts.figures.lost_writes,
             bounces: facts.figures.bounces,
+            phases_ns,
         })
     }
 
@@ -93,15 +144,26 @@ impl BenchmarkRun {
     }
 }
 
-/// Collects the facts of a run without explaining its outages, which would take a second run.
+/// Collects the facts of a run. The judge needs no owners of its outages.
 fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) -> TrialFacts {
+    // A step that the servers accepted and never finished is their failure, and not the trial's.
+    let failed_step = report.steps.iter().find(|step| step.failed());
+    let is_unfinished = report.stopped.is_none()
+        && failed_step.is_some_and(|step| step.outcome == StepOutcome::Unfinished);
+    let missed_step = if is_unfinished {
+        None
+    } else {
+        TrialMiss::of_steps(report, &trial.plan)
+    };
+    let lacks_promotion = trial.intent.moves_primary && observer.promoted_at.is_none();
+
     // The client may not use a dead shard, so only the final state shows one.
     let primaries = observer.primaries_by_shard();
     let servers = if primaries.contains(&0) {
         ServerOutcome::NoPrimary
     } else if primaries.iter().any(|count| *count > 1) {
         ServerOutcome::TwoPrimaries
-    } else if trial.intent.moves_primary && observer.promoted_at.is_none() {
+    } else if lacks_promotion || is_unfinished {
         ServerOutcome::NotPromoted
     } else {
         ServerOutcome::Recovered
@@ -128,7 +190,7 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
         runs: vec![tally.into()],
         findings: report.findings.iter().map(FindingFact::new).collect(),
         checks_off: report.checks_off.clone(),
-        miss: TrialMiss::of_steps(report, &trial.plan).or(never_served),
+        miss: missed_step.or(never_served),
         moves_primary: trial.intent.moves_primary,
         servers,
         ..TrialFacts::default()

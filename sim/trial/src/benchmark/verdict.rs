@@ -1,0 +1,192 @@
+//! The verdict of a case, its check against `--max-regression`, and its need for further seeds.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::comparison::{CaseComparison, WEAK_EVIDENCE};
+use super::difference::BenchmarkMeasure::{LongDelay, Outage};
+use super::difference::BuildDifference;
+
+/// This many seeds show an event of one run in twenty, and so the tail, with a probability of 95%.
+const TAIL_SEEDS: usize = 60;
+
+/// A change of the outage is not worth further seeds once it is known to be below this share.
+const MINOR_PERCENT: i64 = 5;
+
+/// The second build of a case, compared with the first.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum CaseVerdict {
+    /// It has a confirmed gain, and nothing points the other way.
+    Better,
+    /// It has a confirmed loss, and nothing points the other way.
+    Worse,
+    /// It has a confirmed difference, but another figure or the tail points the other way.
+    Mixed,
+    /// No difference was found, and the change of the mean outage has a bound.
+    Unchanged,
+    /// No run of either build recovered, as on some released servers.
+    NeitherRecovers,
+    /// There are too few seeds for a bound.
+    Open,
+    /// A run was not measured, or new harm may be chance.
+    Inconclusive,
+}
+
+/// The effect of a case on the exit code.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RegressionCheck {
+    /// Exit code 0.
+    Passed,
+    /// Exit code 3.
+    Undecided,
+    /// Exit code 1, which needs `--max-regression`.
+    Failed,
+}
+
+impl CaseComparison {
+    pub fn verdict(&self) -> CaseVerdict {
+        let has_loss = self.differences.iter().any(BuildDifference::is_worse);
+        if !has_loss && (!self.is_measured() || self.suspicion.is_some()) {
+            return CaseVerdict::Inconclusive;
+        }
+
+        if self.differences.is_empty() {
+            return match self.resolution_ns() {
+                Some(_) => CaseVerdict::Unchanged,
+                None if self.has_any_recovery() => CaseVerdict::Open,
+                None => CaseVerdict::NeitherRecovers,
+            };
+        }
+
+        // A longer tail needs no proof to withhold "better". Nor does a mean that contradicts the
+        // count of long delays.
+        let mut changes: Vec<i64> = self
+            .differences
+            .iter()
+            .map(|difference| difference.change)
+            .collect();
+        changes.extend(self.tail.map(|tail| tail.change_ns()));
+        if self
+            .differences
+            .iter()
+            .any(|difference| difference.measure == LongDelay)
+        {
+            changes.extend(self.mean_outage.map(|mean| mean.change_ns));
+        }
+
+        if changes.iter().all(|change| *change < 0) {
+            CaseVerdict::Better
+        } else if changes.iter().all(|change| *change > 0) {
+            CaseVerdict::Worse
+        } else {
+            CaseVerdict::Mixed
+        }
+    }
+
+    pub fn check(&self) -> RegressionCheck {
+        let Some(limit) = self.criteria.max_regression else {
+            return self.check_without_limit();
+        };
+
+        let exceeds_limit = |difference: &BuildDifference| {
+            let size = match self.tail {
+                Some(tail) if difference.measure == LongDelay => tail.change_ns(),
+                Some(_) | None => difference.size() as i64,
+            };
+            difference.is_worse() && i128::from(size) > i128::from(limit.0)
+        };
+        let harms = self
+            .new_harm
+            .iter()
+            .filter(|harm| harm.measure != LongDelay || exceeds_limit(harm));
+
+        // Chance does not give a healthy build a new kind of harm in every seed, or in many.
+        let is_proven =
+            |harm: &BuildDifference| harm.worse == harm.seeds || harm.evidence() >= WEAK_EVIDENCE;
+        if self.differences.iter().any(exceeds_limit) || harms.clone().any(is_proven) {
+            return RegressionCheck::Failed;
+        }
+
+        // A pass claims that the change is within the limit, as far as the client can measure it.
+        let interval = self.mean_outage.and_then(|mean| mean.interval_ns);
+        let is_bounded =
+            interval.is_some_and(|[_, high]| high.max(0) as u64 <= limit.max(self.criteria.pace).0);
+        // Nothing is slower than a baseline that never recovers.
+        let lacks_baseline = self
+            .builds
+            .as_ref()
+            .is_some_and(|[old, _]| old.never_recovered == self.measured_seeds);
+
+        if self.is_measured() && harms.count() == 0 && (is_bounded || lacks_baseline) {
+            RegressionCheck::Passed
+        } else {
+            RegressionCheck::Undecided
+        }
+    }
+
+    /// Only a limit can fail a build, but the proof of new harm must not pass what its suspicion did not.
+    fn check_without_limit(&self) -> RegressionCheck {
+        if self.is_measured() && self.new_harm.is_empty() {
+            RegressionCheck::Passed
+        } else {
+            RegressionCheck::Undecided
+        }
+    }
+
+    /// Returns whether the verdict or the exit code waits for further seeds.
+    pub fn lacks_seeds(&self) -> bool {
+        let has_limit = self.criteria.max_regression.is_some();
+        let blocks_job =
+            has_limit && self.is_measured() && self.check() == RegressionCheck::Undecided;
+        let is_tail_open = self.tail.is_some()
+            && self
+                .unconfirmed
+                .iter()
+                .any(|difference| difference.measure == LongDelay);
+
+        blocks_job
+            || is_tail_open
+            || self.suspicion.is_some()
+            || self.verdict() == CaseVerdict::Open
+    }
+
+    /// Returns its relative claim to further seeds, which is zero if they would change nothing.
+    pub fn openness(&self) -> f64 {
+        // A seed that was not measured keeps the case inconclusive, whatever follows.
+        if self.measured_seeds < self.runs.len() {
+            return 0.0;
+        }
+
+        if self.verdict() == CaseVerdict::Open {
+            16.0
+        } else if self.lacks_seeds() {
+            8.0
+        } else if self.may_hide_difference() {
+            2.0
+        } else if self.runs.len() < TAIL_SEEDS {
+            0.5
+        } else {
+            0.0
+        }
+    }
+
+    /// Returns whether a difference that matters is neither confirmed nor ruled out.
+    fn may_hide_difference(&self) -> bool {
+        let baseline = self.mean_outage.map_or(0, |mean| mean.means_ns[0]);
+        let minor = self
+            .criteria
+            .pace
+            .0
+            .max((baseline * MINOR_PERCENT / 100) as u64);
+
+        self.unconfirmed.iter().any(|difference| {
+            if difference.measure == Outage {
+                self.resolution_ns() > Some(minor)
+            } else {
+                self.differences.is_empty() && difference.evidence() > 2.0
+            }
+        })
+    }
+}

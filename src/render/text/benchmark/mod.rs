@@ -1,0 +1,336 @@
+//! The table of the benchmark of builds, which all of its formats share.
+
+pub mod sentences;
+
+use std::cmp::Reverse;
+
+use itertools::Itertools;
+use rebound_batch::benchmark::{BenchmarkReport, BenchmarkRow, BuildComparison};
+use rebound_batch::verify::RunSpec;
+use rebound_sim::scenario::escape;
+use rebound_trial::benchmark::BenchmarkMeasure::{LongDelay, NoRecovery};
+use rebound_trial::benchmark::{
+    BenchmarkRun, BuildDifference, BuildSummary, CaseVerdict, RegressionCheck,
+};
+use rebound_trial::figures::OutageLength;
+use rebound_trial::judge::TrialResult;
+
+use self::sentences::{headline, mean_span, phase_name, with_interval};
+use super::format::{count, grouped, in_verdict_colour, short_span, wrap};
+use super::row::{RowExplanation, RowFact, RowReason, RowSeverity, SharedExplanation, TrialRow};
+use super::trial::{self, TrialTable};
+use crate::output::Output;
+
+const COLUMNS: [&str; 9] = [
+    "case",
+    "seeds",
+    "median outage",
+    "mean change",
+    "p95 outage",
+    "never recovered",
+    "lost writes",
+    "bounces",
+    "result",
+];
+
+pub fn title(comparison: &BuildComparison) -> String {
+    let [old, new] = &comparison.builds;
+    escape(&format!("{} against {}", new.label, old.label))
+}
+
+/// Returns the cells between the name and the result. A figure that both builds share stands once.
+fn figures(row: &BenchmarkRow) -> [String; 7] {
+    let both = |cell: &dyn Fn(&BuildSummary) -> String| {
+        let builds = row.result.builds.as_ref();
+        builds.map_or("?".to_owned(), |it| it.iter().map(cell).dedup().join(" → "))
+    };
+    let time = |nanos: Option<u64>| nanos.map_or("never".to_owned(), short_span);
+    [
+        row.result.measured_seeds.to_string(),
+        both(&|it| time(it.median_ns)),
+        row.result
+            .mean_outage
+            .as_ref()
+            .map_or("?".to_owned(), with_interval),
+        both(&|it| time(it.p95_ns)),
+        both(&|it| it.never_recovered.to_string()),
+        both(&|it| it.lost_writes.map_or("?".to_owned(), grouped)),
+        both(&|it| grouped(it.bounces)),
+    ]
+}
+
+/// Returns whether a row has a difference or a doubt, and so gets an explanation.
+pub fn is_notable(row: &BenchmarkRow) -> bool {
+    let result = &row.result;
+    let has_changed = !result.differences.is_empty()
+        || result.tail.is_some()
+        || result.phases.iter().any(|part| part.mean.is_significant());
+    !result.runs.is_empty() && (has_changed || row.check != RegressionCheck::Passed)
+}
+
+fn result_cell(row: &BenchmarkRow) -> String {
+    let result = &row.result;
+    let seeds = count(result.measured_seeds as u64, "seed");
+    let head = match row.verdict {
+        CaseVerdict::Better => "better".to_owned(),
+        CaseVerdict::Worse => "WORSE".to_owned(),
+        CaseVerdict::Mixed => "MIXED".to_owned(),
+        CaseVerdict::Inconclusive => "inconclusive".to_owned(),
+        CaseVerdict::NeitherRecovers => "neither recovers".to_owned(),
+        CaseVerdict::Unchanged | CaseVerdict::Open => match result.resolution_ns() {
+            Some(nanos) => format!("within {}", mean_span(nanos as i64)),
+            None if result.is_equal_so_far() => format!("equal in {seeds}"),
+            None => format!("open after {seeds}"),
+        },
+    };
+
+    let mut changes = result
+        .differences
+        .iter()
+        .map(sentences::change)
+        .collect_vec();
+    if let Some(tail) = result.tail {
+        let direction = if tail.change_ns() > 0 {
+            "longer"
+        } else {
+            "shorter"
+        };
+        changes.push(format!("{direction} tail"));
+    }
+
+    if changes.is_empty() {
+        head
+    } else {
+        format!("{head}: {}", changes.join("; "))
+    }
+}
+
+/// An unchanged row has no rank, so it comes after the gains.
+fn rank(row: &BenchmarkRow) -> Option<TrialResult> {
+    let has_loss = row.result.differences.iter().any(BuildDifference::is_worse);
+    let is_doubtful = matches!(row.verdict, CaseVerdict::Mixed | CaseVerdict::Inconclusive);
+
+    if has_loss || row.check == RegressionCheck::Failed {
+        Some(TrialResult::Failed)
+    } else if is_doubtful || row.check == RegressionCheck::Undecided {
+        Some(TrialResult::Inconclusive)
+    } else {
+        (row.verdict == CaseVerdict::Better).then_some(TrialResult::Ok)
+    }
+}
+
+fn table_row(comparison: &BuildComparison, row: &BenchmarkRow) -> TrialRow {
+    let result = &row.result;
+    let rank = rank(row);
+    let outage = (result.builds.as_ref()).map(|[_, new]| {
+        new.median_ns
+            .map_or(OutageLength::NeverEnds, OutageLength::Ns)
+    });
+
+    let mut explanations = Vec::new();
+    let mut notes = Vec::new();
+    if is_notable(row) {
+        explanations.push(explain(comparison, row, result_cell(row)));
+    } else if !result.runs.is_empty() {
+        notes.push(details(comparison, row).join(" "));
+    }
+
+    TrialRow {
+        name: escape(&row.case),
+        figures: figures(row).into(),
+        result: result_cell(row),
+        tone: rank.map(trial::tone),
+        outage,
+        severity: RowSeverity::new(rank, None),
+        explanations,
+        notes,
+    }
+}
+
+/// A benchmark measures builds, and so has no remedy.
+fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> RowExplanation {
+    let result = &row.result;
+    let mut reasons = result
+        .differences
+        .iter()
+        .map(|difference| sentences::of_difference(row, difference))
+        .collect_vec();
+    reasons.extend(sentences::of_tail(row));
+    reasons.extend(sentences::of_suspicion(row));
+
+    let mut evidence = Vec::new();
+    for part in &result.phases {
+        let [old, new] = part.mean.means_ns.map(mean_span);
+        if old != new {
+            let text = format!(
+                "{}: {old} → {new}, {}",
+                phase_name(part.phase),
+                with_interval(&part.mean)
+            );
+            evidence.push(RowFact::prose("phase", &text));
+        }
+    }
+
+    let details = details(comparison, row).join(" ");
+    if reasons.is_empty() {
+        reasons.push(details);
+    } else {
+        evidence.push(RowFact::prose("seeds", &details));
+    }
+
+    let seed = decisive_seed(row);
+    let replay = row
+        .first_runs
+        .iter()
+        .map(|run| RunSpec::new(run.plan.clone(), run.behaviour, seed).replay());
+    RowExplanation {
+        title,
+        reasons: reasons.into_iter().map(RowReason::unique).collect(),
+        evidence,
+        replay: replay.collect(),
+        ..RowExplanation::default()
+    }
+}
+
+/// Returns a seed that was not measured, or else the one that shows the worst difference best.
+fn decisive_seed(row: &BenchmarkRow) -> u64 {
+    let result = &row.result;
+    let differences = result.differences.iter().chain(&result.suspicion);
+    let worst = differences.max_by_key(|difference| (difference.is_worse(), difference.size()));
+
+    let (measure, is_worse) = match (worst, result.mean_outage) {
+        (Some(difference), _) => (difference.measure, difference.is_worse()),
+        (None, Some(mean)) => (LongDelay, mean.change_ns > 0),
+        (None, None) => (NoRecovery, true),
+    };
+
+    let figure = |run: &BenchmarkRun| Some(measure.figure(&run.sample()?).unwrap_or(0));
+    let contrast = |[old, new]: &[BenchmarkRun; 2]| match figure(old).zip(figure(new)) {
+        None => i64::MAX,
+        Some((old, new)) if is_worse => new - old,
+        Some((old, new)) => old - new,
+    };
+    let index = result
+        .runs
+        .iter()
+        .position_min_by_key(|pair| Reverse(contrast(pair)));
+    row.first_seed + index.unwrap_or(0) as u64
+}
+
+pub fn table(comparison: &BuildComparison) -> TrialTable {
+    TrialTable {
+        columns: &COLUMNS,
+        main_figures: &[2, 3],
+        counts: &[4, 5, 6],
+        bar: 1,
+        rows: comparison
+            .cases
+            .iter()
+            .map(|row| table_row(comparison, row))
+            .collect(),
+    }
+}
+
+/// Returns the worst seed of each build.
+fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> {
+    let (result, mut facts) = (&row.result, Vec::new());
+    for (index, build) in comparison.builds.iter().enumerate() {
+        let runs = result
+            .runs
+            .iter()
+            .map(|pair| &pair[index])
+            .zip(row.first_seed..);
+        let worst = runs
+            .min_by_key(|(run, _)| run.sample().map(|it| (it.recovered, Reverse(it.outage_ns))));
+        let label = &build.label;
+        facts.extend(worst.map(|(run, seed)| match run {
+            BenchmarkRun::NotMeasured(why) => {
+                format!("Seed {seed} was not measured on {label}. {why}")
+            }
+            BenchmarkRun::Measured(it) if it.recovered => {
+                format!("{label} is slowest in seed {seed}.")
+            }
+            BenchmarkRun::Measured(_) => {
+                format!("{label} does not complete the failover in seed {seed}.")
+            }
+        }));
+    }
+    facts.iter().map(|it| escape(it)).collect()
+}
+
+/// Counts the cases by their results, as in "16 cases: 1 worse, 6 better".
+pub fn totals(comparison: &BuildComparison) -> String {
+    let words = [
+        (CaseVerdict::Worse, "worse"),
+        (CaseVerdict::Mixed, "mixed"),
+        (CaseVerdict::Inconclusive, "inconclusive"),
+        (CaseVerdict::Better, "better"),
+        (CaseVerdict::Unchanged, "without a confirmed difference"),
+        (CaseVerdict::NeitherRecovers, "in which neither recovers"),
+        (CaseVerdict::Open, "with too few seeds"),
+    ];
+    let mut counts = words.into_iter().filter_map(|(verdict, word)| {
+        let number = comparison
+            .cases
+            .iter()
+            .filter(|row| row.verdict == verdict)
+            .count();
+        (number > 0).then(|| format!("{number} {word}"))
+    });
+    format!(
+        "{}: {}.",
+        count(comparison.cases.len() as u64, "case"),
+        counts.join(", ")
+    )
+}
+
+/// Explains the table.
+pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String {
+    let [old, new] = [0, 1].map(|index| {
+        let build = &comparison.builds[index];
+        let is_model = comparison
+            .cases
+            .iter()
+            .all(|row| row.first_runs[index].behaviour.binaries().is_none());
+        let model = if is_model { "the model of " } else { "" };
+        if build.label == build.behaviour {
+            format!("{model}{}", build.label)
+        } else {
+            format!("{} ({model}{})", build.label, build.behaviour)
+        }
+    });
+    let mut text = String::from_iter(
+        report
+            .interrupted
+            .then_some("The benchmark was stopped, so these are the seeds that had finished. "),
+    );
+    text += &format!(
+        "Arrows lead from {old} to {new}. Counts are totals over the seeds. A mean change has its \
+         confidence interval, and \"within\" bounds its size."
+    );
+    text.extend(
+        (report.first_seed != "0").then(|| format!(" The first seed is {}.", report.first_seed)),
+    );
+    let is_open = comparison.cases.iter().any(|row| row.result.lacks_seeds());
+    text.extend(
+        is_open.then_some(" For more seeds, raise --max-time or --seeds, or select a --case."),
+    );
+    escape(&text)
+}
+
+pub fn text(out: &Output, report: &BenchmarkReport) -> String {
+    let mut parts = report.comparisons.iter().map(|comparison| {
+        let (table, headline) = (table(comparison), headline(comparison));
+        let verdict = wrap(&format!("{headline} ({})", title(comparison)), "");
+        let verdict = table.tone().map_or(verdict.trim_end().to_owned(), |it| {
+            in_verdict_colour(out, it, verdict.trim_end())
+        });
+        let mut body = format!("{}\n{}", wrap(&totals(comparison), ""), table.text(out));
+        if !out.quiet() || report.check() != RegressionCheck::Passed {
+            body += &format!("\n{}", wrap(&legend(report, comparison), ""));
+            body += &SharedExplanation::text_of(&table.rows, out);
+        }
+        trial::between_verdicts(&verdict, &body)
+    });
+    parts.join("\n")
+}

@@ -1,0 +1,258 @@
+//! The headline of a benchmark, and the sentences about one case.
+
+use std::cmp::Reverse;
+
+use itertools::Itertools;
+use rebound_batch::benchmark::{BenchmarkRow, BuildComparison};
+use rebound_sim::scenario::escape;
+use rebound_trial::benchmark::BenchmarkMeasure::{
+    Bounces, LongDelay, LostWrites, NoRecovery, Outage,
+};
+use rebound_trial::benchmark::{
+    BuildDifference, CaseVerdict, FailoverPhase, LONG_DELAY, MeanChange, RegressionCheck,
+};
+
+use crate::render::text::format::{count, short_span};
+
+pub fn phase_name(phase: FailoverPhase) -> &'static str {
+    match phase {
+        FailoverPhase::FirstPing => "detection (first unanswered PING)",
+        FailoverPhase::Timeout => "detection (timeout)",
+        FailoverPhase::Agreement => "detection (agreement)",
+        FailoverPhase::ElectionDelay => "election delay",
+        FailoverPhase::Votes => "votes",
+        FailoverPhase::Promotion => "promotion",
+        FailoverPhase::HandOver => "hand-over",
+        FailoverPhase::Restart => "restart",
+        FailoverPhase::Propagation => "propagation",
+        FailoverPhase::Client => "client",
+        FailoverPhase::Other => "other waits",
+    }
+}
+
+/// Formats the size of a mean. Finer digits than 10 ms would only show the client's luck.
+pub fn mean_span(nanos: i64) -> String {
+    const STEP: u64 = 10_000_000;
+    short_span((nanos.unsigned_abs() + STEP / 2) / STEP * STEP)
+}
+
+pub fn signed(nanos: i64) -> String {
+    let size = mean_span(nanos);
+    if size == mean_span(0) {
+        size
+    } else if nanos < 0 {
+        format!("-{size}")
+    } else {
+        format!("+{size}")
+    }
+}
+
+/// Formats a change, as in "+3.1s (+2.2s to +4s)".
+pub fn with_interval(mean: &MeanChange) -> String {
+    let change = signed(mean.change_ns);
+    match mean.interval_ns {
+        Some([low, high]) => format!("{change} ({} to {})", signed(low), signed(high)),
+        None => change,
+    }
+}
+
+/// Words a difference without its subject, as in "940ms sooner".
+pub(super) fn change(difference: &BuildDifference) -> String {
+    let size = difference.change.unsigned_abs();
+    let [time, number] = if difference.is_worse() {
+        ["later", "more"]
+    } else {
+        ["sooner", "fewer"]
+    };
+    let change = match difference.measure {
+        NoRecovery => return format!("{number} runs that never recover"),
+        Outage => return format!("{} {time}", mean_span(difference.change)),
+        LongDelay => format!("over {LONG_DELAY} {time}"),
+        LostWrites => count(size, &format!("{number} lost write")),
+        Bounces => count(size, &format!("{number} bounce")),
+    };
+
+    let most = difference.better.max(difference.worse);
+    if most < difference.seeds {
+        format!("{change} in {most} of {} seeds", difference.seeds)
+    } else {
+        change
+    }
+}
+
+/// Names the phase that has changed most, and the responsible rule of a model.
+fn cause(row: &BenchmarkRow, difference: &BuildDifference) -> String {
+    let Some(part) = row.result.main_phase(difference.change) else {
+        return String::new();
+    };
+    let mut text = format!(
+        " The phase that changed most is {}: {}.",
+        phase_name(part.phase),
+        signed(part.mean.change_ns)
+    );
+    if let Some(rule) = row.rule
+        && difference.measure == Outage
+    {
+        text += &format!(" The model's rule {rule} accounts for most of the change.");
+    }
+    text
+}
+
+pub(super) fn of_difference(row: &BenchmarkRow, difference: &BuildDifference) -> String {
+    let BenchmarkRow {
+        case,
+        event,
+        result,
+        ..
+    } = row;
+    let change = change(difference);
+
+    match difference.measure {
+        Outage => format!(
+            "{event} {change} on average ({case}).{}",
+            cause(row, difference)
+        ),
+        LongDelay => format!("{event} {change} ({case}).{}", cause(row, difference)),
+        LostWrites | Bounces => format!("A run of {case} has {change}."),
+        NoRecovery => {
+            let builds = result.builds.iter().flatten();
+            let counts = builds.map(|build| build.never_recovered).join(" → ");
+            format!(
+                "The case {case} has {change}: {counts} of {}.",
+                result.measured_seeds
+            )
+        }
+    }
+}
+
+/// The sentence about the tail already stands for a suspected long delay.
+pub(super) fn of_suspicion(row: &BenchmarkRow) -> Option<String> {
+    let suspicion = row
+        .result
+        .suspicion
+        .filter(|harm| harm.measure != LongDelay)?;
+    Some(format!(
+        "{} That may be chance.",
+        of_difference(row, &suspicion)
+    ))
+}
+
+pub(super) fn of_tail(row: &BenchmarkRow) -> Option<String> {
+    let tail = row.result.tail?;
+    let [old, new] = tail.p95_ns.map(mean_span);
+    let direction = if tail.change_ns() > 0 {
+        "longer"
+    } else {
+        "shorter"
+    };
+
+    let is_confirmed = row
+        .result
+        .differences
+        .iter()
+        .any(|difference| difference.measure == LongDelay);
+    let doubt = if is_confirmed {
+        ""
+    } else {
+        " That may be chance."
+    };
+    Some(format!(
+        "The tail of {} is {direction}: p95 outage {old} → {new}.{doubt}",
+        row.case
+    ))
+}
+
+/// Says how small a difference could have been seen.
+fn without_difference(rows: &[BenchmarkRow]) -> String {
+    let resolutions = rows
+        .iter()
+        .filter_map(|row| row.result.resolution_ns())
+        .collect_vec();
+
+    if rows
+        .iter()
+        .any(|row| row.result.suspicion.is_some() || row.result.tail.is_some())
+    {
+        "No difference is confirmed.".to_owned()
+    } else if !rows
+        .iter()
+        .any(|row| row.result.is_measured() && row.result.has_any_recovery())
+    {
+        "No failover could be compared.".to_owned()
+    } else if let Some(&coarsest) = resolutions.iter().max() {
+        format!(
+            "No difference was found. The mean change of the outage is at most {} in {} of {}.",
+            mean_span(coarsest as i64),
+            resolutions.len(),
+            count(rows.len() as u64, "case")
+        )
+    } else {
+        "Too few seeds were measured to see a difference of any size.".to_owned()
+    }
+}
+
+/// Names the largest change of a phase in a case whose other phases hide it, or make up for it.
+fn of_hidden_phase(rows: &[BenchmarkRow]) -> Option<String> {
+    let (row, part) = rows
+        .iter()
+        .flat_map(|row| row.result.phases.iter().map(move |part| (row, part)))
+        .filter(|(_, part)| part.mean.is_significant())
+        .max_by_key(|(_, part)| part.mean.change_ns.abs())?;
+    Some(format!(
+        "A phase of {} has changed, however: {}, by {}.",
+        row.case,
+        phase_name(part.phase),
+        with_interval(&part.mean)
+    ))
+}
+
+/// Explains an exit code other than 0.
+fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
+    let worst = rows.iter().map(|row| row.check).max()?;
+    let decisive = rows.iter().filter(|row| row.check == worst);
+    let names = decisive.clone().map(|row| &row.case).join(", ");
+    let inconclusive = decisive
+        .filter(|row| row.verdict == CaseVerdict::Inconclusive || !row.result.is_measured())
+        .count();
+
+    Some(match (worst, rows[0].result.criteria.max_regression) {
+        (RegressionCheck::Passed, _) => return None,
+        (RegressionCheck::Failed, limit) => {
+            format!("--max-regression {} fails in {names}.", limit?)
+        }
+        (RegressionCheck::Undecided, Some(limit)) => {
+            format!("--max-regression {limit} is undecided in {names}.")
+        }
+        (RegressionCheck::Undecided, None) if inconclusive > 0 => format!(
+            "The result is inconclusive in {}.",
+            count(inconclusive as u64, "case")
+        ),
+        (RegressionCheck::Undecided, None) => {
+            format!("The new harm in {names} is no pass: --max-regression judges it.")
+        }
+    })
+}
+
+/// Returns the largest loss and the largest gain, and then any doubts.
+pub fn headline(comparison: &BuildComparison) -> String {
+    let rows = &comparison.cases;
+    let mut sentences = comparison
+        .leading_differences()
+        .into_iter()
+        .map(|(index, difference)| of_difference(&rows[index], &difference))
+        .collect_vec();
+    if sentences.is_empty() {
+        sentences.push(without_difference(rows));
+        sentences.extend(of_hidden_phase(rows));
+    }
+
+    let tails = rows
+        .iter()
+        .filter_map(|row| Some((row, row.result.tail?.change_ns())));
+    if let Some((row, _)) = tails.min_by_key(|(_, change)| (*change < 0, Reverse(change.abs()))) {
+        sentences.extend(of_tail(row));
+    }
+    sentences.extend(rows.iter().find_map(of_suspicion));
+    sentences.extend(of_exit_code(rows));
+    escape(&sentences.join(" "))
+}
