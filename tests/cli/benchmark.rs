@@ -9,7 +9,7 @@ use crate::program::Lab;
 const PAIR: &str = "--behaviours 8.0.0-rc1,8.0.1";
 
 #[track_caller]
-fn text(lab: &Lab, arguments: &str, code: i32) -> String {
+pub fn text(lab: &Lab, arguments: &str, code: i32) -> String {
     let ended = lab.shell(&format!("rebound compare {arguments}"));
     let text = ended.stdout + &ended.stderr;
     assert_eq!(ended.code, code, "{arguments}: {text}");
@@ -31,15 +31,22 @@ pub fn check_cases(options: &str, second: &str) {
             &case["runs"][0][1]["measured"],
         );
         assert_eq!(own["recovered"], true, "{case}");
-        assert_eq!(case["builds"][0]["never_recovered"], 0, "{case}");
+        if !["cluster/failback", "cluster/stale-epoch"].contains(&name) {
+            assert_eq!(case["builds"][0]["never_recovered"], 0, "{case}");
+        }
+        for run in case["runs"][0].as_array().unwrap() {
+            let phases = run["measured"]["phases_ns"].as_object().unwrap();
+            let sum: u64 = phases.values().filter_map(Value::as_u64).sum();
+            assert_eq!(run["measured"]["outage_ns"], sum, "{name}");
+        }
+
         let run = json(
             &lab,
             &format!("run kept/{}.json --seed 3 {second}", name.replace('/', "-")),
         );
-        assert_eq!(
-            own["outage_ns"], run["groups"][0]["writes"]["longest_outage_ns"],
-            "{name}"
-        );
+        let groups = run["groups"].as_array().unwrap().iter();
+        let outages = groups.filter_map(|group| group["writes"]["longest_outage_ns"].as_u64());
+        assert_eq!(own["outage_ns"].as_u64(), outages.max(), "{name}");
         assert_eq!(own["lost_writes"], run["writes"]["lost"], "{name}");
         assert_eq!(
             own["lost_writes"] != 0,
@@ -79,6 +86,11 @@ fn the_headline_has_the_direction_of_the_difference_in_every_format() {
         // Each of two widths has a dot for each run.
         assert_eq!(lab.read("p.html").matches("<circle").count(), 2 * 2 * 20);
         assert!(!lab.read("p.html").contains("<i>"));
+        let bars = lab
+            .read("p.html")
+            .matches("<rect class=\"in-phase in-timeout")
+            .count();
+        assert_eq!(bars, 2 * 2);
     }
 }
 
@@ -90,7 +102,7 @@ fn a_result_without_a_difference_says_what_it_could_have_seen() {
     );
     let many = text(&lab, &format!("{alike} --seeds 12"), 0);
     assert!(
-        many.starts_with("No difference was found") && many.contains("at most 5ms"),
+        many.starts_with("No difference was found") && many.contains("at most 50ms"),
         "{many}"
     );
     assert!(text(&lab, &format!("{alike} --max-time 0"), 0).starts_with("Too few seeds"));
@@ -101,7 +113,7 @@ fn a_failover_that_never_happens_is_inconclusive() {
     let options =
         format!("{PAIR} --case frozen-primary --set cluster-replica-no-failover=yes --seeds 1");
     let text = text(&Lab::empty(), &options, 3);
-    assert!(text.contains("never never inconclusive"), "{text}");
+    assert!(text.contains("? never inconclusive"), "{text}");
 }
 
 #[test]
@@ -140,11 +152,169 @@ fn a_mistake_names_its_option_and_the_fix() {
         ("--suggest", "--suggest needs a scenario"),
         (&format!("{PAIR} --label one"), "expected 2 different names"),
         (&format!("{PAIR} --case cluster/crush"), "cluster/crash"),
+        (&format!("{PAIR} --case absent.yaml"), "absent.yaml"),
+        ("clean-failover --max-regression 1s", "need two builds"),
+        ("clean-failover --label a,b --suggest", "remove either"),
         ("clean-failover --case cluster", "cannot be used with"),
     ] {
         let text = text(&Lab::empty(), arguments, 2);
         assert!(text.contains(expected), "{text}");
     }
+}
+
+#[test]
+fn a_small_gain_with_failed_elections_is_not_better_and_the_headline_names_the_tail() {
+    for seeds in [20, 40] {
+        let text = text(
+            &Lab::empty(),
+            &format!("--behaviours 8.1,8.0.1 --case large --seeds {seeds}"),
+            3,
+        );
+        let (headline, _) = text.split_once("(8.0.1 against 8.1)").unwrap();
+        assert!(
+            headline.contains("tail of cluster/large is longer") && !text.contains("better"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn new_bounces_fail_a_job_with_few_seeds_and_with_many() {
+    let lab = Lab::empty();
+    for seeds in [2, 16] {
+        let options = format!("--behaviours 8.0.1,8.0.0-rc1 --case slow-hand-over --seeds {seeds}");
+        text(&lab, &options, 3);
+        text(&lab, &format!("{options} --max-regression 1m"), 1);
+    }
+}
+
+#[test]
+fn the_regression_of_9_0_has_its_phase_and_its_rule_and_fails_only_a_tight_limit() {
+    for (limit, code) in [
+        ("", 0),
+        ("--max-regression 1s", 1),
+        ("--max-regression 5s", 0),
+    ] {
+        let text = text(
+            &Lab::empty(),
+            &format!("--behaviours 8.1,9.0 --case cluster/crash --seeds 40 {limit}"),
+            code,
+        );
+        assert!(
+            text.contains("most is detection (first unanswered PING)")
+                && text.contains("dials_are_rationed"),
+            "{text}"
+        );
+    }
+}
+
+/// Each older model lacks one of Valkey's pull requests 1295, 2178 and 2329.
+#[test]
+fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
+    let lab = Lab::empty();
+    for (name, scenario, old, harm) in [
+        (
+            "failback",
+            include_str!("benchmark/failback.yaml"),
+            "8.0.1",
+            "more runs that never recover",
+        ),
+        (
+            "stale-epoch",
+            include_str!("benchmark/stale-epoch.yaml"),
+            "8.0.1",
+            "more runs that never recover",
+        ),
+        (
+            "blocked-reader",
+            include_str!("benchmark/blocked-reader.yaml"),
+            "8.1",
+            "100ms later",
+        ),
+    ] {
+        lab.write("own.yaml", scenario);
+        for case in [&format!("--case {name}"), "--case own.yaml", "own.yaml"] {
+            let options = format!(
+                "{case} --behaviours 9.1,{old} --label base,patch --seeds 16 --max-regression 50ms"
+            );
+            let text = text(&lab, &options, 1);
+            assert!(
+                text.contains(harm) && text.contains("patch against base"),
+                "{text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn two_builds_that_both_lack_a_fix_pass() {
+    let options = format!("{PAIR} --case stale-epoch --seeds 2 --max-regression 1s");
+    assert!(text(&Lab::empty(), &options, 0).contains("neither recovers"));
+}
+
+#[test]
+fn a_scenario_with_many_clients_has_its_phases_too() {
+    let report = json(
+        &Lab::empty(),
+        &format!("compare handover-slow {PAIR} --label a,b --seeds 1"),
+    );
+    let run = &report["comparisons"][0]["cases"][0]["runs"][0][1]["measured"];
+    assert!(
+        run["phases_ns"]["hand-over"].as_u64().unwrap() > run["outage_ns"].as_u64().unwrap() / 2,
+        "{run}"
+    );
+}
+
+#[test]
+fn a_settled_case_stops_early_and_its_faults_meet_every_phase_of_the_timers() {
+    let report = json(
+        &Lab::empty(),
+        "compare --behaviours 9.1,9.1 --case standalone/planned --max-time 1h",
+    );
+    let runs = report["comparisons"][0]["cases"][0]["runs"]
+        .as_array()
+        .unwrap();
+    assert_eq!(runs.len(), 60);
+
+    // `FAILOVER` waits for the next ACK, which comes once a second.
+    let fifth_of = |pair: &Value| pair[0]["measured"]["outage_ns"].as_u64().unwrap() / 200_000_000;
+    assert!((0..5).all(|fifth| runs.iter().any(|pair| fifth_of(pair) == fifth)));
+}
+
+/// Checks that `run` charges each timeout with its configured length, and that the benchmark agrees.
+pub fn check_timeouts(builds: &str, second: &str) {
+    let lab = Lab::empty();
+    for (case, setting, millis) in [
+        ("cluster/crash", "cluster-node-timeout", 15_000),
+        ("sentinel/silent-host", "down-after-milliseconds", 2_000),
+    ] {
+        let report = json(
+            &lab,
+            &format!("compare {builds} --case {case} --seeds 1..2 --keep kept"),
+        );
+        let phases = &report["comparisons"][0]["cases"][0]["runs"][0][1]["measured"]["phases_ns"];
+        assert_eq!(phases["timeout"], millis * 1_000_000_u64, "{phases}");
+        assert!(
+            phases["first-ping"].is_u64() && phases["other"].is_null(),
+            "{phases}"
+        );
+
+        let run = json(
+            &lab,
+            &format!("run kept/{}.json --seed 1 {second}", case.replace('/', "-")),
+        );
+        let explained = run["outages"][0]["phases"].as_array().unwrap().iter();
+        let governed = explained.filter(|phase| phase["setting"] == setting);
+        let nanos: u64 = governed
+            .filter_map(|phase| phase["length_ns"].as_u64())
+            .sum();
+        assert_eq!(phases["timeout"], nanos);
+    }
+}
+
+#[test]
+fn a_timeout_is_blamed_only_for_its_own_length() {
+    check_timeouts("--behaviours 8.1,9.0", "--behaviour 9.0");
 }
 
 /// Checks that the action benchmarks `server` against `baseline`.
@@ -163,6 +333,11 @@ pub fn check_action(baseline: &str, server: &str) {
         lab.read("rebound.html")
             .contains(&format!("{server} against {baseline}"))
     );
+
+    // One seed cannot show that a limit holds.
+    let (code, printed) = act(&lab, &[&inputs[..], &[("max-regression", "1s")]].concat());
+    assert!(code == 3 && printed.contains("undecided"), "{printed}");
+
     let (code, printed) = act(
         &lab,
         &[&inputs[..4], &[("scenario", "election.json")]].concat(),
