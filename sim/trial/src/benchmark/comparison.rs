@@ -62,6 +62,9 @@ pub struct CaseComparison {
     pub runs: Vec<[BenchmarkRun; 2]>,
     #[serde(skip)]
     pub tail: Option<TailChange>,
+    /// A change of the mean outage that only a test without the correction for other rows confirms.
+    #[serde(skip)]
+    pub likely_change: Option<BuildDifference>,
     /// Each kind of harm that is new in the second build, whether it is significant or not.
     #[serde(skip)]
     pub(super) new_harm: Vec<BuildDifference>,
@@ -111,6 +114,13 @@ impl CaseComparison {
             });
         }
 
+        let is_likely = MeanChange::of_outage(&pairs, &phases, criteria.pace, WEAK_EVIDENCE)
+            .is_some_and(|mean| mean.is_significant());
+        let open_outage = unconfirmed
+            .iter()
+            .copied()
+            .find(|difference| difference.measure == Outage);
+
         let mut new_harm = all;
         new_harm.retain(|difference| is_new_harm(difference, &pairs, tail));
 
@@ -124,6 +134,7 @@ impl CaseComparison {
             phases,
             runs,
             tail,
+            likely_change: if is_likely { open_outage } else { None },
             new_harm,
             unconfirmed,
             criteria,

@@ -171,6 +171,7 @@ fn the_verdict_weighs_the_mean_the_tail_and_the_recovery() {
     for (entries, expected) in [
         (&[(8, 3000, 2060)][..], Better),
         (&[(7, 3000, 2060)], Open),
+        (&[(8, 3000, 3000), (8, 3000, 5000)], Open),
         (&[(50, 3000, 3040)], Unchanged),
         (&[(14, 3000, 9000)], Worse),
         // A failover that never happened has not become faster.

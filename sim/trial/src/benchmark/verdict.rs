@@ -27,7 +27,7 @@ pub enum CaseVerdict {
     Unchanged,
     /// No run of either build recovered, as on some released servers.
     NeitherRecovers,
-    /// There are too few seeds for a bound.
+    /// There are too few seeds for a bound, or to confirm a likely change.
     Open,
     /// A run was not measured, or new harm may be chance.
     Inconclusive,
@@ -54,6 +54,7 @@ impl CaseComparison {
 
         if self.differences.is_empty() {
             return match self.resolution_ns() {
+                Some(_) if self.likely_change.is_some() => CaseVerdict::Open,
                 Some(_) => CaseVerdict::Unchanged,
                 None if self.has_any_recovery() => CaseVerdict::Open,
                 None => CaseVerdict::NeitherRecovers,
@@ -67,6 +68,7 @@ impl CaseComparison {
             .iter()
             .map(|difference| difference.change)
             .collect();
+        changes.extend(self.likely_change.map(|difference| difference.change));
         changes.extend(self.tail.map(|tail| tail.change_ns()));
         if self
             .differences

@@ -63,6 +63,7 @@ fn figures(row: &BenchmarkRow) -> [String; 7] {
 pub fn is_notable(row: &BenchmarkRow) -> bool {
     let result = &row.result;
     let has_changed = !result.differences.is_empty()
+        || result.likely_change.is_some()
         || result.tail.is_some()
         || result.phases.iter().any(|part| part.mean.is_significant());
     !result.runs.is_empty() && (has_changed || row.check != RegressionCheck::Passed)
@@ -78,9 +79,11 @@ fn result_cell(row: &BenchmarkRow) -> String {
         CaseVerdict::Inconclusive => "inconclusive".to_owned(),
         CaseVerdict::NeitherRecovers => "neither recovers".to_owned(),
         CaseVerdict::Unchanged | CaseVerdict::Open => match result.resolution_ns() {
-            Some(nanos) => format!("within {}", mean_span(nanos as i64)),
+            Some(nanos) if row.verdict == CaseVerdict::Unchanged => {
+                format!("within {}", mean_span(nanos as i64))
+            }
             None if result.is_equal_so_far() => format!("equal in {seeds}"),
-            None => format!("open after {seeds}"),
+            Some(_) | None => format!("open after {seeds}"),
         },
     };
 
@@ -89,6 +92,9 @@ fn result_cell(row: &BenchmarkRow) -> String {
         .iter()
         .map(sentences::change)
         .collect_vec();
+    if let Some(likely) = &result.likely_change {
+        changes.push(format!("perhaps {}", sentences::change(likely)));
+    }
     if let Some(tail) = result.tail {
         let direction = if tail.change_ns() > 0 {
             "longer"
@@ -155,6 +161,7 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
         .iter()
         .map(|difference| sentences::of_difference(row, difference))
         .collect_vec();
+    reasons.extend(sentences::of_likely_change(row));
     reasons.extend(sentences::of_tail(row));
     reasons.extend(sentences::of_suspicion(row));
 

@@ -47,11 +47,11 @@ pub fn signed(nanos: i64) -> String {
     }
 }
 
-/// Formats a change, as in "+3.1s (+2.2s to +4s)".
+/// Formats a change, as in "+3.1s (+2.2s, +4s)".
 pub fn with_interval(mean: &MeanChange) -> String {
     let change = signed(mean.change_ns);
     match mean.interval_ns {
-        Some([low, high]) => format!("{change} ({} to {})", signed(low), signed(high)),
+        Some([low, high]) => format!("{change} ({}, {})", signed(low), signed(high)),
         None => change,
     }
 }
@@ -137,6 +137,14 @@ pub(super) fn of_suspicion(row: &BenchmarkRow) -> Option<String> {
     ))
 }
 
+pub(super) fn of_likely_change(row: &BenchmarkRow) -> Option<String> {
+    let likely = row.result.likely_change?;
+    Some(format!(
+        "Not yet confirmed: {}",
+        of_difference(row, &likely)
+    ))
+}
+
 pub(super) fn of_tail(row: &BenchmarkRow) -> Option<String> {
     let tail = row.result.tail?;
     let [old, new] = tail.p95_ns.map(mean_span);
@@ -169,10 +177,11 @@ fn without_difference(rows: &[BenchmarkRow]) -> String {
         .filter_map(|row| row.result.resolution_ns())
         .collect_vec();
 
-    if rows
-        .iter()
-        .any(|row| row.result.suspicion.is_some() || row.result.tail.is_some())
-    {
+    if rows.iter().any(|row| {
+        row.result.suspicion.is_some()
+            || row.result.likely_change.is_some()
+            || row.result.tail.is_some()
+    }) {
         "No difference is confirmed.".to_owned()
     } else if !rows
         .iter()
@@ -244,6 +253,14 @@ pub fn headline(comparison: &BuildComparison) -> String {
     if sentences.is_empty() {
         sentences.push(without_difference(rows));
         sentences.extend(of_hidden_phase(rows));
+    }
+
+    // Confirmed gains must not hide a larger loss that needs a few more seeds.
+    let likely = rows
+        .iter()
+        .filter_map(|row| Some((row, row.result.likely_change?.change)));
+    if let Some((row, 1..)) = likely.max_by_key(|(_, change)| *change) {
+        sentences.extend(of_likely_change(row));
     }
 
     let tails = rows
