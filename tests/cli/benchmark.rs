@@ -222,7 +222,7 @@ fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
         (
             "stale-epoch",
             include_str!("benchmark/stale-epoch.yaml"),
-            "8.0.1",
+            "8.1.1",
             "more runs that never recover",
         ),
         (

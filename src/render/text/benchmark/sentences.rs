@@ -131,10 +131,12 @@ pub(super) fn of_suspicion(row: &BenchmarkRow) -> Option<String> {
         .result
         .suspicion
         .filter(|harm| harm.measure != LongDelay)?;
-    Some(format!(
-        "{} That may be chance.",
-        of_difference(row, &suspicion)
-    ))
+    let doubt = if row.check == RegressionCheck::Failed {
+        ""
+    } else {
+        " That may be chance."
+    };
+    Some(of_difference(row, &suspicion) + doubt)
 }
 
 pub(super) fn of_likely_change(row: &BenchmarkRow) -> Option<String> {
@@ -250,9 +252,17 @@ pub fn headline(comparison: &BuildComparison) -> String {
         .into_iter()
         .map(|(index, difference)| of_difference(&rows[index], &difference))
         .collect_vec();
-    if sentences.is_empty() {
+    let has_failed = rows.iter().any(|row| row.check == RegressionCheck::Failed);
+    if sentences.is_empty() && !has_failed {
         sentences.push(without_difference(rows));
         sentences.extend(of_hidden_phase(rows));
+    }
+
+    // The mean leaves out the runs that never recovered, so a gain must not come before new harm.
+    if let Some(suspicion) = rows.iter().find_map(of_suspicion) {
+        let mut differences = rows.iter().flat_map(|row| &row.result.differences);
+        let has_loss = differences.any(BuildDifference::is_worse);
+        sentences.insert(usize::from(has_loss), suspicion);
     }
 
     // Confirmed gains must not hide a larger loss that needs a few more seeds.
@@ -269,7 +279,6 @@ pub fn headline(comparison: &BuildComparison) -> String {
     if let Some((row, _)) = tails.min_by_key(|(_, change)| (*change < 0, Reverse(change.abs()))) {
         sentences.extend(of_tail(row));
     }
-    sentences.extend(rows.iter().find_map(of_suspicion));
     sentences.extend(of_exit_code(rows));
     escape(&sentences.join(" "))
 }
