@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::attempts::{AttemptFailure, Attempts, FailureCount, ReplyWait};
+use super::detection::FailureTimers;
 use super::knowledge::answer_expiries;
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::subscribers::silence_of;
@@ -300,6 +301,8 @@ fn obstacle_segments(
     times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
     times.extend(answer_expiries(recorder, outage));
+    let timers = FailureTimers::new(recorder);
+    times.extend(timers.instants());
     let silence = silence_of(plan, outage);
     for (period, _) in silence.iter().flat_map(|silence| &silence.subscriptions) {
         times.extend([period.start, period.end]);
@@ -338,7 +341,11 @@ fn obstacle_segments(
         }
         let mut is_served = false;
         let obstacle = match &servers {
-            Err(obstacle) => Some(Obstacle::Servers(obstacle.clone())),
+            Err(obstacle) => {
+                let mut obstacle = obstacle.clone();
+                timers.refine(&mut obstacle, state, now);
+                Some(Obstacle::Servers(obstacle))
+            }
             Ok(nodes) => {
                 let available = AvailableServers {
                     nodes,
