@@ -60,6 +60,7 @@ class TestShop:
 """
     result = run(source)
     result.assert_outcomes(failed=1, passed=1)
+    result.stdout.fnmatch_lines(["pytest in dns mode, on *"])
     result.stdout.fnmatch_lines(["*the limit is 500ms*", "rebound replay *--seed 7*"])
     assert "Repeat: pytest" in (pytester.path / "j.xml").read_text()
 
@@ -108,7 +109,8 @@ def test_a_mistake_in_a_marker_is_an_error_of_its_test(run):
         "'dns', 7": "*expected one mode*",
         "timeout='1s'": "*timeout='1s': expected seconds*",
         "max_outage='soon'": "*'soon' for '--max-outage*",
-        "platform='nowhere'": "*--platform*",
+        "platform='nowhere'": "*'nowhere' for '--platform*",
+        "'sentinel', platform='azure'": "*--mode sentinel: Azure*expected dns or cluster*",
     }
     tests = [
         f"@pytest.mark.rebound({text})\ndef test_{n}(): pass" for n, text in enumerate(mistakes)
@@ -116,6 +118,22 @@ def test_a_mistake_in_a_marker_is_an_error_of_its_test(run):
     result = run("\n".join(tests))
     result.assert_outcomes(errors=len(mistakes))
     result.stdout.fnmatch_lines(list(mistakes.values()))
+
+
+def test_a_platform_decides_the_length_of_the_outage(run):
+    source = """
+def seconds_to_survive(rebound):
+    start = time.time()
+    shop.survive(rebound)
+    return time.time() - start
+@pytest.mark.rebound(platform="azure")
+def test_managed(rebound): assert 15 <= seconds_to_survive(rebound) < 20
+@pytest.mark.rebound
+def test_built_in(rebound): assert seconds_to_survive(rebound) < 5
+"""
+    result = run(source)
+    result.assert_outcomes(passed=2)
+    result.stdout.fnmatch_lines(["*Azure*No service was measured*"])
 
 
 def test_xfail_expects_an_exceeded_limit_but_no_missed_failover(run):

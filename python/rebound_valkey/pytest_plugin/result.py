@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any, NamedTuple
 
 from .messages import MessageKind
@@ -23,7 +24,9 @@ class SimulationResult:
         self._document = document
         self._stderr = stderr
         self.wall_seconds = wall_seconds
-        self.explanation: str = document["explanation"]
+        # The headline would begin with the plugin's internal options.
+        command = document["program"]["command"]
+        self.explanation: str = re.sub(f"^{re.escape(command)}", "pytest", document["explanation"])
         self.needs_real_servers: bool = document["needs_real_servers"]
         self.has_failovers = bool(document["failovers"])
         self.output: list[str] = document["output"]
