@@ -112,7 +112,8 @@ public final class ReboundEngine implements TestEngine {
     private static TestExecutionResult executeTemplate(
             SimulatedDescriptor template, ExecutionRequest request) {
         EngineExecutionListener events = request.getEngineExecutionListener();
-        while (true) {
+        NextInvocation next = NextInvocation.PRESENT;
+        while (next != NextInvocation.ABSENT) {
             int number = template.getChildren().size() + 1;
             var simulation = new Simulation(template, number, request.getConfigurationParameters());
             TestExecutionResult result = simulation.run(name -> {
@@ -124,13 +125,13 @@ public final class ReboundEngine implements TestEngine {
             UniqueId id = JupiterIds.invocation(template.getUniqueId(), number);
             Optional<? extends TestDescriptor> invocation = template.findByUniqueId(id);
             if (invocation.isEmpty()) {
-                return result;
+                // The previous invocation has failed without revealing that it was the last.
+                return next == NextInvocation.UNKNOWN ? TestExecutionResult.successful() : result;
             }
 
             events.executionFinished(invocation.get(), result);
-            if (!simulation.hasNextInvocation()) {
-                return TestExecutionResult.successful();
-            }
+            next = simulation.nextInvocation();
         }
+        return TestExecutionResult.successful();
     }
 }

@@ -13,6 +13,7 @@ import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.UniqueId;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
+import org.junit.platform.launcher.TestPlan;
 import org.junit.platform.launcher.core.LauncherConfig;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
@@ -31,7 +32,7 @@ final class SimulatedJvm implements TestExecutionListener {
     private ThrowableCopy failure;
     private String skipReason;
     private boolean hasPassed;
-    private boolean hasNextInvocation;
+    private NextInvocation nextInvocation = NextInvocation.UNKNOWN;
 
     private SimulatedJvm(UniqueId method, int invocation) {
         boolean isTemplate = JupiterIds.isTemplate(method);
@@ -90,8 +91,9 @@ final class SimulatedJvm implements TestExecutionListener {
 
     @Override
     public synchronized void dynamicTestRegistered(TestIdentifier registered) {
-        hasNextInvocation |= isNext(registered);
-        if (registered.getUniqueIdObject().equals(test)) {
+        if (isNext(registered)) {
+            nextInvocation = NextInvocation.PRESENT;
+        } else if (registered.getUniqueIdObject().equals(test)) {
             output.println(ANNOUNCEMENT + URLEncoder.encode(registered.getDisplayName(), UTF_8));
         }
     }
@@ -116,6 +118,13 @@ final class SimulatedJvm implements TestExecutionListener {
         }
     }
 
+    @Override
+    public synchronized void testPlanExecutionFinished(TestPlan plan) {
+        if (nextInvocation == NextInvocation.UNKNOWN) {
+            nextInvocation = NextInvocation.ABSENT;
+        }
+    }
+
     private boolean isNext(TestIdentifier identifier) {
         return identifier.getUniqueIdObject().equals(next);
     }
@@ -135,7 +144,6 @@ final class SimulatedJvm implements TestExecutionListener {
 
         // One aborted test of a factory must not hide the verdict on the others.
         String reason = hasPassed ? null : skipReason;
-        return new TestOutcome(
-                failure, reason, ReboundExtension.latestFailover(), hasNextInvocation);
+        return new TestOutcome(failure, reason, ReboundExtension.latestFailover(), nextInvocation);
     }
 }

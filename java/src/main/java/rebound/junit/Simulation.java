@@ -28,7 +28,7 @@ final class Simulation {
     /** The same in every build, because a random name could change the run. */
     private final Path folder;
 
-    private boolean hasNextInvocation;
+    private NextInvocation nextInvocation = NextInvocation.UNKNOWN;
 
     Simulation(SimulatedDescriptor test, int invocation, ConfigurationParameters configuration) {
         this.test = test;
@@ -69,8 +69,8 @@ final class Simulation {
         }
     }
 
-    boolean hasNextInvocation() {
-        return hasNextInvocation;
+    NextInvocation nextInvocation() {
+        return nextInvocation;
     }
 
     private void prepareFolder() throws IOException {
@@ -142,7 +142,7 @@ final class Simulation {
         }
         TestOutcome outcome = TestOutcome.read(outcomeFile);
         Files.delete(outcomeFile);
-        hasNextInvocation = outcome.hasNextInvocation();
+        nextInvocation = outcome.nextInvocation();
 
         String diagnosis = hasReport ? report : process.lastLines();
         if (outcome.failure() != null) {

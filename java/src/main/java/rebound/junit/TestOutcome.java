@@ -14,13 +14,13 @@ import java.nio.file.Path;
  * @param failure the first failure of the test or its containers, or null
  * @param skipReason the reason why the test was disabled or aborted, or null
  * @param latestFailover the stack to show if only Rebound's verdict fails the test
- * @param hasNextInvocation true if the method is a template with a further invocation
+ * @param nextInvocation whether the method is a template with a further invocation
  */
 record TestOutcome(
         ThrowableCopy failure,
         String skipReason,
         StackTraceElement[] latestFailover,
-        boolean hasNextInvocation) implements Serializable {
+        NextInvocation nextInvocation) implements Serializable {
 
     private static final String CLASSES = "rebound.junit.*;java.lang.*;java.util.*;!*";
 

@@ -9,6 +9,8 @@ import org.junit.jupiter.api.Disabled;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import rebound.junit.Rebound;
 import rebound.junit.ReboundTest;
 
@@ -23,7 +25,8 @@ class VerdictTest {
         counter = new Counter(rebound.host(), rebound.port());
     }
 
-    @ReboundTest(maxOutage = "1ms")
+    /** The built-in deployment would recover after 2 s. */
+    @ReboundTest(platform = "azure", maxOutage = "10s")
     @Test
     void exceedsLimit(Rebound rebound) throws Exception {
         counter.increment();
@@ -44,13 +47,12 @@ class VerdictTest {
     }
 
     @ReboundTest(timeoutSeconds = 20)
-    @Test
-    void hangs() throws Exception {
-        counter.send("BLPOP empty 0");
-    }
-
-    @Test
-    void exits() {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false, false})
+    void neverReturns(boolean hangs) throws Exception {
+        if (hangs) {
+            counter.send("BLPOP empty 0");
+        }
         System.exit(0);
     }
 
