@@ -58,12 +58,19 @@ def section(library: Library, lookup: Lookup) -> str:
     columns = [(mode, settings) for mode in library.modes for settings in SETTINGS]
     failovers = dict.fromkeys(name for mode in library.modes for name in FAILOVERS[mode])
     rows = []
+    unmeasured = []
     for failover in (HEALTHY, *failovers):
         cells = [Cell(library, mode, failover, settings) for mode, settings in columns]
-        rows.append([failover, *(describe(cell, lookup) for cell in cells)])
+        if any(lookup(cell) for cell in cells):
+            rows.append([failover, *(describe(cell, lookup) for cell in cells)])
+        else:
+            unmeasured.append(f"`{failover}`")
 
     headings = [f"`{mode}`, {settings}" for mode, settings in columns]
-    return "\n\n".join([*paragraphs, table(["Failover", *headings], rows)])
+    paragraphs.append(table(["Failover", *headings], rows))
+    if unmeasured:
+        paragraphs.append(f"Not measured: {', '.join(unmeasured)}.")
+    return "\n\n".join(paragraphs)
 
 
 def describe(cell: Cell, lookup: Lookup) -> str:

@@ -3,6 +3,8 @@
 //   wait for the new primary, up to the command timeout (60 s by default). A reply that
 //   takes too long fails all calls on its connection. A job may be delivered twice.
 // Limit (standalone): Lettuce does not follow REDIRECT, so it stays with a demoted primary.
+// Limit (dns): Without netty-resolver-dns, as in Spring Boot 3, the JVM caches the old
+//   address for 30 s. Start Java with -Dsun.net.inetaddr.ttl=1.
 
 // --- all
 import io.lettuce.core.RedisConnectionException;
