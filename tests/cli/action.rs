@@ -98,7 +98,8 @@ fn every_option_of_the_action_exists() {
     let (_, after) = script.split_once("case $COMMAND in").expect("the commands");
     let (test, after) = after.split_once("check)").expect("a check");
     let (check, others) = after.split_once("sweep)").expect("a sweep");
-    let (sweep, audit) = others.split_once("audit)").expect("an audit");
+    let (sweep, others) = others.split_once("compare)").expect("a benchmark");
+    let (compare, audit) = others.split_once("audit)").expect("an audit");
     let (common, _) = script.split_once("case $COMMAND in").expect("the commands");
     for (command, own) in [
         ("test", test),
@@ -116,6 +117,10 @@ fn every_option_of_the_action_exists() {
         assert!(used.len() > 5, "{used:?}");
         assert!(used.is_subset(&known), "{command}: {used:?} of {known:?}");
     }
+
+    // The benchmark gets only some of the common options.
+    let help = lab.run(&["compare", "--help"]).stdout;
+    assert!(names(compare, " --").is_subset(&names(&help, "--")));
 }
 
 #[test]

@@ -220,7 +220,9 @@ fn more_evidence_of_new_harm_never_passes() {
         for seeds in 1..30 {
             let pairs = vec![[outage(100), harmed]; seeds];
             assert_eq!(compare(&pairs, None).check(), Undecided);
-            assert_eq!(compare(&pairs, Some(60_000)).check(), Failed);
+            let limited = compare(&pairs, Some(60_000));
+            assert_eq!(limited.check(), Failed);
+            assert_eq!(limited.verdict(), Worse);
         }
 
         let mut with_mishap = vec![[outage(100), harmed]; 20];

@@ -48,6 +48,14 @@ pub enum RegressionCheck {
 impl CaseComparison {
     pub fn verdict(&self) -> CaseVerdict {
         let has_loss = self.differences.iter().any(BuildDifference::is_worse);
+        // New harm fails a limit with less evidence than a difference needs.
+        if !has_loss && self.check() == RegressionCheck::Failed {
+            return if self.differences.is_empty() {
+                CaseVerdict::Worse
+            } else {
+                CaseVerdict::Mixed
+            };
+        }
         if !has_loss && (!self.is_measured() || self.suspicion.is_some()) {
             return CaseVerdict::Inconclusive;
         }
