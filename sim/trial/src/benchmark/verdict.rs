@@ -62,7 +62,7 @@ impl CaseComparison {
 
         if self.differences.is_empty() {
             return match self.resolution_ns() {
-                Some(_) if self.likely_change.is_some() => CaseVerdict::Open,
+                Some(_) if self.likely_change.is_some() || self.tail.is_some() => CaseVerdict::Open,
                 Some(_) => CaseVerdict::Unchanged,
                 None if self.has_any_recovery() => CaseVerdict::Open,
                 None => CaseVerdict::NeitherRecovers,

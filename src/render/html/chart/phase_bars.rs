@@ -27,7 +27,8 @@ pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseCh
                 .into(),
         );
 
-        let mut entry = markup!("{} {}", label, signed(mean.change_ns));
+        let change = (old != new).then(|| signed(mean.change_ns));
+        let mut entry = markup!("{} {}", label, change);
         if mean.is_significant() {
             entry = markup!("<strong>{}</strong>", entry);
         }
@@ -40,10 +41,7 @@ pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseCh
 
     let frame = ChartTitleAndCaption {
         name,
-        caption: markup!(
-            "{}. The bars are the mean outages, and the legend has the change of each phase.",
-            result
-        ),
+        caption: markup!("{}. The bars are the mean outages.", result),
         table: &table,
         below: markup!("<ul class=\"legend\">{}</ul>\n", legend),
         id: None,

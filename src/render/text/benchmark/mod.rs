@@ -114,7 +114,12 @@ fn result_cell(row: &BenchmarkRow) -> String {
 /// An unchanged row has no rank, so it comes after the gains.
 fn rank(row: &BenchmarkRow) -> Option<TrialResult> {
     let has_loss = row.result.differences.iter().any(BuildDifference::is_worse);
-    let is_doubtful = matches!(row.verdict, CaseVerdict::Mixed | CaseVerdict::Inconclusive);
+    let may_be_slower = row
+        .result
+        .likely_change
+        .is_some_and(|likely| likely.is_worse());
+    let is_doubtful =
+        may_be_slower || matches!(row.verdict, CaseVerdict::Mixed | CaseVerdict::Inconclusive);
 
     if has_loss || row.check == RegressionCheck::Failed {
         Some(TrialResult::Failed)
