@@ -75,7 +75,7 @@ fn a_resumed_drill_replays_its_worst_seed() {
     let lab = Lab::empty();
     let init = format!(
         "{INIT} --mode sentinel --set down-after-milliseconds=1000 --drill primary-crash --seeds 3 --max-outage 1s --resume state.json"
-    ).replace("lettuce", "redis-py");
+    ).replace("lettuce", "lettuce-master-replica");
     let first = lab.shell(&init);
     std::fs::remove_dir_all(lab.path("rebound-init")).unwrap();
     assert_eq!(lab.shell(&init).stdout, first.stdout);

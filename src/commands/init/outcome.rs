@@ -184,7 +184,8 @@ fn doubts(judgement: &TrialJudgement) -> impl Iterator<Item = &TrialReason> {
 fn short_summary(judgement: &TrialJudgement, figures: FailoverFigures) -> String {
     let result = judgement.result();
     let mut harms = Vec::new();
-    if result == TrialResult::Harm {
+    // The column of lost writes does not show that they include old data.
+    if result == TrialResult::Harm || figures.loses_old_data {
         harms = judgement.harms(figures);
         harms.truncate(1);
     }

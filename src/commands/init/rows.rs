@@ -3,6 +3,7 @@
 use itertools::{Itertools, chain};
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
 use rebound_batch::verify::RunSpec;
+use rebound_sim::results::CheckId;
 use rebound_trial::judge::{ReasonKind, TrialResult};
 
 use super::advice::DrillAdvice;
@@ -107,6 +108,12 @@ fn explain(drill: &DrillOutcome, run: &DrillEvidence, verbose: bool) -> RowExpla
         None => {}
     }
     evidence.extend(replay_notes(drill, run));
+
+    if first.is_some_and(|reason| reason.check == CheckId::ConnectionStorm.name()) {
+        let note = "A library that dials for each failed call storms only at a high rate of calls. \
+                    Set yours with --set pace.closed.think=DURATION.";
+        evidence.push(RowFact::prose("note", note));
+    }
 
     RowExplanation {
         title: first

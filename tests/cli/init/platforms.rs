@@ -183,7 +183,7 @@ fn a_dockerfile_gives_its_files_variables_and_command() {
         "compose",
         "services:\n  a: {image: redis}\n  sentinel: {build: ., scale: 3}",
     );
-    assert!(warnings(&init(&lab, "compose")).contains("the service sentinel is not simulated"));
+    assert!(warnings(&init(&lab, "compose")).contains("depends on a Dockerfile"));
     lab.write("s.conf", SENTINEL);
     let steps = [
         "FROM redis:7.2",

@@ -104,6 +104,13 @@ fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
     let command = "test --behaviour 9.1 --max-time 0 --platform elasticache --failover planned \
                    -- python3 -S patient.py backoff=11";
 
-    let text = output(&lab(), command, 0);
-    assert_in_order(&text, &["Shorten the longest delay"]);
+    let text = output(&lab(), command, 1);
+    assert_in_order(
+        &text,
+        &[
+            "resolved to an old address",
+            "had sent nothing since `old` refused",
+            "Shorten the longest delay",
+        ],
+    );
 }

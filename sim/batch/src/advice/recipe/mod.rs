@@ -125,6 +125,19 @@ impl ClientRecipe {
             ),
         }
 
+        let upgraded = RecipeUse {
+            has_current_release: true,
+            ..usage.clone()
+        };
+        let withheld = self.quote(&[RecipeTag::New], &upgraded);
+        if !usage.has_current_release && !withheld.is_empty() {
+            notes.push(format!(
+                "The price below holds only with {}, which is left out because it harms older \
+                 releases. Add it after the upgrade, which must include any framework's own copy.",
+                withheld.join(" and ")
+            ));
+        }
+
         if usage.blocks_endlessly {
             notes.push(
                 "Your program blocks without a limit, so the recipe's read timeouts are left out. \

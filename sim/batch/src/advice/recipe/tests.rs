@@ -96,6 +96,7 @@ fn an_older_release_gets_no_option_that_harms_it() {
     assert!(excerpt("6.0.1").text.contains("autoResend"));
     assert!(!excerpt("5.11.1").text.contains("autoResend"));
     assert!(excerpt("5.11.1").notes[0].contains("Upgrade first"));
+    assert!(excerpt("5.11.1").notes[1].contains("holds only with `autoResend"));
 }
 
 #[test]
