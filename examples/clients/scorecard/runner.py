@@ -55,5 +55,6 @@ def judge_report(cell: Cell, text: str) -> Outcome:
 
     rows = report["failovers"]
     if not rows or not rows[0]["figures"] or rows[0]["result"] == "not-tested":
-        raise InvalidRunError(f"the failover was not tested: {rows or report['output'][-3:]}")
+        last_lines = "\n".join(report["output"][-20:])
+        raise InvalidRunError(f"the failover was not tested: {report['explanation']}{last_lines}")
     return judge(cell.failover, report["output"], rows[0]["figures"]["lost_writes"] or 0)
