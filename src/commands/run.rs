@@ -373,10 +373,17 @@ fn add_table(
 
 /// Adds the phases of the longest outage, and those of the other client groups if they fit.
 fn add_outages(layout: &mut OneScreenReport, out: &Output, context: &RunOutputExtras<'_>) {
-    let all = outages::distinct(&context.explanation).into_iter();
-    let mut texts = all.map(|outage| outage.text(out.verbose(), &context.names));
-    layout.required(texts.next().unwrap_or_default());
-    texts.for_each(|text| layout.optional(6, text));
+    for (index, outage) in outages::distinct(&context.explanation).iter().enumerate() {
+        let text = outage.text(out.verbose(), &context.names);
+        if index == 0 {
+            layout.required(text);
+        } else if outage.longest.ended {
+            layout.optional(6, text);
+        } else {
+            // Another reason for never recovering matters more than the figures.
+            layout.optional(2, text);
+        }
+    }
 }
 
 /// Adds the outages and the most harmful finding, and then the other findings.
