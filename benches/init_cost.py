@@ -1,6 +1,6 @@
 """Measures how soon `rebound init --drill all` answers for three servers and three Sentinels.
 
-    python3 benches/drills.py REBOUND
+    python3 benches/init_cost.py REBOUND
 
 It prints the processor time until the table and until the end, beside their targets. It needs Linux.
 """
