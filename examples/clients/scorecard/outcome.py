@@ -1,5 +1,7 @@
 """The verdict on a run, computed from the events that its driver printed."""
 
+from __future__ import annotations
+
 import re
 from dataclasses import dataclass, field
 from itertools import pairwise

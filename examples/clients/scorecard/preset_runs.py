@@ -1,5 +1,7 @@
 """The outages of presets in the failovers of the scorecard."""
 
+from __future__ import annotations
+
 import json
 import re
 import statistics

@@ -5,6 +5,8 @@ Exits with 1 if reports/presets.md lacks a difference, or if `rebound policies` 
 presets as compared.
 """
 
+from __future__ import annotations
+
 import argparse
 import json
 import re

@@ -1,5 +1,7 @@
 """Simulated runs, and the cache of their output."""
 
+from __future__ import annotations
+
 import json
 import shlex
 import subprocess
