@@ -129,7 +129,7 @@ def compare(rebound: Path, modes: Json, policies: dict[str, Json]) -> dict[str, 
 
 def render(by_preset: dict[str, list[Comparison]]) -> str:
     rows = []
-    by_settings = defaultdict(list)
+    by_settings: dict[str, list[Comparison]] = defaultdict(list)
     for name, cases in by_preset.items():
         by_settings["Recipe" if name.endswith("-recipe") else "Defaults"] += cases
         better = [str(case) for case in cases if case.is_optimistic]

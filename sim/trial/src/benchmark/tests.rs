@@ -138,7 +138,10 @@ fn a_slower_build_is_never_better_and_swapping_the_builds_changes_only_the_sign(
         let mut caught = 0;
         for _ in 0..REPEATS {
             let mut pairs = random.draw(60, distribution);
-            let forward = compare(&pairs, Some(250));
+            // A limit is one-sided, so only the verdict without one is symmetric.
+            assert_ne!(compare(&pairs, Some(250)).check(), Passed, "{name}");
+
+            let forward = compare(&pairs, None);
             for pair in &mut pairs {
                 pair.reverse();
             }
@@ -148,7 +151,6 @@ fn a_slower_build_is_never_better_and_swapping_the_builds_changes_only_the_sign(
                 forward.differences.iter().all(BuildDifference::is_worse),
                 "{name}"
             );
-            assert_ne!(forward.check(), Passed, "{name}");
             assert_eq!(
                 forward.verdict() == Worse,
                 backward.verdict() == Better,
