@@ -29,7 +29,8 @@ pub fn headline(report: &OnRequestReport) -> String {
     } else {
         "the model of "
     };
-    let (command, mode) = (&report.program.command, report.deployment());
+    let command = &report.program.command;
+    let mode = report.deployment();
     escape(&format!(
         "{command} in {mode} mode, on {model}{}{result}",
         report.behaviour

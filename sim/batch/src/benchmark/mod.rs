@@ -284,12 +284,11 @@ pub fn benchmark(
     options: &BenchmarkOptions,
     listener: &mut impl ProgressListener<u64>,
 ) -> (BenchmarkReport, Result<(), Error>) {
-    let (began, pool) = (
-        Instant::now(),
-        Pool::new(options.threads, ResultOrder::OfJobs),
-    );
+    let began = Instant::now();
+    let pool = Pool::new(options.threads, ResultOrder::OfJobs);
+
     let may_start = |(_, seed): &(usize, usize)| {
-        *seed == 0 || options.max_time.is_none_or(|it| began.elapsed() < it)
+        *seed == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };
     let work = |(): &mut (), (case, seed): (usize, usize)| {
         let runs = options.cases[case]
@@ -298,10 +297,11 @@ pub fn benchmark(
             .map(|trial| execute(trial, options.seeds.0.start + seed as u64));
         Ok((case, runs.collect::<Result<(Vec<_>, Vec<_>), Error>>()?))
     };
+
     let mut finished = vec![CaseRuns::default(); options.cases.len()];
     let mut flow = ControlFlow::Continue(());
     while flow.is_continue() {
-        let earlier: usize = finished.iter().map(|it| it.seeds.len()).sum();
+        let earlier: usize = finished.iter().map(|runs| runs.seeds.len()).sum();
         let jobs = options
             .next_round(&mut finished)
             .into_iter()

@@ -93,7 +93,7 @@ pub fn build(
         .filter(|_| drill == FailoverKind::RollingUpgrade);
     let parameters = DrillParameters {
         upgrade_to: running
-            .map(|it| versions::upgrade_target(it, deployment, options, notes))
+            .map(|version| versions::upgrade_target(version, deployment, options, notes))
             .transpose()?,
         grace_periods: servers.grace_periods(),
         containers: containers.clone(),

@@ -19,7 +19,12 @@ pub(super) fn for_phase(plan: &Plan, governing: &str) -> Option<CandidateChange>
     all.extend(client_setting(
         plan,
         "sentinel.on_switch=0s",
-        |it| (it.sentinel.as_ref()).is_some_and(|it| it.on_switch.is_none()),
+        |policy| {
+            policy
+                .sentinel
+                .as_ref()
+                .is_some_and(|sentinel| sentinel.on_switch.is_none())
+        },
         (
             "Make clients subscribe to +switch-master, and leave the old primary at once.",
             "Not every library can. Each client keeps a connection to a Sentinel.",
@@ -56,7 +61,8 @@ pub(super) fn for_phase(plan: &Plan, governing: &str) -> Option<CandidateChange>
         let key = text.rsplit_once('=').map_or("", |(key, _)| key);
         (key.rsplit(':').next()).is_some_and(|key| key.starts_with(governing))
     };
-    (all.into_iter()).find(|it| it.change.overrides.iter().any(governs))
+    all.into_iter()
+        .find(|candidate| candidate.change.overrides.iter().any(governs))
 }
 
 /// Returns the change that applies `text` to the client groups whose policy `needs` it.
@@ -70,7 +76,9 @@ fn client_setting(
         .modelled_groups()
         .iter()
         .filter(|group| needs(&group.policy));
-    let overrides: Vec<String> = groups.map(|it| format!("{}:{text}", it.name)).collect();
+    let overrides: Vec<String> = groups
+        .map(|group| format!("{}:{text}", group.name))
+        .collect();
     (!overrides.is_empty())
         .then(|| CandidateChange::of_settings(text, overrides, description, cost))
 }
@@ -81,7 +89,11 @@ fn client_timeouts(plan: &Plan, has_errors: bool) -> Vec<CandidateChange> {
         client_setting(
             plan,
             "command_timeout=2s",
-            |it| (it.command_timeout).is_none_or(|it| it > Duration::secs(5)),
+            |policy| {
+                policy
+                    .command_timeout
+                    .is_none_or(|timeout| timeout > Duration::secs(5))
+            },
             (
                 "Make clients give up sooner on a node that does not answer.",
                 "A slow or paused command fails, or is sent again and may run twice.",
@@ -90,7 +102,12 @@ fn client_timeouts(plan: &Plan, has_errors: bool) -> Vec<CandidateChange> {
         client_setting(
             plan,
             "command_timeout=30s",
-            |it| has_errors && (it.command_timeout).is_some_and(|it| it <= Duration::secs(5)),
+            |policy| {
+                has_errors
+                    && policy
+                        .command_timeout
+                        .is_some_and(|timeout| timeout <= Duration::secs(5))
+            },
             (
                 "Make clients wait longer for a reply.",
                 "Requests pile up in the application while a node does not answer.",
@@ -99,7 +116,7 @@ fn client_timeouts(plan: &Plan, has_errors: bool) -> Vec<CandidateChange> {
         client_setting(
             plan,
             "dial_timeout=1s",
-            |it| it.dial_timeout > Duration::secs(2),
+            |policy| policy.dial_timeout > Duration::secs(2),
             (
                 "Make clients give up sooner on a connection attempt.",
                 "One lost SYN fails the attempt.",
@@ -108,7 +125,7 @@ fn client_timeouts(plan: &Plan, has_errors: bool) -> Vec<CandidateChange> {
         client_setting(
             plan,
             "dial_backoff.high=1s",
-            |it| it.dial_backoff.high > second,
+            |policy| policy.dial_backoff.high > second,
             (
                 "Limit the clients' delay between connection attempts.",
                 "A node that is down receives more connection attempts.",
@@ -117,7 +134,12 @@ fn client_timeouts(plan: &Plan, has_errors: bool) -> Vec<CandidateChange> {
         client_setting(
             plan,
             "retry_budget.retries=20",
-            |it| has_errors && it.retry_budget.is_some_and(|it| it.retries < 10),
+            |policy| {
+                has_errors
+                    && policy
+                        .retry_budget
+                        .is_some_and(|budget| budget.retries < 10)
+            },
             (
                 "Make clients retry a command more often.",
                 "Commands take longer to fail, and a write that is sent again may run twice.",
@@ -132,9 +154,12 @@ fn client_discovery(plan: &Plan) -> Vec<CandidateChange> {
     let mut all = Vec::from_iter(client_setting(
         plan,
         "cluster.every=2s",
-        |it| {
+        |policy| {
             plan.cluster.is_some()
-                && (it.cluster.as_ref()).is_some_and(|it| it.every.is_none_or(is_rare))
+                && policy
+                    .cluster
+                    .as_ref()
+                    .is_some_and(|cluster| cluster.every.is_none_or(is_rare))
         },
         (
             "Make clients refresh the cluster's topology periodically.",
@@ -144,14 +169,15 @@ fn client_discovery(plan: &Plan) -> Vec<CandidateChange> {
     all.extend(client_setting(
         plan,
         "refresh=2s",
-        |it| it.refresh.is_some_and(is_rare),
+        |policy| policy.refresh.is_some_and(is_rare),
         (
             "Make clients check their node's role more often.",
             "Every client sends ROLE at that interval, also while nothing changes.",
         ),
     ));
     let groups = plan.modelled_groups().iter().enumerate();
-    let unaware = groups.filter(|(_, it)| plan.sentinel.is_some() && it.policy.sentinel.is_none());
+    let unaware =
+        groups.filter(|(_, group)| plan.sentinel.is_some() && group.policy.sentinel.is_none());
     let presets = unaware.filter_map(|(index, group)| {
         let policy = plan.written_policy(index);
         let name = format!(

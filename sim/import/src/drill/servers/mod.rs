@@ -249,7 +249,7 @@ impl DrillServers {
                 .iter()
                 .find_map(InfoOutput::version);
             let own = own
-                .and_then(|it| versions::modelled(&it, notes).ok())
+                .and_then(|version| versions::modelled(&version, notes).ok())
                 .or(version_of(&first.settings, notes)?)
                 .unwrap_or(version);
             document["sentinel"] = self.sentinels_json(drill, notes);
