@@ -129,9 +129,11 @@ fn a_drill_with_unknowns_gets_no_advice() {
 
 /// Returns the options that apply a remedy, unless it changes a procedure or nothing.
 fn options_of(remedy: &Value) -> Option<String> {
-    let with = remedy["with"]
-        .as_str()
-        .filter(|it| !it.contains("the procedure") && remedy["is_withheld"] == false)?;
+    let with = remedy["with"].as_str()?;
+    if with.contains("the procedure") || remedy["is_withheld"] != false {
+        return None;
+    }
+
     let set = remedy["set"]
         .as_array()?
         .iter()

@@ -66,7 +66,7 @@ impl ServerChange {
         runbook
     }
 
-    /// Returns the edits that simulate it. There are none if the scenario must be generated anew.
+    /// Returns the edits that simulate it. The patch is empty if the scenario must be regenerated.
     pub fn patch(self, plan: &Plan) -> ScenarioPatch {
         let mut patch = ScenarioPatch::default();
         match self {

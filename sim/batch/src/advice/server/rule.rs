@@ -109,7 +109,7 @@ fn loses_more(before: FailoverFigures, after: FailoverFigures) -> bool {
     }
 
     match (loss(before), loss(after)) {
-        // Replication is asynchronous, so chance decides about the write that is in flight.
+        // Replication is asynchronous, so any run can lose the write that is in flight.
         (Some(old), Some(new)) => new > old + old / 2 + 1,
         (Some(_), None) => true,
         (None, new) => new > Some(1),
