@@ -152,6 +152,38 @@ fn best_change(fields: Value, seeds: &str) -> Value {
 }
 
 #[test]
+fn a_library_gets_its_recipe_and_no_parameter_of_the_model() {
+    let fields = json!({
+        "sentinel": {"down_after": "2s"},
+        "clients": [{"name": "app", "policy": "ioredis-sentinel", "workload": {
+            "pace": {"closed": {"workers": 1, "think": "200ms"}}
+        }}],
+        "timeline": [{"at": "2s", "do": {"host_down": {"node": "a"}}}],
+    });
+
+    let change = best_change(fields, "0..5");
+    assert_eq!(
+        change["overrides"],
+        json!(["app:preset=ioredis-sentinel-recipe"])
+    );
+    let recipe = change["recipes"][0]["text"].as_str().unwrap();
+    assert!(recipe.contains("socketTimeout"), "{recipe}");
+
+    let mut scenario = drill();
+    scenario["clients"][0]["policy"] = json!("ioredis-sentinel");
+    scenario["sentinel"] = json!({"down_after": "2s"});
+    scenario["timeline"][0]["do"] = json!({"host_down": {"node": "a"}});
+    let lab = Lab::empty();
+    lab.write(FILE, &scenario.to_string());
+    let printed = lab.run(&["compare", FILE, "--suggest", "--seeds", "0..5"]);
+    assert!(
+        printed.stdout.contains("socketTimeout"),
+        "{}",
+        printed.stdout
+    );
+}
+
+#[test]
 fn a_rare_split_vote_gets_a_third_sentinel_and_an_earlier_retry() {
     let fields = json!({
         "behaviour": "9.1",

@@ -5,11 +5,13 @@ use rebound_batch::compare::{CompareReport, VariantComparison};
 
 use super::table::{csv_field, markdown_table, text_table};
 use crate::output::{Output, Style};
+use crate::render::ci;
 use crate::render::ci::markdown::{code_block, escape};
 use crate::render::text::comparison::rows::ComparisonRow;
 use crate::render::text::comparison::variants::{
-    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, rows, title,
+    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, recipes, rows, title,
 };
+use crate::render::text::recipe;
 use crate::render::text::summary::{paragraph, warnings};
 
 /// Returns the text for a terminal. `warnings` has a list for each scenario.
@@ -46,6 +48,8 @@ pub fn terminal(
             text.extend(lines.iter().map(|line| format!("    {line}\n")));
         }
     }
+    text += &recipe::text(out, recipes(variants));
+
     let caveats = caveats(report, variants);
     let warnings = warnings.iter().flatten().unique();
     let all = caveats
@@ -78,7 +82,7 @@ pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String 
             text += &format!("{}\n{}", sentence(words), code_block(&lines));
         }
     }
-    text
+    text + &ci::trial::recipes(recipes(variants))
 }
 
 /// Returns one CSV line for each statistic. Times are in nanoseconds.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rebound_batch::advice::client::RecipeChange;
 use rebound_batch::advice::server::{ServerChange, SettingChange, TopologyChange};
 use rebound_import::options::{DeploymentMode, FailoverKind, HostPlacement, RolloutPace};
 use rebound_import::variation::{AssumedRange, Variation};
@@ -9,7 +10,6 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::measure::Trial;
 
 use super::ChangeInstructions;
-use super::client::RecipeChange;
 use crate::commands::init::rehearsal::Rehearsal;
 
 /// A change to the deployment or to its clients.
@@ -62,7 +62,7 @@ impl DrillChange {
     pub fn overrides(&self, plan: &Plan) -> Vec<String> {
         match self {
             DrillChange::Server(change) => change.patch(plan).overrides,
-            DrillChange::Client(change) => vec![change.as_override()],
+            DrillChange::Client(change) => change.overrides.clone(),
         }
     }
 

@@ -13,6 +13,7 @@ mod words;
 use std::cmp::Reverse;
 
 use rebound_batch::Error;
+use rebound_batch::advice::client::RecipeAdvice;
 use rebound_batch::advice::server::Runbook;
 use rebound_batch::advice::server::rule::HarmKind;
 use rebound_trial::judge::TrialResult;
@@ -23,7 +24,6 @@ use super::Arguments;
 use super::harm::DrillHarm;
 use super::outcome::DrillOutcome;
 use super::rehearsal::Rehearsal;
-use client::RecipeAdvice;
 use search::RemedySearch;
 pub use words::{change_rows, changes_for, recipe_excerpts};
 

@@ -1,11 +1,11 @@
 //! The sentences of the advice, and the section of the report for each change.
 
 use itertools::Itertools;
+use rebound_batch::advice::client::RecipeAdvice;
 use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::advice::server::{Runbook, RunbookAction};
 
 use super::change::ChangeCondition;
-use super::client::RecipeAdvice;
 use super::runs::ScreeningCase;
 use super::safety::{RemedyObjection, SafetyFindings};
 use super::{ChangeInstructions, DrillAdvice, DrillRemedy, RecommendedChange};
@@ -22,15 +22,13 @@ impl ChangeCondition {
     }
 }
 
-impl RecipeAdvice {
-    fn describe(&self) -> String {
-        format!(
-            "Build the clients as the recipe for {} shows; it states its price. A drill does not \
-             know your own options or commands: keep each timeout above your longest blocking call, \
-             and confirm the result with `rebound test`.",
-            self.library
-        )
-    }
+fn describe_recipe(recipe: &RecipeAdvice) -> String {
+    format!(
+        "Build the clients as the recipe for {} shows; it states its price. A drill does not \
+         know your own options or commands: keep each timeout above your longest blocking call, \
+         and confirm the result with `rebound test`.",
+        recipe.library
+    )
 }
 
 impl RemedyObjection {
@@ -97,7 +95,7 @@ impl RecommendedChange {
                 runbook.steps.iter().join(" "),
                 runbook.price
             ),
-            ChangeInstructions::ClientRecipe(recipe) => recipe.describe(),
+            ChangeInstructions::ClientRecipe(recipe) => describe_recipe(recipe),
         };
         self.condition.iter().chain([&instructions]).join(" ")
     }
@@ -266,7 +264,7 @@ fn facts(change: &RecommendedChange, all: &[DrillAdvice]) -> Vec<RowFact> {
     facts.extend(match &change.instructions {
         ChangeInstructions::Runbook(runbook) => runbook_facts(runbook),
         ChangeInstructions::ClientRecipe(recipe) => {
-            vec![RowFact::prose("step", &recipe.describe())]
+            vec![RowFact::prose("step", &describe_recipe(recipe))]
         }
     });
     facts

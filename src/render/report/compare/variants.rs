@@ -3,11 +3,11 @@
 use rebound_batch::compare::{CompareReport, VariantComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, markup};
-use crate::render::report::assets;
 use crate::render::report::commands_over_time::{self, CommandRateChartInput};
+use crate::render::report::{assets, trial};
 use crate::render::text::comparison::rows::ComparisonRow;
 use crate::render::text::comparison::variants::{
-    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, rows, title,
+    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, recipes, rows, title,
 };
 
 /// Renders the page.
@@ -33,6 +33,7 @@ pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
         render_table(report, &rows),
         render_effects(variants, &rows),
         how_to_apply(report, variants),
+        trial::recipes(recipes(variants)),
         commands_over_time::section(&activities.collect::<Vec<_>>()),
     ];
     assets::page(&title, body, None)

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
+use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::advice::server::Runbook;
 use rebound_batch::compare::{
     CompareReport, Metric, SuggestedScenarioChange, VariantComparison, VariantMetricStats,
@@ -96,6 +97,20 @@ pub fn best(variants: &VariantComparison) -> Option<(&str, &SuggestedScenarioCha
     let row = variants.rows.get(1)?;
     let change = row.change.as_ref().filter(|change| change.recommended)?;
     Some((&row.label, change))
+}
+
+/// Returns the recipes that the recommended changes refer to, each once.
+pub fn recipes(variants: &VariantComparison) -> Vec<&RecipeExcerpt> {
+    let changes = variants.rows.iter().filter_map(|row| row.change.as_ref());
+    let mut recipes = Vec::new();
+    for change in changes.filter(|change| change.recommended) {
+        for recipe in &change.recipes {
+            if !recipes.contains(&recipe) {
+                recipes.push(recipe);
+            }
+        }
+    }
+    recipes
 }
 
 /// Returns the answer of `--suggest`.

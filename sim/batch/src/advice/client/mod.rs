@@ -1,5 +1,6 @@
 //! Chooses one remedy for each cause of a program's failure, from the evidence of its run.
 
+mod modelled;
 mod profile;
 mod remedy;
 mod timeouts;
@@ -17,6 +18,8 @@ use rebound_trial::judge::{ReasonKind, TrialReason, TrialRemark, TrialResult};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
 
+pub(crate) use modelled::{ModelledRemedy, imitates_library_with_recipe};
+pub use modelled::{RecipeAdvice, RecipeChange, preset_name};
 pub use profile::ClientProfile;
 pub use remedy::{AUTHENTICATE, NONE_NEEDED, ProgramRemedy, general_sentence};
 use timeouts::MissingTimeouts;

@@ -58,7 +58,7 @@ fn evidence(
 impl MissingTimeouts {
     /// Returns `None` unless one of the stalls of an outage lacked a timeout.
     pub(super) fn find(stalls: &[&ConnectionStall], usage: &RecipeUse) -> Option<MissingTimeouts> {
-        let read_timeout = Duration::secs(usage.command_seconds() + 1);
+        let read_timeout = usage.read_timeout();
         let replies = [
             StallKind::Reply,
             StallKind::QueuedReplies,

@@ -64,6 +64,11 @@ impl RecipeUse {
         seconds.max(TESTED_COMMAND_SECONDS)
     }
 
+    /// Returns the read timeout to advise.
+    pub fn read_timeout(&self) -> Duration {
+        Duration::secs(self.command_seconds() + 1)
+    }
+
     /// Returns whether the program has one of the listed modes, if any, and each listed workload.
     fn matches(&self, list: &str) -> bool {
         let names: Vec<&str> = list.split(',').map(str::trim).collect();

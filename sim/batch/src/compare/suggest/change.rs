@@ -32,6 +32,7 @@ impl CandidateChange {
                 timeline: Vec::new(),
                 closes_sessions: false,
                 runbooks: Vec::new(),
+                recipes: Vec::new(),
             },
         }
     }
@@ -54,19 +55,24 @@ impl CandidateChange {
                 timeline: patch.timeline,
                 closes_sessions: patch.closes_sessions,
                 runbooks: vec![runbook],
+                recipes: Vec::new(),
             },
         })
     }
 
     /// Returns both changes as one, unless both edit the timeline or the same setting.
     pub fn combined(&self, other: &CandidateChange) -> Option<CandidateChange> {
-        let (ours, theirs) = (&self.change, &other.change);
-        let key = |text: &String| text.split_once('=').map(|(key, _)| key.to_owned());
-        let is_shared = |one| theirs.overrides.iter().any(|it| key(it) == key(one));
+        let ours = &self.change;
+        let theirs = &other.change;
+
+        let shares_setting = ours.overrides.iter().any(|own| {
+            (theirs.overrides.iter()).any(|foreign| override_key(own) == override_key(foreign))
+        });
         let both_edit_steps = !ours.timeline.is_empty() && !theirs.timeline.is_empty();
-        if both_edit_steps || ours.overrides.iter().any(is_shared) {
+        if both_edit_steps || shares_setting {
             return None;
         }
+
         Some(CandidateChange {
             label: format!("{} and {}", self.label, other.label),
             change: SuggestedScenarioChange {
@@ -77,6 +83,7 @@ impl CandidateChange {
                 timeline: [&ours.timeline[..], &theirs.timeline].concat(),
                 closes_sessions: ours.closes_sessions || theirs.closes_sessions,
                 runbooks: [&ours.runbooks[..], &theirs.runbooks].concat(),
+                recipes: [&ours.recipes[..], &theirs.recipes].concat(),
             },
         })
     }
@@ -95,4 +102,9 @@ impl CandidateChange {
         let label = self.label.clone();
         Some(ScenarioVariant::new(label, plan, baseline.behaviour))
     }
+}
+
+/// Returns the part of a value of `--set` that names its target and setting.
+fn override_key(text: &str) -> Option<&str> {
+    text.split_once('=').map(|(key, _)| key)
 }

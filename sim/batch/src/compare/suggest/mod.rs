@@ -19,7 +19,6 @@ use std::collections::BTreeMap;
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::RunReport;
-use rebound_trial::platform::Platform;
 
 use super::metrics::{Metric, RunMetrics};
 use super::report::{CompareReport, ScenarioComparison};
@@ -63,6 +62,12 @@ struct RankedSuggestion {
     is_recommended: bool,
 }
 
+/// The label of a finalist that combines two others, and theirs.
+struct CombinationLabels {
+    both: String,
+    parts: [String; 2],
+}
+
 /// The state of [`suggest`] after the baseline has run.
 struct ScenarioChangeSearch {
     pool: Pool,
@@ -93,44 +98,64 @@ pub fn suggest(
         baseline: runs,
         discarded: Vec::new(),
     };
-    let screening = search.screening_seeds(baseline, &seeds)?;
-    let candidates = all_candidates(baseline, &first_row.0, &search.baseline, screening[0])?;
-    let trials = candidates.into_iter();
-    let trials = trials.filter_map(|candidate| SuggestionTrial::new(candidate, baseline));
 
-    let screened = search.run(trials.collect(), &screening)?;
+    let screening = search.screening_seeds(baseline, &seeds)?;
+    let trials = all_candidates(baseline, &first_row.0, &search.baseline, screening[0])?
+        .into_iter()
+        .filter_map(|candidate| SuggestionTrial::new(candidate, baseline))
+        .collect();
+    let screened = search.run(trials, &screening)?;
+
+    // Each finalist raises the threshold of significance, which few seeds can hardly reach.
     let room = if seeds.count() < 2 * MIN_SEEDS { 3 } else { 5 };
     let mut finalists = search.select(screened, room);
-    let pair = finalists.split_first().and_then(|(best, others)| {
-        others.iter().find_map(|other| {
-            let both = SuggestionTrial::new(best.candidate.combined(&other.candidate)?, baseline)?;
-            Some((both, [best, other].map(|it| it.candidate.label.clone())))
-        })
-    });
-    let (both, parts) = pair.unzip();
-    let both_label = both.as_ref().map(|it| it.candidate.label.clone());
-    finalists.extend(both);
+    let combination = add_combination(&mut finalists, baseline);
     search.admit_rare_remedy(baseline, &mut finalists);
-    finalists.iter_mut().for_each(|trial| trial.runs.clear());
 
-    let finalists = search.run(finalists, &seeds.0.clone().collect::<Vec<u64>>())?;
-    let ranked = finalists
-        .iter()
-        .map(|trial| search.judge(trial, &before, finalists.len()));
-    let mut ranked: Vec<RankedSuggestion> = ranked.collect();
-    ranked.compact_sort_by_key(|it| Reverse((it.is_recommended, it.reductions, it.gain)));
-    if let Some((label, parts)) = both_label.zip(parts) {
-        search.place_combination(&mut ranked, &label, &parts);
+    // The screening seeds chose the finalists, so they must not count again.
+    for trial in &mut finalists {
+        trial.runs.clear();
     }
-    let rows = ranked.into_iter().map(|it| (it.scenario, it.summary));
+    let finalists = search.run(finalists, &seeds.0.clone().collect::<Vec<u64>>())?;
+
+    let mut ranked: Vec<RankedSuggestion> = finalists
+        .iter()
+        .map(|trial| search.judge(trial, &before, finalists.len()))
+        .collect();
+    ranked.compact_sort_by_key(|row| Reverse((row.is_recommended, row.reductions, row.gain)));
+    if let Some(combination) = combination {
+        search.place_combination(&mut ranked, &combination);
+    }
+
+    let rows = ranked.into_iter().map(|row| (row.scenario, row.summary));
+    let rows = std::iter::once(first_row).chain(rows);
     let search = SuggestionScreening {
         screening_seeds: screening.iter().map(u64::to_string).collect(),
         discarded: search.discarded,
     };
-    let rows = std::iter::once(first_row).chain(rows);
     Ok(assemble(&seeds, rows, Some(search)))
 }
 
+/// Adds a finalist that combines the best one with the next that is compatible with it.
+fn add_combination(
+    finalists: &mut Vec<SuggestionTrial>,
+    baseline: &ScenarioVariant,
+) -> Option<CombinationLabels> {
+    let (best, others) = finalists.split_first()?;
+    let (other, both) = others.iter().find_map(|other| {
+        let candidate = best.candidate.combined(&other.candidate)?;
+        Some((other, SuggestionTrial::new(candidate, baseline)?))
+    })?;
+
+    let labels = CombinationLabels {
+        both: both.candidate.label.clone(),
+        parts: [best, other].map(|trial| trial.candidate.label.clone()),
+    };
+    finalists.push(both);
+    Some(labels)
+}
+
+/// Returns the changes for the symptoms of all `runs`, and for the phases of the outage of `seed`.
 fn all_candidates(
     baseline: &ScenarioVariant,
     results: &ScenarioComparison,
@@ -140,21 +165,10 @@ fn all_candidates(
     let results = &results.behaviours[0];
     let symptoms = servers::symptoms(results, runs.values().map(|(report, _)| report));
     let mut candidates = servers::candidate_changes(baseline, |change| change.addresses(&symptoms));
-
-    let has_errors = servers::metric_occurred(results, Metric::Failed);
-    candidates.extend(clients::candidate_changes(&baseline.plan, has_errors));
+    candidates.extend(clients::candidate_changes(&baseline.plan));
 
     let following_phases = phases::candidate_changes(baseline, seed, &candidates)?;
     candidates.extend(following_phases);
-
-    // The steps of a failover and most settings belong to the service.
-    if let Some(platform) = Platform::of(&baseline.plan) {
-        candidates.retain(|CandidateChange { change, .. }| {
-            let mut settings = change.overrides.iter();
-            change.timeline.is_empty()
-                && settings.all(|text| platform.permits(&baseline.plan, text))
-        });
-    }
     Ok(candidates)
 }
 
@@ -169,6 +183,7 @@ fn run_baseline(
             Ok((seed, baseline.run(seed, verified == Some(seed))?))
         })
     };
+
     let initial = seeds.clone().unwrap_or(Seeds(0..MIN_SEEDS));
     if !(MIN_SEEDS..=MAX_SEEDS).contains(&initial.count()) {
         return Err(Error::Input(format!(
@@ -176,6 +191,7 @@ fn run_baseline(
              fewer cannot tell an effect from noise"
         )));
     }
+
     let mut runs = RunsBySeed::from_iter(run(initial.0.clone(), Some(initial.0.start))?);
     // The number of events does not reflect the work of real servers or programs.
     if seeds.is_some()
@@ -184,6 +200,7 @@ fn run_baseline(
     {
         return Ok((initial, runs));
     }
+
     let count = (BASELINE_EVENTS / runs[&0].0.events.max(1)).clamp(MIN_SEEDS, DEFAULT_MAX_SEEDS);
     runs.extend(run(MIN_SEEDS..count, None)?);
     Ok((Seeds(0..count), runs))
@@ -244,8 +261,11 @@ impl ScenarioChangeSearch {
         let mut seeds: Vec<u64> = following.collect();
         let runs = (self.pool).map(&seeds, |seed| Ok((*seed, baseline.run(*seed, false)?)))?;
         self.baseline.extend(runs);
+
         let harm = [Metric::LostWrites, Metric::WriteOutage, Metric::Failed];
-        seeds.compact_sort_by_key(|seed| Reverse(harm.map(|it| self.baseline[seed].1.value(it))));
+        seeds.compact_sort_by_key(|seed| {
+            Reverse(harm.map(|metric| self.baseline[seed].1.value(metric)))
+        });
         seeds.truncate(count as usize);
         seeds.sort_unstable();
         Ok(seeds)
@@ -269,17 +289,25 @@ impl ScenarioChangeSearch {
                 result => Ok(Ok(result?)),
             }
         })?;
+
         let mut problems: BTreeMap<usize, String> = BTreeMap::new();
         for (&(index, seed), result) in jobs.iter().zip(results) {
             let original = &self.baseline[&seed].0;
-            match result.and_then(|run| why_incomparable(original, &run.0).map_or(Ok(run), Err)) {
-                Ok(run) => drop(trials[index].runs.insert(seed, run)),
+            let comparable = result.and_then(|run| match why_incomparable(original, &run.0) {
+                Some(why) => Err(why),
+                None => Ok(run),
+            });
+            match comparable {
+                Ok(run) => {
+                    trials[index].runs.insert(seed, run);
+                }
                 Err(why) => {
                     let problem = format!("with seed {seed}, {why}");
                     problems.entry(index).or_insert(problem);
                 }
             }
         }
+
         let mut complete = Vec::new();
         for (index, trial) in trials.into_iter().enumerate() {
             match problems.get(&index) {
@@ -377,27 +405,27 @@ impl ScenarioChangeSearch {
         }
     }
 
-    /// Names the combination `label` after the ranks of its `parts`, or discards it unless it is
+    /// Names a combination after the ranks of its parts, or discards it unless it is
     /// clearly better than both.
     fn place_combination(
         &mut self,
         ranked: &mut Vec<RankedSuggestion>,
-        label: &str,
-        parts: &[String; 2],
+        labels: &CombinationLabels,
     ) {
-        let position = |label: &str| ranked.iter().position(|it| it.summary.label == label);
-        let Some(both) = position(label) else {
+        let position = |label: &str| ranked.iter().position(|row| row.summary.label == label);
+        let Some(both) = position(&labels.both) else {
             return;
         };
+
         let beats = |part: usize| ranked[both].gain >= ranked[part].gain + MIN_GAIN;
-        match parts.each_ref().map(|part| position(part)) {
+        match labels.parts.each_ref().map(|part| position(part)) {
             [Some(one), Some(other)] if beats(one) && beats(other) => {
                 let (first, second) = (one.min(other) + 1, one.max(other) + 1);
                 ranked[both].summary.label = format!("{first} and {second} together");
             }
             [_, _] => {
                 ranked.remove(both);
-                self.discard(label, "little or no gain over one of them alone");
+                self.discard(&labels.both, "little or no gain over one of them alone");
             }
         }
     }

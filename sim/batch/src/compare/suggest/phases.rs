@@ -9,13 +9,14 @@ use rebound_engine::CompactSort;
 
 use super::change::CandidateChange;
 use super::{clients, servers};
+use crate::advice::client::ModelledRemedy;
 use crate::advice::server::rule::MAX_CHANGES;
 use crate::compare::variants::ScenarioVariant;
 use crate::error::{Error, RunError};
 use crate::explain::{ExplainedOutage, try_run_with_phases};
 use crate::verify::RunSpec;
 
-/// Changes the setting of the longest phase, explains the run of `seed` again, and repeats that.
+/// Remedies the longest phase, explains the run of `seed` again, and repeats that.
 /// Returns the combination after each change, unless it is among the `known` candidates.
 ///
 /// # Errors
@@ -29,6 +30,7 @@ pub(super) fn candidate_changes(
     let mut variant = baseline.clone();
     // The worst outage after no change, after the first one, and so on.
     let mut lengths: Vec<u64> = Vec::new();
+
     loop {
         let case = RunSpec::new(variant.plan.clone(), variant.behaviour, seed);
         let outages = match try_run_with_phases(&case) {
@@ -37,35 +39,38 @@ pub(super) fn candidate_changes(
             Err(RunError::Process(_)) => break,
             Err(error) => return Err(error.into()),
         };
-        lengths.push(outages.first().map_or(0, ExplainedOutage::length_ns));
+
+        let Some(worst) = outages.first() else {
+            lengths.push(0);
+            break;
+        };
+        lengths.push(worst.length_ns());
         if chain.len() == MAX_CHANGES {
             break;
         }
-        let extend = |change: CandidateChange| {
-            let all = chain
-                .last()
-                .map_or(Some(change.clone()), |it| it.combined(&change))?;
-            Some((all.apply(baseline)?, all))
-        };
-        let worst = outages.first().into_iter();
-        let Some((changed, all)) = worst
-            .flat_map(|it| changes_for_long_phases(&variant, it))
-            .find_map(extend)
-        else {
+
+        let next = changes_for_long_phases(&variant, worst)
+            .into_iter()
+            .find_map(|change| {
+                let combination = match chain.last() {
+                    Some(earlier) => earlier.combined(&change)?,
+                    None => change,
+                };
+                Some((combination.apply(baseline)?, combination))
+            });
+        let Some((changed, combination)) = next else {
             break;
         };
         variant = changed;
-        chain.push(all);
+        chain.push(combination);
     }
+
     // The last changes may have gained nothing.
     let shortest = lengths.iter().copied().min().unwrap_or(0);
-    let needed = lengths.iter().position(|it| *it <= shortest + shortest / 4);
+    let needed = (lengths.iter()).position(|length| *length <= shortest + shortest / 4);
     chain.truncate(needed.unwrap_or(0));
-    chain.retain(|new| {
-        known
-            .iter()
-            .all(|it| it.change.overrides != new.change.overrides)
-    });
+
+    chain.retain(|new| (known.iter()).all(|old| old.change.overrides != new.change.overrides));
     Ok(chain)
 }
 
@@ -77,12 +82,20 @@ fn changes_for_long_phases(
     let mut phases = outage.totals();
     phases.retain(|(_, nanos, _)| *nanos >= outage.length_ns() / 5);
     phases.compact_sort_by_key(|(_, nanos, _)| Reverse(*nanos));
-    let settings = phases.iter().filter_map(|(it, ..)| it.setting.as_deref());
-    settings
-        .flat_map(|setting| {
-            servers::candidate_changes(variant, |change| change.shortens(setting))
-                .into_iter()
-                .chain(clients::for_phase(&variant.plan, setting))
-        })
-        .collect()
+
+    let mut changes = Vec::new();
+    for (phase, ..) in phases {
+        if let Some(setting) = &phase.setting {
+            changes.extend(servers::candidate_changes(variant, |change| {
+                change.shortens(setting)
+            }));
+        }
+
+        // A client's wait can begin while the servers are down. Only its later part has a remedy.
+        let parts = outage.phases.iter().filter(|part| part.why == phase.why);
+        if let Some(remedy) = parts.rev().find_map(ModelledRemedy::of_phase) {
+            changes.extend(clients::for_remedy(&variant.plan, remedy));
+        }
+    }
+    changes
 }

@@ -20,7 +20,7 @@ pub(super) fn candidate_changes(
         .collect()
 }
 
-pub(super) fn metric_occurred(results: &BehaviourResults, metric: Metric) -> bool {
+fn metric_occurred(results: &BehaviourResults, metric: Metric) -> bool {
     let figure = results.figures.get(metric.name());
     figure.is_some_and(|figure| figure.max > 0)
 }

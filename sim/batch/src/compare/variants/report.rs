@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::advice::recipe::RecipeExcerpt;
 use crate::advice::server::Runbook;
 pub use crate::advice::server::TimelineStepEdit;
 use crate::compare::metrics::Metric;
@@ -135,6 +136,10 @@ pub struct SuggestedScenarioChange {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runbooks: Vec<Runbook>,
+    /// The lines that make its changes to the clients' code.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recipes: Vec<RecipeExcerpt>,
 }
 
 /// The changes that `--suggest` tried and did not rank.

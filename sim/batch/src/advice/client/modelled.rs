@@ -1,0 +1,313 @@
+//! Changes to groups of modelled clients, and the overrides that simulate them.
+//!
+//! A group that imitates a library gets that library's recipe. Any other group gets the general
+//! remedy that its diagnosis names, because nobody can paste a parameter of the model.
+
+use rebound_diagnosis::report::{ClientRemedy, OutagePhase};
+use rebound_engine::Duration;
+use rebound_sim::client::{ErrorAction, RefreshPolicy, SelfRedirectAction, TimeoutAction, preset};
+use rebound_sim::scenario::{ClientGroup, Plan};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::advice::recipe::{ClientRecipe, RecipeExcerpt, RecipeUse};
+
+const SECOND: Duration = Duration::secs(1);
+
+/// The switch of one group of clients to the recipe of its library.
+#[derive(Clone, PartialEq)]
+pub struct RecipeChange {
+    /// The settings that simulate it, as `KEY=VALUE` for `--set`.
+    pub overrides: Vec<String>,
+    pub advice: RecipeAdvice,
+}
+
+/// The recipe of a client library.
+#[derive(Clone, PartialEq, Serialize, JsonSchema)]
+pub struct RecipeAdvice {
+    /// The library, and the version with which the recipe was tested.
+    pub library: &'static str,
+    /// The lines that apply to this deployment.
+    pub excerpts: Vec<RecipeExcerpt>,
+}
+
+impl RecipeChange {
+    /// Returns `None` if the group's library has no recipe, or already follows it.
+    pub fn of_group(plan: &Plan, index: usize) -> Option<RecipeChange> {
+        let current = preset_name(plan, index)?;
+        let recipe = ClientRecipe::of_preset(current)?;
+        let improved = preset(&format!("{current}-recipe"))?;
+
+        let group = &plan.groups[index];
+        let usage = RecipeUse {
+            // The presets of older releases are only aliases of a recipe.
+            has_current_release: improved.name.strip_suffix("-recipe") == Some(current),
+            ..usage_of(group)
+        };
+
+        // The excerpt adapts its timeouts to a blocking call, so the simulation must do that too.
+        let mut overrides = vec![format!("{}:preset={}", group.name, improved.name)];
+        if usage.blocks_endlessly {
+            overrides.push(format!("{}:command_timeout=null", group.name));
+        } else if usage.read_timeout() > RecipeUse::default().read_timeout() {
+            let timeout = usage.read_timeout();
+            overrides.push(format!("{}:command_timeout={timeout}", group.name));
+        }
+
+        Some(RecipeChange {
+            overrides,
+            advice: RecipeAdvice {
+                library: recipe.title(),
+                excerpts: recipe.excerpts(&usage, None),
+            },
+        })
+    }
+
+    /// Returns a phrase that follows "with".
+    pub fn phrase(&self) -> String {
+        format!("the recipe for {}", self.advice.library)
+    }
+}
+
+/// A general remedy that the parameters of a modelled client can simulate.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ModelledRemedy {
+    SetTimeouts,
+    LeaveReplica,
+    FollowSwitches,
+    RefreshSlotMap,
+    RetrySooner,
+    ReconnectOnSelfRedirect,
+}
+
+impl ModelledRemedy {
+    /// Returns the remedy that the diagnosis gives for a phase of an outage, if the model has it.
+    pub fn of_phase(phase: &OutagePhase) -> Option<ModelledRemedy> {
+        use ClientRemedy::*;
+
+        // The name moved, so the client made no mistake, and the diagnosis names no remedy.
+        if phase.setting.as_deref() == Some("cluster.own_address") {
+            return Some(Self::ReconnectOnSelfRedirect);
+        }
+
+        match phase.remedy? {
+            SetTimeout => Some(Self::SetTimeouts),
+            ReconnectOnReadonly => Some(Self::LeaveReplica),
+            AskSentinelAgain => Some(Self::FollowSwitches),
+            RefreshSlotMap => Some(Self::RefreshSlotMap),
+            RetrySooner => Some(Self::RetrySooner),
+            Reconnect | ResolveAgain | RestartConsumer | MoveConsumer | MakeIdempotent
+            | ReliableQueue | FollowRedirects | ReloadScripts | ReuseConnections
+            | PingSubscription | SubscribeAtPrimary | TryOtherSentinels | RepeatFirstReply => None,
+        }
+    }
+
+    /// Returns its name in a table.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::SetTimeouts => "client timeouts",
+            Self::LeaveReplica => "reconnect after READONLY",
+            Self::FollowSwitches => "follow +switch-master",
+            Self::RefreshSlotMap => "refresh the slot map",
+            Self::RetrySooner => "reconnect sooner",
+            Self::ReconnectOnSelfRedirect => "reconnect after a self-redirect",
+        }
+    }
+
+    /// Returns the change in the terms of any library.
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::SetTimeouts => super::general_sentence(ClientRemedy::SetTimeout),
+            Self::LeaveReplica => super::general_sentence(ClientRemedy::ReconnectOnReadonly),
+            Self::FollowSwitches => super::general_sentence(ClientRemedy::AskSentinelAgain),
+            Self::RefreshSlotMap => super::general_sentence(ClientRemedy::RefreshSlotMap),
+            Self::RetrySooner => super::general_sentence(ClientRemedy::RetrySooner),
+            Self::ReconnectOnSelfRedirect => {
+                "Reconnect when a node redirects the client to the address that it used."
+            }
+        }
+    }
+
+    /// Returns the cost that a run does not measure.
+    pub fn price(self) -> &'static str {
+        match self {
+            Self::SetTimeouts => {
+                "A slow or paused command fails, or is sent again and may run twice."
+            }
+            Self::LeaveReplica => {
+                "That command still fails, and the next one needs a new connection."
+            }
+            Self::FollowSwitches => "Each client keeps a connection to a Sentinel.",
+            Self::RefreshSlotMap => "The nodes receive more CLUSTER SLOTS requests.",
+            Self::RetrySooner => "A node that is down receives more connection attempts.",
+            Self::ReconnectOnSelfRedirect => "Each such redirect costs a lookup and a connection.",
+        }
+    }
+
+    /// Returns the settings that simulate it in each group that lacks it and has no recipe.
+    pub fn overrides(self, plan: &Plan) -> Vec<String> {
+        let mut overrides = Vec::new();
+        for (index, group) in plan.modelled_groups().iter().enumerate() {
+            if imitates_library_with_recipe(plan, index) {
+                continue;
+            }
+            for setting in self.missing_settings(group) {
+                overrides.push(format!("{}:{setting}", group.name));
+            }
+        }
+        overrides
+    }
+
+    fn missing_settings(self, group: &ClientGroup) -> Vec<String> {
+        let policy = &group.policy;
+        let cluster = policy.cluster.as_ref();
+        let sentinel = policy.sentinel.as_ref();
+
+        let (is_missing, setting) = match self {
+            Self::SetTimeouts => return missing_timeouts(group),
+            Self::LeaveReplica => (
+                matches!(
+                    policy.on_readonly,
+                    ErrorAction::Surface | ErrorAction::Retry { .. }
+                ),
+                "on_readonly=leave",
+            ),
+            Self::FollowSwitches => (
+                sentinel.is_some_and(|sentinel| sentinel.on_switch != Some(Duration::ZERO)),
+                "sentinel.on_switch=0s",
+            ),
+            Self::RefreshSlotMap => (
+                cluster.is_some_and(|cluster| cluster.on_trouble != RefreshPolicy::AtOnce),
+                "cluster.on_trouble=at-once",
+            ),
+            Self::RetrySooner => (policy.dial_backoff.high > SECOND, "dial_backoff.high=1s"),
+            Self::ReconnectOnSelfRedirect => (
+                cluster.is_some_and(|cluster| cluster.own_address == SelfRedirectAction::Resend),
+                "cluster.own_address=reconnect",
+            ),
+        };
+
+        if is_missing {
+            vec![setting.to_owned()]
+        } else {
+            Vec::new()
+        }
+    }
+}
+
+/// Returns the timeouts of the recipes that `group` lacks. Any read timeout would break a blocking
+/// call without a limit, so such a group gets none.
+fn missing_timeouts(group: &ClientGroup) -> Vec<String> {
+    let policy = &group.policy;
+    let usage = usage_of(group);
+    let mut settings = Vec::new();
+
+    if policy.dial_timeout > SECOND {
+        settings.push(format!("dial_timeout={SECOND}"));
+    }
+
+    if !usage.blocks_endlessly {
+        let advised = usage.read_timeout();
+        if policy.command_timeout.is_none_or(|own| own > advised) {
+            settings.push(format!("command_timeout={advised}"));
+        }
+        if policy.on_timeout == TimeoutAction::Keep {
+            settings.push("on_timeout=close".to_owned());
+        }
+    }
+
+    settings
+}
+
+/// Returns the properties of a group's policy and workload that select the lines of a recipe.
+fn usage_of(group: &ClientGroup) -> RecipeUse {
+    let mode = if group.policy.cluster.is_some() {
+        "cluster"
+    } else if group.policy.sentinel.is_some() {
+        "sentinel"
+    } else {
+        // The clients reach the primary through a name or a proxy.
+        "dns"
+    };
+
+    let workload = &group.workload;
+    let mut usage = RecipeUse {
+        mode: mode.to_owned(),
+        subscribes: workload.mix.subscribe > 0 || workload.mix.ssubscribe > 0,
+        pops: workload.mix.blpop > 0,
+        ..RecipeUse::default()
+    };
+    if usage.pops {
+        usage.longest_command = workload.blpop_timeout;
+        usage.blocks_endlessly = workload.blpop_timeout == Duration::ZERO;
+    }
+    usage
+}
+
+/// Returns the preset of the group at `index`, if the scenario names one.
+pub fn preset_name(plan: &Plan, index: usize) -> Option<&str> {
+    let policy = plan.written_policy(index);
+    policy.as_str().or(policy["preset"].as_str())
+}
+
+/// Returns whether a group is an unchanged preset of a library that has a recipe. With parameters
+/// of its own, it stands for another client, and they would override the recipe's in a simulation.
+pub(crate) fn imitates_library_with_recipe(plan: &Plan, index: usize) -> bool {
+    let Some(name) = preset_name(plan, index) else {
+        return false;
+    };
+    let is_unchanged =
+        preset(name).is_some_and(|preset| preset.policy() == plan.groups[index].policy);
+    is_unchanged && ClientRecipe::of_preset(name).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_sim::scenario::parse;
+
+    use super::*;
+
+    fn plan(policy: &str, workload: &str) -> Plan {
+        let text = format!(
+            "name: s\nnodes: [{{name: a}}]\nclients: [{{name: app, policy: {policy}, workload: {workload}}}]"
+        );
+        parse(&text, "s.yaml").unwrap()
+    }
+
+    const UNLIMITED: &str = "{preset: no-capa, command_timeout: null, dial_timeout: 1s}";
+
+    #[test]
+    fn a_timeout_exceeds_the_longest_blocking_call() {
+        let worker = "{mix: {blpop: 1}, blpop_timeout: 10s}";
+        assert_eq!(
+            ModelledRemedy::SetTimeouts.overrides(&plan(UNLIMITED, worker)),
+            ["app:command_timeout=11s"]
+        );
+
+        let recipe = RecipeChange::of_group(&plan("redis-py", worker), 0).unwrap();
+        assert_eq!(
+            recipe.overrides,
+            ["app:preset=redis-py-recipe", "app:command_timeout=11s"]
+        );
+        assert!(recipe.advice.excerpts[0].notes.concat().contains("10 s"));
+    }
+
+    #[test]
+    fn a_blocking_call_without_a_limit_gets_no_read_timeout() {
+        let worker = "{mix: {blpop: 1}, blpop_timeout: 0s}";
+        let overrides = ModelledRemedy::SetTimeouts.overrides(&plan(UNLIMITED, worker));
+        assert!(overrides.is_empty(), "{overrides:?}");
+
+        let recipe = RecipeChange::of_group(&plan("redis-py", worker), 0).unwrap();
+        assert_eq!(recipe.overrides[1], "app:command_timeout=null");
+    }
+
+    #[test]
+    fn a_library_with_a_recipe_gets_no_parameter_of_the_model() {
+        let library = plan("ioredis", "{}");
+        assert!(ModelledRemedy::SetTimeouts.overrides(&library).is_empty());
+
+        let changed = plan("{preset: ioredis, dial_timeout: 7s}", "{}");
+        assert!(!ModelledRemedy::SetTimeouts.overrides(&changed).is_empty());
+    }
+}
