@@ -406,6 +406,8 @@ impl RandomChooser {
         u64::from_le_bytes(self.batches[index].0[0])
     }
 
+    /// Records or replays a draw under its name, as the mode requires. Returns the value to use,
+    /// which is `drawn` unless a schedule overrides it.
     #[cold]
     fn by_name(
         &mut self,
@@ -421,6 +423,7 @@ impl RandomChooser {
         let subject = *self.subject_ids[index]
             .get_or_insert_with(|| self.subjects.number(self.names[index].subject()));
         let position = self.draws_taken(index) - 1;
+
         match &mut self.mode {
             ReplayableRngMode::Seeded => drawn,
             ReplayableRngMode::Recording(recording) => {

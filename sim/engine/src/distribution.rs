@@ -99,7 +99,9 @@ impl Distribution {
                 ));
             }
         }
+
         Ok(Distribution::from_quantiles(|p| {
+            // Quantiles are compared in units of 2⁻¹⁶ ppm, to stay in integers.
             let wanted = p as u128 * 1_000_000;
             let scaled = |ppm: u32| u128::from(ppm) << 16;
             let Some(next) = points.iter().position(|(ppm, _)| scaled(*ppm) >= wanted) else {
@@ -108,9 +110,12 @@ impl Distribution {
             if next == 0 {
                 return first.1.0;
             }
-            let ((p0, v0), (p1, v1)) = (points[next - 1], points[next]);
-            let part = u128::from(v1.0 - v0.0) * (wanted - scaled(p0)) / (scaled(p1) - scaled(p0));
-            v0.0 + saturate(part as i128)
+
+            let (low_ppm, low) = points[next - 1];
+            let (high_ppm, high) = points[next];
+            let width = scaled(high_ppm) - scaled(low_ppm);
+            let rise = u128::from(high.0 - low.0) * (wanted - scaled(low_ppm)) / width;
+            low.0 + saturate(rise as i128)
         }))
     }
 
@@ -156,7 +161,8 @@ impl Distribution {
 /// Interpolates linearly at the fraction `part` / 2³² of `segment`.
 #[inline]
 fn interpolate(quantiles: &[u32; SEGMENTS + 1], segment: usize, part: u64) -> u64 {
-    let (low, high) = (quantiles[segment], quantiles[segment + 1]);
+    let low = quantiles[segment];
+    let high = quantiles[segment + 1];
     u64::from(low) + ((u64::from(high - low) * part) >> 32)
 }
 

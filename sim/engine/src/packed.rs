@@ -29,8 +29,10 @@ struct PackedBlock<const N: usize> {
 }
 
 impl<const N: usize> PackedBlock<N> {
+    /// Packs `rows`, giving each column as many bits as the range of its values needs.
     fn pack(rows: &[[u64; N]]) -> PackedBlock<N> {
-        let (mut minimum, mut maximum) = ([u64::MAX; N], [0; N]);
+        let mut minimum = [u64::MAX; N];
+        let mut maximum = [0; N];
         for row in rows {
             for column in 0..N {
                 minimum[column] = minimum[column].min(row[column]);
@@ -39,6 +41,7 @@ impl<const N: usize> PackedBlock<N> {
         }
         let width = |column: usize| u64::BITS - (maximum[column] - minimum[column]).leading_zeros();
         let widths = std::array::from_fn(|column| width(column) as u8);
+
         // Two spare words let every value be accessed as a pair of words.
         let mut words = vec![0; rows.len() * row_bits(&widths) / 64 + 2].into_boxed_slice();
         let mut bit = 0;
@@ -50,6 +53,7 @@ impl<const N: usize> PackedBlock<N> {
                 bit += usize::from(widths[column]);
             }
         }
+
         PackedBlock {
             minimum,
             widths,

@@ -159,16 +159,20 @@ impl<E: Copy> EventQueue<E> {
             let value = (tick >> (digit * DIGIT_BITS)) as usize % (1 << DIGIT_BITS);
             (digit as usize) << DIGIT_BITS | value
         };
+
         let ticks = at.0 >> TICK_BITS;
         if ticks <= self.present {
             return None;
         }
+
         let higher = (ticks ^ self.present) >> DIGIT_BITS;
         if higher >> DIGIT_BITS == 0 {
             // Random delays decide between the two digits, so a branch would often be mispredicted.
-            let (lowest, second) = (by_digit(ticks, 0), by_digit(ticks, 1));
+            let lowest = by_digit(ticks, 0);
+            let second = by_digit(ticks, 1);
             return Some(select_unpredictable(higher == 0, lowest, second));
         }
+
         let digit = (tick(at) ^ self.present).checked_ilog2()? / DIGIT_BITS;
         Some(by_digit(tick(at), digit) % BUCKETS)
     }
@@ -229,7 +233,9 @@ impl<E: Copy> EventQueue<E> {
     fn unlink_earliest(&mut self) -> Option<ListIndex> {
         while self.due.is_empty() {
             let (bucket, first) = self.empty_first_bucket()?;
-            let (link, is_one_tick) = (&self.entries[first], bucket >> DIGIT_BITS == 0);
+            let link = &self.entries[first];
+            let is_one_tick = bucket >> DIGIT_BITS == 0;
+            // The only entry of the first bucket is the earliest, and need not cascade.
             if link.next == ListIndex::END {
                 if !is_one_tick {
                     self.present = tick(link.value.at);

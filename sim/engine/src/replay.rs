@@ -220,18 +220,20 @@ pub(super) struct ScheduleReplayState {
 }
 
 impl ScheduleReplayState {
+    /// Indexes the choices of `schedule` by key, and notes which subjects have any.
     pub fn new(
         schedule: &Schedule,
         fallback: ReplayFallback,
         subjects: &mut ChoiceSubjectTable,
     ) -> ScheduleReplayState {
         let mut given: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>> = BTreeMap::new();
-        let mut with_any = Vec::new();
+        let mut has_choices = Vec::new();
         for (name, answer) in &schedule.choices {
             let subject = subjects.number(&name.subject);
             let index = subject.0 as usize;
-            with_any.resize(with_any.len().max(index + 1), false);
-            with_any[index] = true;
+            has_choices.resize(has_choices.len().max(index + 1), false);
+            has_choices[index] = true;
+
             let key = RandomChoiceKey {
                 subject,
                 part: name.part,
@@ -243,11 +245,12 @@ impl ScheduleReplayState {
                 used: false,
             });
         }
+
         ScheduleReplayState {
             fallback,
             counts: RandomDrawCounts::default(),
             given_choices: given,
-            subjects: with_any,
+            subjects: has_choices,
         }
     }
 

@@ -161,9 +161,12 @@ impl Duration {
                 "negative duration \"{text}\": a duration is zero or longer"
             ));
         }
+
         let fail = |why: &str| format!("duration \"{text}\" {why}");
         let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
-        let (mut total, mut previous) = (0_u64, u64::MAX);
+        let mut total = 0_u64;
+        let mut previous_scale = u64::MAX;
+        // Each pass consumes one number and its unit.
         loop {
             let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
             let (unit, tail) = tail.split_at(tail.find(is_numeric).unwrap_or(tail.len()));
@@ -177,17 +180,20 @@ impl Duration {
                     "has {found}: expected a number with one of ns, us, ms, s, m, h, such as \"150us\""
                 )));
             };
-            if scale >= previous {
+
+            if scale >= previous_scale {
                 return Err(fail(
                     "has its units out of order: expected for example \"1m30s\"",
                 ));
             }
+
             let nanos = parse_scaled_nanos(number, unit, scale).map_err(|why| fail(&why))?;
             total = total.checked_add(nanos).ok_or_else(|| fail(TOO_LONG))?;
             if tail.is_empty() {
                 return Ok(Duration(total));
             }
-            (rest, previous) = (tail, scale);
+            rest = tail;
+            previous_scale = scale;
         }
     }
 }
@@ -239,7 +245,9 @@ impl Time {
         if self == Time::NEVER {
             return text.push_str("never");
         }
-        let (mut digits, micros) = (itoa::Buffer::new(), self.0 / 1_000);
+
+        let mut digits = itoa::Buffer::new();
+        let micros = self.0 / 1_000;
         text.push_str(digits.format(micros / 1_000_000));
         text.push('.');
         // The added million preserves the leading zeros.

@@ -32,7 +32,8 @@ impl<M: Copy> Network<M> {
         mut has_unread_input: impl FnMut(ConnId, ConnectionSide, u32) -> bool,
     ) {
         self.each_open_end_of_host(host, |network, index, side| {
-            let (conn, connection) = (network.id(index), &network.connections[index]);
+            let conn = network.id(index);
+            let connection = &network.connections[index];
             let last_write = connection.pipes[side.sends().index()].last_sent_at;
             let at = last_write.max(sched.now());
             if has_unread_input(conn, side, connection.ends[side.index()].cookie) {
@@ -87,6 +88,7 @@ impl<M: Copy> Network<M> {
             return;
         }
         self.silent[host.0 as usize] = !up;
+
         if up {
             self.each_connection_of_host(host, |network, index, side| {
                 let end = &network.connections[index].ends[side.index()];
@@ -126,6 +128,7 @@ impl<M: Copy> Network<M> {
         if *cuts > 1 {
             return;
         }
+
         self.each_connection(path, |network, index| {
             let sides = Direction::BOTH.map(Direction::sender);
             let connection = &mut network.connections[index];
@@ -137,6 +140,8 @@ impl<M: Copy> Network<M> {
                 network.arm_keepalive(sched, index, side);
             }
             network.block(sched, index, direction.sender(), false);
+
+            // A SYN that is still to be transmitted has to wait for the end of the cut.
             let connection = &network.connections[index];
             let handshake = &connection.handshake;
             if connection.phase == TcpState::Connecting
@@ -215,17 +220,22 @@ impl<M: Copy> Network<M> {
         if *clogs > 0 {
             return;
         }
+
         self.each_connection(path, |network, index| {
             let id = network.id(index);
             let connection = &mut network.connections[index];
             connection.pipes[direction.index()].clogged = false;
-            let awaited = match connection.phase {
+
+            // The clog may have held the SYN or its answer.
+            let handshake_direction = match connection.phase {
                 TcpState::Free => unreachable!("a path's connections have begun"),
                 TcpState::Connecting => Some(Direction::Forward),
                 TcpState::Refusing | TcpState::Accepted => Some(Direction::Backward),
                 TcpState::Established => None,
             };
-            if awaited == Some(direction) && connection.handshake.wait == HandshakeWait::Clog {
+            if handshake_direction == Some(direction)
+                && connection.handshake.wait == HandshakeWait::Clog
+            {
                 connection.handshake.wait = HandshakeWait::Arrival;
                 let event = match direction {
                     Direction::Forward => {
@@ -236,6 +246,7 @@ impl<M: Copy> Network<M> {
                 };
                 sched.schedule(sched.now(), event.into());
             }
+
             network.schedule_arrival(sched, index, direction.sender().other());
         });
     }
@@ -356,12 +367,14 @@ impl<M: Copy> Network<M> {
             }
             TcpState::Accepted | TcpState::Established => {}
         }
+
         // Its own retransmissions are lost, and the peer's segments stay unacknowledged.
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.index()];
         let sent_fin = end.is_closed && !end.forgotten;
         end.forgotten = true;
         end.timed_out = false;
+
         let pipe = &mut connection.pipes[side.sends().index()];
         let lost = pipe.lose_unsent(&mut self.items, sched.now());
         self.in_flight -= lost as u64;
@@ -370,6 +383,7 @@ impl<M: Copy> Network<M> {
             // Without the FIN, that data must arrive and provoke a reset.
             connection.pipes[side.other().sends().index()].ended = false;
         }
+
         self.schedule_arrival(sched, index, side.other());
         self.block(sched, index, side.other(), true);
         self.free_if_gone(index);
@@ -394,12 +408,15 @@ impl<M: Copy> Network<M> {
 
     /// Lets the next SYN through, once neither direction is cut.
     fn resume_syn<E: Copy + From<NetEvent>>(&mut self, sched: &mut Scheduler<E>, index: usize) {
-        let (id, timers) = (self.id(index), self.syn_timers(index));
+        let id = self.id(index);
+        let timers = self.syn_timers(index);
         let connection = &mut self.connections[index];
         let handshake = &mut connection.handshake;
         if connection.phase != TcpState::Connecting || handshake.wait != HandshakeWait::Cut {
             return;
         }
+
+        // The planned transmission fell into the cut, so the next retransmission takes its place.
         if handshake.transmitted_at < sched.now() {
             let elapsed = sched.now().since(handshake.opened_at);
             let Some(after) = timers.syn_retransmission_after(elapsed) else {
@@ -408,6 +425,7 @@ impl<M: Copy> Network<M> {
             };
             handshake.transmitted_at = handshake.opened_at + after;
         }
+
         handshake.wait = HandshakeWait::Arrival;
         handshake.arrives_at =
             handshake.transmitted_at + handshake.latencies[Direction::Forward.index()];
@@ -420,9 +438,11 @@ impl<M: Copy> Network<M> {
         sched: &mut Scheduler<E>,
         index: usize,
     ) {
-        let (id, timers) = (self.id(index), self.syn_timers(index));
+        let id = self.id(index);
+        let timers = self.syn_timers(index);
         let connection = &mut self.connections[index];
         let handshake = &mut connection.handshake;
+
         let elapsed = sched.now().since(handshake.opened_at);
         let Some(after) = timers.syn_retransmission_after(elapsed) else {
             return;
@@ -431,6 +451,7 @@ impl<M: Copy> Network<M> {
         if connection.phase != TcpState::Connecting || next_at >= handshake.transmitted_at {
             return;
         }
+
         handshake.transmitted_at = next_at;
         if handshake.wait == HandshakeWait::Arrival {
             handshake.arrives_at = next_at + handshake.latencies[Direction::Forward.index()];

@@ -31,12 +31,14 @@ impl<M: Copy> Network<M> {
         let path = self.paths.index(from, to);
         let index = self.allocate_slot(path);
         let id = self.id(index as usize);
+
         let [syn, answer] = Direction::BOTH.map(|direction| {
             let route = self.paths.route(path, direction, &mut sched.chooser);
             self.connections[index as usize].pipes[direction.index()].route = Some(route);
             self.paths
                 .draw((path, id), direction, route, &mut sched.chooser)
         });
+
         let faults = *self.paths.faults(path);
         let connection = &mut self.connections[index as usize];
         connection.hosts = [from, to];
@@ -51,6 +53,7 @@ impl<M: Copy> Network<M> {
             pipe.cut = faults.is_cut(direction);
             pipe.clogged = faults.is_clogged(direction);
         }
+
         // Whether the SYN or its answer is lost, the initiator sends the SYN again.
         let retransmission = self.timers.syn_retransmission(syn.losses + answer.losses);
         let transmitted_at = retransmission.map_or(Time::NEVER, |after| at + after);
@@ -63,6 +66,7 @@ impl<M: Copy> Network<M> {
             armed: false,
             is_refused: false,
         };
+
         if retransmission.is_none() {
             self.await_syn(sched, index, HandshakeWait::Nothing);
         } else if faults.is_cut(Direction::Forward) || faults.is_cut(Direction::Backward) {

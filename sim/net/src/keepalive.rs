@@ -12,13 +12,17 @@ use crate::types::{ConnId, ConnectionSide, NetEvent, NetworkNotification, TcpKee
 use rebound_engine::{Duration, Scheduler, Time};
 
 impl Connection {
-    /// Returns whether `side` has the connection, and keepalive on it.
+    /// Returns the keepalive options of `side`, if it has any and still has the connection.
     fn keepalive_of(&self, side: ConnectionSide) -> Option<TcpKeepalive> {
         let end = &self.ends[side.index()];
         let connected = self.phase == TcpState::Established
             || (self.phase == TcpState::Accepted && side == ConnectionSide::Acceptor);
         let options = self.keepalive[side.index()].options;
-        options.filter(|_| connected && !end.is_closed && !end.forgotten)
+        if connected && !end.is_closed && !end.forgotten {
+            options
+        } else {
+            None
+        }
     }
 
     fn is_cut(&self) -> bool {
@@ -108,10 +112,12 @@ impl<M: Copy> Network<M> {
         if connection.answers_probes_of(side) {
             return;
         }
+
         let timer = &mut connection.keepalive[side.index()];
         if timer.fires_at == Time::NEVER {
             // Until now, a probe was answered after each idle time.
-            let (quiet, idle) = (sched.now().since(timer.heard_at), options.idle());
+            let quiet = sched.now().since(timer.heard_at);
+            let idle = options.idle();
             timer.heard_at += Duration(quiet.0 - quiet.0 % idle.0);
             let at = timer.heard_at + idle;
             self.schedule_keepalive(sched, index, side, at);
@@ -137,19 +143,24 @@ impl<M: Copy> Network<M> {
         index: usize,
         side: ConnectionSide,
     ) -> Option<NetworkNotification> {
-        let (now, out) = (sched.now(), side.sends().index());
+        let now = sched.now();
+        let outgoing = side.sends().index();
         let user_timeout = self.time_limits_of(index, side).user_timeout;
         let connection = &mut self.connections[index];
         connection.keepalive[side.index()].fires_at = Time::NEVER;
         let options = connection.keepalive_of(side)?;
         connection.record_traffic(&self.items, side, now);
-        let (is_cut, answered) = (connection.is_cut(), connection.answers_probes_of(side));
-        let retransmits = connection.pipes[out].oldest_unacknowledged(&self.items) != Time::NEVER;
+
+        let is_cut = connection.is_cut();
+        let answered = connection.answers_probes_of(side);
+        let retransmits =
+            connection.pipes[outgoing].oldest_unacknowledged(&self.items) != Time::NEVER;
         let timer = &mut connection.keepalive[side.index()];
         let gives_up = match user_timeout {
             Some(timeout) => timer.unanswered_probes > 0 && now >= timer.heard_at + timeout,
             None => timer.unanswered_probes >= options.count(),
         };
+
         let next = if retransmits {
             // Unacknowledged data is a matter for the retransmission timer.
             now + options.idle()
@@ -157,7 +168,7 @@ impl<M: Copy> Network<M> {
             timer.heard_at + options.idle()
         } else if gives_up {
             // Linux sends one reset, and does not repeat it.
-            if !connection.pipes[out].cut {
+            if !connection.pipes[outgoing].cut {
                 self.transmit(sched, now, index, side, TcpItemPayload::Rst);
             }
             return self.time_out(sched, index, side);
@@ -165,16 +176,20 @@ impl<M: Copy> Network<M> {
             timer.unanswered_probes = timer.unanswered_probes.saturating_add(1);
             now + options.interval()
         } else if answered {
-            (timer.heard_at, timer.unanswered_probes) = (now, 0);
+            timer.heard_at = now;
+            timer.unanswered_probes = 0;
             return None;
         } else {
+            // The peer has forgotten the connection, and answers the probe with a reset.
             // The answer overtakes a reset that still waits for its retransmission.
-            let arrives_at = now + connection.handshake.latencies[out];
+            let arrives_at = now + connection.handshake.latencies[outgoing];
             let back = &mut connection.pipes[side.other().sends().index()];
             self.in_flight -= back.lose_unsent(&mut self.items, now) as u64;
             self.transmit(sched, arrives_at, index, side.other(), TcpItemPayload::Rst);
             return None;
         };
+
+        // The timer does not run while probes would be answered.
         if !answered {
             self.schedule_keepalive(sched, index, side, next);
         }

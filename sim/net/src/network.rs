@@ -131,15 +131,18 @@ impl<M: Copy> Network<M> {
             parcels: _,
             time_limits,
         } = self;
+
         for connection in &mut connections[..*used_slots as usize] {
             if connection.phase != TcpState::Free {
                 let path = paths.path_mut(connection.path);
-                (path.oldest_conn, path.newest_conn) = (NONE, NONE);
+                path.oldest_conn = NONE;
+                path.newest_conn = NONE;
                 connection.pipes = Default::default();
                 connection.phase = TcpState::Free;
             }
             connection.generation = 0;
         }
+
         items.clear();
         time_limits.clear();
         *used_slots = 0;
@@ -302,6 +305,7 @@ impl<M: Copy> Network<M> {
         if end.is_closed {
             return;
         }
+
         match connection.phase {
             TcpState::Free => unreachable!("a live connection has begun"),
             TcpState::Connecting | TcpState::Refusing => {
@@ -315,6 +319,8 @@ impl<M: Copy> Network<M> {
             }
             TcpState::Accepted | TcpState::Established => {}
         }
+
+        // A kernel that has forgotten the connection has nothing to reset.
         if !end.forgotten {
             let at = at.max(sched.now());
             let pipe = &mut connection.pipes[side.sends().index()];
@@ -370,10 +376,12 @@ impl<M: Copy> Network<M> {
                 let index = self.live_slot(conn)?;
                 let connection = &mut self.connections[index];
                 let pipe = &mut connection.pipes[side.other().sends().index()];
+                // Only the event that the pipe armed last is valid.
                 if pipe.armed_at != sched.now() {
                     return None;
                 }
                 pipe.armed_at = Time::NEVER;
+
                 if pipe.due(&self.items) > sched.now() {
                     self.schedule_arrival(sched, index, side);
                     return None;
@@ -385,6 +393,7 @@ impl<M: Copy> Network<M> {
                     self.answer_with_reset(sched, index, side);
                     return None;
                 }
+
                 Some(NetworkNotification::Arrivals(conn, side))
             }
             NetEvent::SynArrives(conn) => self.syn_arrives(sched, conn),
@@ -448,6 +457,7 @@ impl<M: Copy> Network<M> {
             self.finish(index, side, true);
             return Some((Err(CloseReason::TimedOut), MoreArrivalsHint::No));
         }
+
         if end.is_closed || end.forgotten {
             return None;
         }
@@ -456,8 +466,10 @@ impl<M: Copy> Network<M> {
             self.schedule_arrival(sched, index, side);
             return None;
         }
+
         let head = pipe.pop(&mut self.items);
-        let (sent_at, content) = (head.timing.sent_at, head.content);
+        let sent_at = head.timing.sent_at;
+        let content = head.content;
         let more = if pipe.is_empty() {
             MoreArrivalsHint::No
         } else if pipe.due(&self.items) <= sched.now() {
@@ -466,17 +478,19 @@ impl<M: Copy> Network<M> {
             self.schedule_arrival(sched, index, side);
             MoreArrivalsHint::No
         };
+
         self.in_flight -= 1;
         if self.connections[index].pipes[side.sends().index()].cut {
             self.lose_acknowledgement(sched, index, side, sent_at);
         }
-        let how = match content {
+
+        let reason = match content {
             TcpItemPayload::Message(message) => return Some((Ok((sent_at, message)), more)),
             TcpItemPayload::Fin => CloseReason::Fin,
             TcpItemPayload::Rst => CloseReason::Reset,
         };
-        self.finish(index, side, how == CloseReason::Reset);
-        Some((Err(how), MoreArrivalsHint::No))
+        self.finish(index, side, reason == CloseReason::Reset);
+        Some((Err(reason), MoreArrivalsHint::No))
     }
 
     /// Returns the slot of `conn`, unless the connection is gone.
@@ -591,11 +605,10 @@ impl<M: Copy> Network<M> {
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         }
         connection.pipes = Default::default();
-        let (path, previous, next) = (
-            connection.path,
-            connection.previous,
-            connection.next_on_path,
-        );
+
+        let path = connection.path;
+        let previous = connection.previous;
+        let next = connection.next_on_path;
         if next == NONE {
             self.paths.path_mut(path).newest_conn = previous;
         } else {
@@ -606,6 +619,7 @@ impl<M: Copy> Network<M> {
         } else {
             self.connections[previous as usize].next_on_path = next;
         }
+
         if !self.time_limits.is_empty() {
             for side in 0..2 {
                 self.time_limits.remove(&(index, side));

@@ -143,6 +143,7 @@ impl PathTable {
     ) -> PathTable {
         assert!(!profiles.is_empty(), "a network needs a profile");
         assert!(servers as usize <= names.len(), "servers are hosts");
+
         let mut paths = PathTable {
             paths: vec![HostPairPath::UNUSED; names.len() * servers as usize],
             names: names.to_vec(),
@@ -153,12 +154,13 @@ impl PathTable {
             mesh: (0..0, String::new()),
             peers: Vec::new(),
         };
-        let eager = if servers <= MAX_EAGER_SERVERS {
+
+        let eager_servers = if servers <= MAX_EAGER_SERVERS {
             servers
         } else {
             0
         };
-        for path in 0..eager * eager {
+        for path in 0..eager_servers * eager_servers {
             for direction in Direction::BOTH {
                 paths.register(path, direction, chooser);
             }

@@ -73,9 +73,12 @@ impl<M: Copy> Network<M> {
         if self.is_user_timer_due(index, side, sched.now()) {
             return self.check_user_timeout(sched, index, side);
         }
+
+        // A user timeout replaces the limit on retransmissions.
         if self.time_limits_of(index, side).user_timeout.is_some() {
             return None;
         }
+
         let limit = self.timers.retries_limit;
         let connection = &mut self.connections[index];
         let pipe = &mut connection.pipes[side.sends().index()];
@@ -90,6 +93,7 @@ impl<M: Copy> Network<M> {
             }
             return None;
         }
+
         self.stop_retransmitting(sched, index, side)
     }
 

@@ -30,19 +30,23 @@ impl<M: Copy> Network<M> {
                 || (connection.phase == TcpState::Accepted && side == ConnectionSide::Acceptor),
             "an end sends when it has the connection"
         );
+
         let peer = &connection.ends[side.other().index()];
         let pipe = &mut connection.pipes[side.sends().index()];
         let at = at.max(sched.now()).max(pipe.last_sent_at);
-        let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.is_recovering(at));
-        if !alone || pipe.cut || pipe.ended || peer.is_closed || connection.nagle.is_some() {
+        let is_independent = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.is_recovering(at));
+        if !is_independent || pipe.cut || pipe.ended || peer.is_closed || connection.nagle.is_some()
+        {
             return self.transmit(sched, at, index, side, TcpItemPayload::Message(*message));
         }
+
         // The fast path: no segment to join, no ACK to wait for, and no loss to recover.
         let path = (connection.path, conn);
         let drawn = self
             .paths
             .draw(path, side.sends(), pipe.route(), &mut sched.chooser);
         let timing = SegmentTiming::new(at, drawn, &self.timers);
+
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || {
             TcpItemPayload::Message(*message)
@@ -106,6 +110,8 @@ impl<M: Copy> Network<M> {
         if pipe.ended || (peer.is_closed && !peer.forgotten) {
             return;
         }
+
+        // Writes of one instant share a segment, unless Nagle's algorithm decides otherwise.
         let at = at.max(sched.now()).max(pipe.last_sent_at);
         let mut placement = match pipe.back(&self.items) {
             Some(last) if last.timing.sent_at == at => NagleDecision::With(last.timing),
@@ -121,6 +127,8 @@ impl<M: Copy> Network<M> {
                 }
             };
         }
+
+        // Only a new segment draws a latency and losses.
         let (mut timing, joined) = match placement {
             NagleDecision::With(timing) => (timing, true),
             NagleDecision::At(first_at) => {
@@ -136,9 +144,12 @@ impl<M: Copy> Network<M> {
                 (timing, false)
             }
         };
+
+        // A new segment can reveal earlier losses, and so bring their retransmission forward.
         let recovered = !joined
             && pipe.is_recovering(timing.first_transmitted_at)
             && connection.recover_losses(&mut self.items, direction, &mut timing, &self.timers);
+
         let pipe = &mut connection.pipes[direction.index()];
         match content {
             TcpItemPayload::Message(_) => {}
@@ -148,11 +159,13 @@ impl<M: Copy> Network<M> {
         if let Some(due) = pipe.push(&mut self.items, timing, || content) {
             sched.schedule(due, NetEvent::Arrives(id, side.other()).into());
         }
+
         let connection = &mut self.connections[index];
-        let new = connection.nagle.is_some() && !joined;
-        if new && connection.update_acks(&mut self.items, side, timing, &self.timers) {
+        let tracks_acks = connection.nagle.is_some() && !joined;
+        if tracks_acks && connection.update_acks(&mut self.items, side, timing, &self.timers) {
             self.schedule_arrival(sched, index, side);
         }
+
         if timing.is_late(self.timers.retries_limit) {
             self.arm_retries(sched, index, side, at);
         }

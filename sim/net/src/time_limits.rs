@@ -81,18 +81,23 @@ impl<M: Copy> Network<M> {
         index: usize,
         side: ConnectionSide,
     ) -> Option<NetworkNotification> {
-        let (conn, connection) = (self.id(index), &self.connections[index]);
+        let conn = self.id(index);
+        let connection = &self.connections[index];
         let direction = side.sends().index();
         let oldest = connection.pipes[direction].oldest_unacknowledged(&self.items);
         let end = self.time_limits.get_mut(&(index, side.index()))?;
         if oldest == Time::NEVER && connection.ends[side.index()].is_gone() {
             return None;
         }
+
         // The time counts from the first timeout, which follows the tail loss probe.
         let latency = connection.handshake.latencies[direction];
         let first_timeout = self.timers.nth_retransmission_time(latency, 2);
-        let limit =
-            (end.limits.user_timeout).map_or(self.timers.retries_limit, |own| first_timeout + own);
+        let limit = end
+            .limits
+            .user_timeout
+            .map_or(self.timers.retries_limit, |timeout| first_timeout + timeout);
+
         end.check_at = oldest.min(sched.now()) + limit;
         if end.check_at <= sched.now() {
             return self.stop_retransmitting(sched, index, side);

@@ -269,12 +269,15 @@ impl<E: Copy> Scheduler<E> {
         limits: &RunLimits,
         draining: bool,
     ) -> Option<StopReason> {
+        // The events before a reseed still draw from the old seed.
         if let Some((at, future)) = self.reseed.take_if(|(at, _)| *at < end) {
             if let Some(stop) = self.run_until(world, at, limits, draining) {
                 return Some(stop);
             }
             self.chooser.reseed(future);
         }
+
+        // An open system may have an input before any event, so it advances one instant at a time.
         while world.is_open() {
             let next = self.queue.earliest_time().min(end);
             if let Some(at) = world.next_input(self.now(), next) {
@@ -290,10 +293,12 @@ impl<E: Copy> Scheduler<E> {
                 return Some(stop);
             }
         }
+
         let end = end.min(world.deadline_once_closed());
         self.run_events(world, end, limits, draining)
     }
 
+    /// Runs the events before `end`. Returns `None` if nothing stopped the run.
     fn run_events<W: SimulatedSystem<Event = E>>(
         &mut self,
         world: &mut W,
@@ -303,6 +308,7 @@ impl<E: Copy> Scheduler<E> {
     ) -> Option<StopReason> {
         let mut prefetcher = world.is_large().then(EventCachePrefetcher::default);
         self.next_check = 0;
+
         while let Some((at, event)) = self.queue.pop_before(end) {
             assert!(at >= self.chooser.now, "time runs forward");
             self.chooser.now = at;
@@ -311,6 +317,7 @@ impl<E: Copy> Scheduler<E> {
             if let Some(prefetcher) = &mut prefetcher {
                 prefetcher.prefetch(world, &mut self.queue, &self.chooser);
             }
+
             if self.events >= self.next_check || world.work() > limits.max_events {
                 if self.events.is_multiple_of(BUDGET_CHECK_INTERVAL) {
                     world.on_interval(self);
@@ -318,6 +325,7 @@ impl<E: Copy> Scheduler<E> {
                 if let Some(stop) = self.reason_to_stop(world, limits, draining) {
                     return Some(stop);
                 }
+                // A run that is draining may settle with any event, so it is checked after each.
                 if !draining {
                     let periodic = (self.events + 1).next_multiple_of(BUDGET_CHECK_INTERVAL);
                     self.next_check = periodic.min(limits.max_events);

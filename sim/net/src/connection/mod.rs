@@ -209,6 +209,7 @@ impl TcpHalfConnection {
         if timing.losses > 0 {
             self.recovering_until = self.recovering_until.max(timing.transmitted_at);
         }
+
         let deliver_at = timing.arrives_at;
         let new = items.insert(ListIndex::END, || InFlightTcpItem {
             timing,
@@ -216,6 +217,7 @@ impl TcpHalfConnection {
             content: content(),
         });
         let last = std::mem::replace(&mut self.newest_item, new);
+
         if self.is_empty() {
             self.oldest_item = new;
             if self.clogged || deliver_at >= self.armed_at {
@@ -224,6 +226,7 @@ impl TcpHalfConnection {
             self.armed_at = deliver_at;
             return Some(deliver_at);
         }
+
         let last = &mut items[last];
         assert!(
             last.value.timing.sent_at <= timing.sent_at,

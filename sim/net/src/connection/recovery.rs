@@ -57,14 +57,17 @@ impl SegmentTiming {
     /// Lets the first transmission at or after `now` get through, and returns whether that is
     /// earlier than drawn.
     fn cancel_losses(&mut self, now: Time, timers: &TcpTimers) -> bool {
-        let (start, latency) = (self.timer_start(), self.latency);
-        let after = |losses: u8| start + timers.nth_retransmission_time(latency, losses.into());
+        let start = self.timer_start();
+        let latency = self.latency;
+        let resent_at = |losses: u8| start + timers.nth_retransmission_time(latency, losses.into());
         let pending = now..self.transmitted_at;
-        let Some(losses) = (0..self.losses).find(|losses| pending.contains(&after(*losses))) else {
+        let Some(losses) = (0..self.losses).find(|losses| pending.contains(&resent_at(*losses)))
+        else {
             return false;
         };
+
         self.losses = losses;
-        self.transmitted_at = after(losses);
+        self.transmitted_at = resent_at(losses);
         if !self.is_stuck() {
             self.arrives_at = self.transmitted_at + latency;
         }
@@ -123,21 +126,26 @@ impl Connection {
         {
             return false;
         }
+
         let round_trip = new.round_trip();
         if new.losses > 0 {
             // The probe resends the last segment. If that is the only one missing, the probe waits
             // as long as the timeout.
             let probe_at = new.first_transmitted_at + round_trip.times(2) + PROBE_SLACK;
-            let last_loss = new.losses == 1;
-            if !(newest.deliver_at > probe_at && new.retransmit(probe_at, timers) && last_loss) {
+            let is_only_loss = new.losses == 1;
+            let is_probed = newest.deliver_at > probe_at && new.retransmit(probe_at, timers);
+            // Only a transmission that gets through is acknowledged.
+            if !(is_probed && is_only_loss) {
                 return false;
             }
         }
+
         // RACK: a segment is lost once a later transmission is acknowledged, and a round trip and
         // the reordering window of a quarter of one have passed.
         let reorder_timeout = round_trip + Duration(round_trip.as_nanos() / 4);
         let acknowledged_at = new.transmitted_at + round_trip;
-        let (mut changed, mut until) = (false, Time::ZERO);
+        let mut changed = false;
+        let mut until = Time::ZERO;
         items.for_each(pipe.oldest_item, |item| {
             let lost = &mut item.timing;
             if lost.losses == 0 {
@@ -149,6 +157,7 @@ impl Connection {
             }
             until = until.max(lost.transmitted_at);
         });
+
         pipe.recovering_until = until;
         if changed {
             pipe.recompute_delivery(items);
