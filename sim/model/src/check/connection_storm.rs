@@ -48,6 +48,7 @@ impl Check for ConnectionStormCheck {
         let Event::Net(TcpEvent::Dialled { from: host, to, .. }) = *event else {
             return;
         };
+
         let config = &self.plan.checks.connection_storm;
         let per_destination = self.plan.nodes.len() > MAX_NODES_COUNTED_TOGETHER;
         let window = if !per_destination {
@@ -58,6 +59,7 @@ impl Check for ConnectionStormCheck {
         } else {
             self.paths.entry((host, to)).or_default()
         };
+
         let client = self.plan.client_at(host);
         // An application may open a connection for each request.
         let ordinary = self
@@ -70,9 +72,12 @@ impl Check for ConnectionStormCheck {
         let Some(took) = window.record(now, allowed, config.within) else {
             return;
         };
+
+        // A host that is counted per destination is still reported only once.
         if per_destination && !self.reported.insert(host) {
             return;
         }
+
         let cause = match client {
             Some(_) => Cause::ByClient,
             None => Cause::ByServer,
@@ -80,22 +85,24 @@ impl Check for ConnectionStormCheck {
         if let Some(client) = client {
             findings.mark_affected(cause, client);
         }
+
         findings.add(cause, || {
             let initiator = match client {
                 Some(_) => "The client".to_owned(),
                 None => self.plan.names().quoted().host(host),
             };
-            let whereto = if per_destination {
+            let destination = if per_destination {
                 format!(" to {}", self.plan.names().quoted().host(to))
             } else {
                 String::new()
             };
             let beyond = match ordinary {
-0 => String::new(),
-_ => format!(" beyond its usual {ordinary}"),
-};
-let why = format!(
-                "{initiator} opened {} connections{whereto} within {took}; {} in {} are allowed{beyond}.",
+                0 => String::new(),
+                _ => format!(" beyond its usual {ordinary}"),
+            };
+            let why = format!(
+                "{initiator} opened {} connections{destination} within {took}; \
+                 {} in {} are allowed{beyond}.",
                 grouped(allowed as u64 + 1),
                 grouped(config.max_opened.into()),
                 config.within

@@ -53,16 +53,20 @@ impl Check for DivergedReplicaCheck {
                 let found = RawFinding::of_nodes(Cause::WrongReplicationId, ending.at, why);
                 findings.add(found.cause, || found.about_node(node));
             }
+
             let Some(data) = &inspection.data else {
                 continue;
             };
             let [first, others @ ..] = &data.differences[..] else {
                 continue;
             };
+
+            // Once the faults have healed, a replica gets some time to apply what has reached it.
             let is_recent = |since: Time| since.max(ending.healed_at) + APPLY_WITHIN > ending.at;
             if data.unapplied_since.is_some_and(is_recent) {
                 continue;
             }
+
             let [replica, primary] = [node, data.primary].map(|node| self.plan.quoted_node(node));
             let [at_primary, at_replica] = [&first.at_primary, &first.at_replica]
                 .map(|value| value.as_deref().unwrap_or("missing"));
@@ -71,7 +75,8 @@ impl Check for DivergedReplicaCheck {
                 1 => " 1 more key differs.".to_owned(),
                 count => format!(" {count} more keys differ."),
             };
-            let (offset, at) = (data.offset, data.at.unwrap_or(ending.at));
+            let offset = data.offset;
+            let at = data.at.unwrap_or(ending.at);
             let subject = if first.is_key { "key " } else { "" };
             let lead = match data.unapplied_since {
                 None => format!(
@@ -86,6 +91,7 @@ impl Check for DivergedReplicaCheck {
                 "{lead}{} is {at_primary} on {primary} and {at_replica} on {replica}.{more}",
                 first.key
             );
+
             let offset_zero = (offset == 0).then_some(FindingDetail::OffsetZero);
             findings.add(Cause::DifferentData, || {
                 RawFinding::of_nodes(Cause::DifferentData, at, why)

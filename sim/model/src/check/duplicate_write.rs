@@ -87,6 +87,8 @@ impl Check for DuplicateWriteCheck {
                 },
             );
         }
+
+        // Repeated executions are collected until their command ends, and judged together.
         if let Event::Client(
             client,
             ClientEvent::Ended {

@@ -89,18 +89,20 @@ impl EarlyUnblockCheck {
         else {
             return;
         };
+
         let node = NodeId(from.0 as u16);
         let shards = state.primaries.shards();
         let shard = shards.shard_before(sent_at, node);
-        let other = |term: &&PrimaryTerm| {
+        let is_other_primary = |term: &PrimaryTerm| {
             term.node != node
                 && shards.shard_before(sent_at, term.node) == shard
                 && term.from <= sent_at
                 && term.until.is_none_or(|until| sent_at < until)
         };
-        if self.terms.iter().any(|term| other(&term)) {
+        if self.terms.iter().any(is_other_primary) {
             return;
         }
+
         if let Some(client) = self.plan.client_at(to) {
             findings.mark_affected(Cause::NoPrimaryYet, client);
         }

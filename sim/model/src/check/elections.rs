@@ -86,15 +86,18 @@ impl ShardElections<'_> {
 
     /// Explains why a replica never requested votes.
     fn explain_no_election(&self, node: NodeId) -> Candidacy {
+        // First the reasons that lie in the node's role or configuration.
         let entries = self.state.role_log.changes_of(node).rev();
-        let mut latest = entries.skip_while(|entry| entry.at > self.until);
-        let last = latest.next();
+        let mut newest_first = entries.skip_while(|entry| entry.at > self.until);
+        let last = newest_first.next();
         if last.is_none_or(|last| last.became == RoleTransition::Dead) {
             return Candidacy::Down;
         }
         if let Some(last) = last
             && last.became == RoleTransition::Primary
-            && (latest.next()).is_some_and(|before| before.became == RoleTransition::Dead)
+            && newest_first
+                .next()
+                .is_some_and(|before| before.became == RoleTransition::Dead)
         {
             return Candidacy::RestartedAsPrimary(last.at);
         }
@@ -104,10 +107,12 @@ impl ShardElections<'_> {
         {
             return Candidacy::OptedOut;
         }
-        let own = self.events().filter(|(_, by, _)| *by == node);
-        let mut its_primary_failed = false;
+
+        // Otherwise the node's events show how far it got.
+        let node_events = self.events().filter(|(_, by, _)| *by == node);
+        let mut saw_primary_fail = false;
         let mut planned = None;
-        for (at, _, what) in own {
+        for (at, _, what) in node_events {
             if let ClusterEvent::CannotFailOver { why } = what {
                 return Candidacy::Barred(*why);
             }
@@ -118,12 +123,13 @@ impl ShardElections<'_> {
             }
             if let ClusterEvent::Failed { peer } = what {
                 let shards = self.state.primaries.shards();
-                its_primary_failed |= shards.shard_before(*at, *peer) == self.shard;
+                saw_primary_fail |= shards.shard_before(*at, *peer) == self.shard;
             }
         }
+
         match planned {
             Some(at) => Candidacy::Scheduled(at),
-            None if its_primary_failed => Candidacy::NotStarted,
+            None if saw_primary_fail => Candidacy::NotStarted,
             None => Candidacy::NotMarkedFailed,
         }
     }

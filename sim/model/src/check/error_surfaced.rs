@@ -84,39 +84,12 @@ impl Check for ErrorSurfacedCheck {
         {
             self.add(error, state, findings);
         }
+
         for kind in &self.kinds {
-            let ((at, command), cause) = (kind.first, Cause::Error(kind.code));
+            let (at, command) = kind.first;
+            let cause = Cause::Error(kind.code);
             findings.add_owned(cause, kind.owner, || {
-                // A cluster sends no error of that name, but `MOVED` and `ASK`.
-                let is_cluster_redirect = self.plan.cluster.is_some()
-                    && CommandOutcome::Redirect.code() == Some(kind.code);
-                let noun = match kind.code {
-                    Cause::FAILED_CALL => "failed call".to_owned(),
-                    _ if is_cluster_redirect => "redirect error".to_owned(),
-                    _ => kind
-                        .wire_code
-                        .as_ref()
-                        .map_or("error".to_owned(), |it| format!("{it} error")),
-                };
-                let is_shared = self
-                    .kinds
-                    .iter()
-                    .any(|other| other.code == kind.code && other.owner != kind.owner);
-                let which = match kind.owner {
-                    Owner::Client if is_shared => "avoidable ",
-                    Owner::Unknown if is_shared => "possibly avoidable ",
-                    Owner::Scenario if is_shared => "unavoidable ",
-                    Owner::Client | Owner::Scenario | Owner::Servers | Owner::Unknown => "",
-                };
-                let why = match kind.count {
-                    1 => format!("The only {which}{noun}: {}.", kind.description),
-                    count => format!(
-                        "The first of {} {which}{noun}s: {}.",
-                        grouped(count),
-                        kind.description
-                    ),
-                };
-                RawFinding::of_command(cause, at, command, why)
+                RawFinding::of_command(cause, at, command, self.summarize(kind))
                     .without_command_if(kind.is_stand_in)
                     .about_node(kind.node)
                     .during(at, kind.last_at)
@@ -126,22 +99,61 @@ impl Check for ErrorSurfacedCheck {
 }
 
 impl ErrorSurfacedCheck {
+    /// Returns the sentence that counts the errors of `kind` and describes the first.
+    fn summarize(&self, kind: &ErrorCount) -> String {
+        // A cluster sends no error of that name, but `MOVED` and `ASK`.
+        let is_cluster_redirect =
+            self.plan.cluster.is_some() && CommandOutcome::Redirect.code() == Some(kind.code);
+        let noun = match kind.code {
+            Cause::FAILED_CALL => "failed call".to_owned(),
+            _ if is_cluster_redirect => "redirect error".to_owned(),
+            _ => kind
+                .wire_code
+                .as_ref()
+                .map_or("error".to_owned(), |code| format!("{code} error")),
+        };
+
+        // Errors with one code but different owners are separate findings, and need telling apart.
+        let is_shared = self
+            .kinds
+            .iter()
+            .any(|other| other.code == kind.code && other.owner != kind.owner);
+        let which = match kind.owner {
+            Owner::Client if is_shared => "avoidable ",
+            Owner::Unknown if is_shared => "possibly avoidable ",
+            Owner::Scenario if is_shared => "unavoidable ",
+            Owner::Client | Owner::Scenario | Owner::Servers | Owner::Unknown => "",
+        };
+
+        match kind.count {
+            1 => format!("The only {which}{noun}: {}.", kind.description),
+            count => format!(
+                "The first of {} {which}{noun}s: {}.",
+                grouped(count),
+                kind.description
+            ),
+        }
+    }
+
+    /// Counts `error` with the others of its code and owner, unless it is to be ignored.
     #[cold]
     fn add(&mut self, error: &SurfacedError, state: &CheckState, findings: &mut Findings) {
-        let (request, at) = (&error.request, error.request.period.end);
+        let request = &error.request;
+        let at = request.period.end;
         let code = error
             .outcome
             .and_then(|outcome| outcome.code())
             .unwrap_or(Cause::FAILED_CALL);
+
         // An application that uses one key as two types gets these with or without a failover.
-        let own_fault = matches!(
+        let is_application_error = matches!(
             error.outcome,
             Some(CommandOutcome::Error(
                 ErrorKind::WrongType | ErrorKind::NotHyperLogLog
             ))
         );
         let ignore = &self.plan.checks.error_surfaced.ignore;
-        if own_fault || ignore.iter().any(|ignored| ignored == code) {
+        if is_application_error || ignore.iter().any(|ignored| ignored == code) {
             return;
         }
         findings.mark_affected(Cause::Error(code), error.command.0);
@@ -154,27 +166,30 @@ impl ErrorSurfacedCheck {
         let owner = state
             .service
             .owner_of_error(&wait, self.noticed.entry(request.demand).or_default());
-        let wire_code = (self.plan.visit.as_ref())
-            .filter(|_| error.outcome == Some(CommandOutcome::Error(ErrorKind::Other)))
-            .and_then(|it| {
-                it.command_error(error.command.0, error.command.1)?
-                    .split(' ')
-                    .next()
-            })
+
+        let wire_code = recorded_reply(&self.plan, error)
+            .and_then(|reply| reply.split(' ').next())
             .unwrap_or(code);
+
         if let Some(kind) = self
             .kinds
             .iter_mut()
-            .find(|kind| (kind.code, kind.owner) == (code, owner))
+            .find(|kind| kind.code == code && kind.owner == owner)
         {
-            kind.wire_code.take_if(|it| it != wire_code);
+            // The finding names the code on the wire only if all of its errors share it.
+            if kind.wire_code.as_deref() != Some(wire_code) {
+                kind.wire_code = None;
+            }
             kind.count += 1;
             kind.last_at = at;
             return;
         }
-        let node = request
-            .node
-            .filter(|_| request.kind != FailureKind::Unanswered);
+
+        let node = if request.kind == FailureKind::Unanswered {
+            None
+        } else {
+            request.node
+        };
         self.kinds.push(ErrorCount {
             code,
             wire_code: Some(wire_code.to_owned()),
@@ -188,17 +203,13 @@ impl ErrorSurfacedCheck {
         });
     }
 
+    /// Says what the application got, as the end of a sentence.
     fn describe(&self, error: &SurfacedError, node: Option<NodeId>) -> String {
-        let (client, number, _) = error.command;
+        let (client, ..) = error.command;
         let what = match (&error.message, error.outcome) {
             (Some(message), _) => return format!("the caller got \"{message}\""),
             (None, Some(CommandOutcome::Error(kind))) => {
-                let recording = self
-                    .plan
-                    .visit
-                    .as_ref()
-                    .filter(|_| kind == ErrorKind::Other);
-                let reply = recording.and_then(|clients| clients.command_error(client, number));
+                let reply = recorded_reply(&self.plan, error);
                 &format!("\"{}\"", reply.unwrap_or(&kind.text()[1..]))
             }
             (None, Some(CommandOutcome::Redirect)) => "an unfollowed redirect",
@@ -207,6 +218,7 @@ impl ErrorSurfacedCheck {
             (None, Some(CommandOutcome::Unreachable)) => "no connection",
             (None, Some(CommandOutcome::Served) | None) => "an error",
         };
+
         let from = node.map_or(String::new(), |node| {
             format!(" from {}", self.plan.quoted_node(node))
         });
@@ -217,4 +229,13 @@ impl ErrorSurfacedCheck {
             format!("the application got {what}{from}")
         }
     }
+}
+
+/// Returns the text that a real client received, if the error is of no kind that the model names.
+fn recorded_reply<'a>(plan: &'a Plan, error: &SurfacedError) -> Option<&'a str> {
+    if error.outcome != Some(CommandOutcome::Error(ErrorKind::Other)) {
+        return None;
+    }
+    let (client, number, _) = error.command;
+    plan.visit.as_ref()?.command_error(client, number)
 }

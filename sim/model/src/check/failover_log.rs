@@ -42,28 +42,37 @@ impl ShardFailoverEvents {
         events.any(|event| event.kind == Kind::Promoted && event.at < time)
     }
 
+    /// Adds `event` to the episode, unless an earlier one already says as much.
     fn add(&mut self, event: FailoverEvent) {
         // Every Sentinel and every cluster node reports the same failure. The first report counts.
         let is_repeat = |earlier: &FailoverEvent| {
             earlier.node == event.node
                 && match (earlier.kind, event.kind) {
-                    (Kind::Sentinel(_, one), Kind::Sentinel(_, other)) => one == other,
+                    (Kind::Sentinel(_, earlier), Kind::Sentinel(_, later)) => earlier == later,
                     (Kind::MarkedFailed(_), Kind::MarkedFailed(_)) => true,
-                    (one, other) => one == other,
+                    (earlier, later) => earlier == later,
                 }
         };
         if self.events.iter().any(is_repeat) {
             return;
         }
-        let has = |event: &FailoverEvent, wanted| matches!(event.kind, Kind::Sentinel(_, its) if its == wanted);
-        let any_has = |wanted| self.events.iter().any(|event| has(event, wanted));
-        if has(&event, SentinelEvent::ObjectivelyDown) {
-            self.events.retain(|event| !has(event, SentinelEvent::Down));
-        } else if (has(&event, SentinelEvent::Down) || has(&event, SentinelEvent::TryFailover))
-            && (any_has(SentinelEvent::ObjectivelyDown) || any_has(SentinelEvent::TryFailover))
-        {
-            return;
+
+        // `+odown` replaces the `+sdown` that led to it. Once a quorum has agreed or a failover has
+        // begun, a further `+sdown` or attempt adds nothing.
+        let is = |event: &FailoverEvent, wanted: SentinelEvent| -> bool {
+            matches!(event.kind, Kind::Sentinel(_, what) if what == wanted)
+        };
+        let is_logged = |wanted| self.events.iter().any(|event| is(event, wanted));
+        if is(&event, SentinelEvent::ObjectivelyDown) {
+            self.events.retain(|event| !is(event, SentinelEvent::Down));
+        } else if is(&event, SentinelEvent::Down) || is(&event, SentinelEvent::TryFailover) {
+            let has_progressed =
+                is_logged(SentinelEvent::ObjectivelyDown) || is_logged(SentinelEvent::TryFailover);
+            if has_progressed {
+                return;
+            }
         }
+
         // A command's reply is traced after its effects, at the same instant.
         let position = if matches!(event.kind, Kind::Command(_)) {
             self.events.partition_point(|earlier| earlier.at < event.at)
@@ -130,10 +139,12 @@ impl FailoverLog {
         self.roles[usize::from(node.0)]
     }
 
+    /// Returns the node and the kind of `event`, if it is a step of a failover.
     fn classify(&mut self, event: &Event) -> Option<(NodeId, Kind)> {
         if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::from_event(event) {
             return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
         }
+
         match *event {
             Event::Node(node, ServerEvent::Role { role, primary, .. }) => {
                 match (self.roles[usize::from(node.0)].replace(role)?, role) {
@@ -143,6 +154,7 @@ impl FailoverLog {
                 }
             }
             Event::Node(node, ServerEvent::Operator { command, reply, .. }) => {
+                // The reply to `FAILOVER ABORT` follows the failover's end, and starts nothing.
                 let was_abort = self.aborting_node.take() == Some(node);
                 let changes_roles = command == CommandKind::ReplicaOf
                     || (command == CommandKind::Failover && !was_abort);
@@ -162,8 +174,10 @@ impl FailoverLog {
                 if what == SentinelEvent::SwitchPrimary {
                     self.monitored_primary = Some(node);
                 }
-                let is_relevant = (what == SentinelEvent::Down
-                    && self.monitored_primary == Some(node))
+
+                let is_primary_down =
+                    what == SentinelEvent::Down && self.monitored_primary == Some(node);
+                let is_relevant = is_primary_down
                     || what.aborts_failover()
                     || matches!(
                         what,
@@ -226,21 +240,23 @@ impl FailoverLog {
         ) {
             return Vec::new();
         }
+
         // A node redirects to other shards, and reports their failures as CLUSTERDOWN.
         let spans_shards = check == CheckId::Bounce
             || matches!(
                 found.cause,
                 Cause::ClusterDown | Cause::Error("CLUSTERDOWN")
             );
-        let node = found.node.filter(|_| !spans_shards);
+        let node = if spans_shards { None } else { found.node };
         let shard = node.map(|node| primaries.shards().shard_before(found.period.1, node));
         let mut events = self.events_during(shard, found.period);
+
         // The other checks describe the changes of role in their own words.
         if check != CheckId::ErrorSurfaced {
             events.retain(|event| !is_role_change(event.kind));
             if events
                 .iter()
-                .all(|it| matches!(it.kind, Kind::Command(_) | Kind::FailoverAborted))
+                .all(|event| matches!(event.kind, Kind::Command(_) | Kind::FailoverAborted))
             {
                 return Vec::new();
             }
@@ -248,12 +264,14 @@ impl FailoverLog {
         if check == CheckId::NoPrimary {
             events.retain(|event| !matches!(event.kind, Kind::ElectionWon(_)));
         }
+
         events.sort_by_key(|event| event.at);
         // Changes of role go first, except for those of the finding's own node.
         while events.len() > MAX_EVENTS {
-            let is_minor = |it: &FailoverEvent| is_role_change(it.kind) && Some(it.node) != node;
-            let last = events.iter().rposition(is_minor);
-            events.remove(last.unwrap_or(events.len() - 1));
+            let is_minor =
+                |event: &FailoverEvent| is_role_change(event.kind) && Some(event.node) != node;
+            let last_minor = events.iter().rposition(is_minor);
+            events.remove(last_minor.unwrap_or(events.len() - 1));
         }
         events
     }
@@ -310,15 +328,19 @@ fn is_trigger(kind: Kind) -> bool {
 
 /// Returns whether `event` is about a former primary, which `episode` has replaced.
 fn is_late_report(episode: &ShardFailoverEvents, event: FailoverEvent) -> bool {
-    let promoted = episode.events.iter().rfind(|it| it.kind == Kind::Promoted);
+    let promoted = episode
+        .events
+        .iter()
+        .rfind(|earlier| earlier.kind == Kind::Promoted);
     let is_report = matches!(
         event.kind,
         Kind::Died
             | Kind::MarkedFailed(_)
             | Kind::Sentinel(_, SentinelEvent::Down | SentinelEvent::ObjectivelyDown)
     );
-    let was_reported = episode.events.iter().any(|it| {
-        it.node == event.node && matches!(it.kind, Kind::MarkedFailed(_) | Kind::Sentinel(..))
+    let was_reported = episode.events.iter().any(|earlier| {
+        earlier.node == event.node
+            && matches!(earlier.kind, Kind::MarkedFailed(_) | Kind::Sentinel(..))
     });
     is_report && was_reported && promoted.is_some_and(|promoted| promoted.node != event.node)
 }

@@ -61,6 +61,7 @@ impl Check for FalseQuorumCheck {
         else {
             return;
         };
+
         self.update_last_quorum(now);
         match (what, about) {
             (SentinelEvent::Down, InstanceId::Node(node)) => {
@@ -119,13 +120,19 @@ impl FalseQuorumCheck {
         let Some((primary, declared_at)) = self.failovers.remove(&leader).flatten() else {
             return;
         };
+
+        // Replacing a primary that is dead does no harm, however the Sentinels came to it.
         let last_quorum = self.last_quorum.get(&primary).copied();
         let had_quorum = last_quorum.is_some_and(|at| at + REPORT_LIFETIME >= declared_at);
         let last_change = state.role_log.changes_of(primary).next_back();
         if had_quorum || last_change.is_some_and(|last| last.became == RoleTransition::Dead) {
             return;
         }
-        let cause = last_quorum.map_or(Cause::NeverAgreed, |_| Cause::StaleReports);
+
+        let cause = match last_quorum {
+            Some(_) => Cause::StaleReports,
+            None => Cause::NeverAgreed,
+        };
         findings.add(cause, || {
             let history = match last_quorum {
                 Some(at) => format!("had last considered it down together at {at}"),
@@ -138,12 +145,16 @@ impl FalseQuorumCheck {
                 self.plan.quoted_node(primary),
                 self.quorum
             );
-            let mut earlier = self.ever_objectively_down.iter();
-            let earlier = earlier.find(|(by, node)| *by == leader && *node != primary);
+
+            let earlier = self
+                .ever_objectively_down
+                .iter()
+                .find(|(by, node)| *by == leader && *node != primary);
             if let Some((_, other)) = earlier {
                 let other = self.plan.quoted_node(*other);
                 why += &format!(" It had earlier marked {other} objectively down.");
             }
+
             let finding = RawFinding::of_nodes(cause, now, why).about_node(primary);
             finding
                 .during(declared_at, now)

@@ -55,6 +55,7 @@ impl Check for InconsistentSlotsCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        // The nodes are judged only once the last change has had time to spread.
         let replies = state
             .inspections()
             .filter_map(|(_, node)| node.replies.last());
@@ -72,22 +73,25 @@ impl Check for InconsistentSlotsCheck {
         if ending.at < ending.healed_at || ending.at.since(since) <= allowed {
             return;
         }
+
         let views = state.inspections();
         let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
         let cluster = FinalClusterViews::new(&self.plan, views.collect());
         let mut contradictions = Vec::new();
         for (node, view) in &cluster.views {
             findings.judged_causes.extend(&view.judged_causes);
-            let own = view.contradictions.iter().cloned();
-            contradictions.extend(own.map(|own| ((own.cause, Some(*node), own.text), own.detail)));
+            for contradiction in view.contradictions.iter().cloned() {
+                let found = (contradiction.cause, Some(*node), contradiction.text);
+                contradictions.push((found, contradiction.detail));
+            }
         }
-        let found = [cluster.different_owners(), cluster.no_owner()];
-        let found = found
+
+        let disagreements = [cluster.different_owners(), cluster.no_owner()]
             .into_iter()
             .flatten()
-            .chain(cluster.find_omitted_slots());
-        for ((cause, node, what), detail) in found.map(|found| (found, None)).chain(contradictions)
-        {
+            .chain(cluster.find_omitted_slots())
+            .map(|found| (found, None));
+        for ((cause, node, what), detail) in disagreements.chain(contradictions) {
             let why =
                 format!("{what} No fault, command or change of slots had occurred since {since}.");
             let found = RawFinding::of_nodes(cause, ending.at, why).about_node(node);
@@ -155,6 +159,7 @@ impl<'a> FinalClusterViews<'a> {
     /// Finds a node that contradicts another one about that node's own slots.
     fn different_owners(&self) -> Option<SlotInconsistency> {
         let views = &self.views;
+
         // A large cluster has millions of pairs of nodes, but few distinct tables.
         let mut distinct: Vec<(&SlotListing, Vec<Option<NodeId>>)> = Vec::new();
         let mut table_of = |listing: &'a SlotListing| {
@@ -163,72 +168,92 @@ impl<'a> FinalClusterViews<'a> {
                 let owners = self
                     .ranges
                     .iter()
-                    .map(|it| listed_owners(listing, *it).next());
+                    .map(|range| listed_owners(listing, *range).next());
                 distinct.push((listing, owners.collect()));
                 distinct.len() - 1
             })
         };
-        let tables: Vec<usize> = views.iter().map(|(_, it)| table_of(&it.owners)).collect();
-        let all = || views.iter().zip(&tables);
-        let pairs = all().flat_map(|one| all().map(move |other| (one, other)));
-        let mut pairs = pairs.filter(|((_, one), (_, other))| one != other);
-        pairs.find_map(|((&(node, own), &one), (&(observer, theirs), &other))| {
-            let both_know =
-                |node: NodeId| own.known.contains(&node) && theirs.known.contains(&node);
-            let is_running = |node: NodeId| views.iter().any(|(running, _)| *running == node);
-            let owners = distinct[one].1.iter().zip(&distinct[other].1);
-            let mut differences = self.ranges.iter().zip(owners).filter(|(_, (a, b))| a != b);
-            differences.find_map(|(range, (&says, &heard))| {
-                // Only an owner announces its slots, so nobody can learn of one that is dead.
-                let should_agree = [says, heard].contains(&Some(node))
-                    && [says, heard, Some(observer)]
-                        .into_iter()
-                        .flatten()
-                        .all(both_know)
-                    && says.is_none_or(is_running);
-                should_agree.then(|| {
-                    let name = |node: Option<NodeId>| {
-                        node.map_or("no node".into(), |it| self.plan.quoted_node(it).to_string())
-                    };
-                    let what = format!(
-                        "{} has {} as the owner of {}, but {} has {}.",
-                        name(Some(node)),
-                        name(says),
-                        describe(*range),
-                        name(Some(observer)),
-                        name(heard)
-                    );
-                    (Cause::DifferentOwners, Some(observer), what)
-                })
-            })
-        })
+        let tables: Vec<usize> = views
+            .iter()
+            .map(|(_, view)| table_of(&view.owners))
+            .collect();
+
+        let is_running = |node: NodeId| views.iter().any(|(running, _)| *running == node);
+        for (&(node, view), &table) in views.iter().zip(&tables) {
+            for (&(observer, observer_view), &observer_table) in views.iter().zip(&tables) {
+                if table == observer_table {
+                    continue;
+                }
+
+                let both_know = |node: NodeId| {
+                    view.known.contains(&node) && observer_view.known.contains(&node)
+                };
+                let owners = distinct[table].1.iter().zip(&distinct[observer_table].1);
+                for (range, (&owner, &observed_owner)) in self.ranges.iter().zip(owners) {
+                    if owner == observed_owner {
+                        continue;
+                    }
+
+                    // Only an owner announces its slots, so nobody can learn of one that is dead.
+                    let should_agree = [owner, observed_owner].contains(&Some(node))
+                        && [owner, observed_owner, Some(observer)]
+                            .into_iter()
+                            .flatten()
+                            .all(both_know)
+                        && owner.is_none_or(is_running);
+                    if should_agree {
+                        let what = format!(
+                            "{} has {} as the owner of {}, but {} has {}.",
+                            self.plan.quoted_node(node),
+                            self.owner_name(owner),
+                            describe(*range),
+                            self.plan.quoted_node(observer),
+                            self.owner_name(observed_owner)
+                        );
+                        return Some((Cause::DifferentOwners, Some(observer), what));
+                    }
+                }
+            }
+        }
+        None
+    }
+
+    fn owner_name(&self, owner: Option<NodeId>) -> String {
+        match owner {
+            Some(node) => self.plan.quoted_node(node).to_string(),
+            None => "no node".to_owned(),
+        }
     }
 
     /// Finds slots that every node has lost.
     fn no_owner(&self) -> Option<SlotInconsistency> {
         let cluster = self.plan.cluster.as_ref()?;
-        let unassigns = (self.plan.operators_commands())
+        // An operator may have unassigned the slots on purpose.
+        let may_unassign = (self.plan.operators_commands())
             .any(|command| command.kind() == CommandKind::ClusterForget)
             || self.plan.has_operator_program()
             || self.plan.real.commands.iter().any(|raw| raw.is("CLUSTER"));
-        if unassigns {
+        if may_unassign {
             return None;
         }
+
         self.ranges.iter().find_map(|range| {
-            let first = cluster.initial_owner(range.first)?;
-            let views = self
+            let initial_owner = cluster.initial_owner(range.first)?;
+            let mut views = self
                 .views
                 .iter()
-                .filter(|(_, view)| view.known.contains(&first));
-            let mut views = views.peekable();
+                .filter(|(_, view)| view.known.contains(&initial_owner))
+                .peekable();
             let is_lost = views.peek().is_some()
                 && views.all(|(_, view)| listed_owners(&view.owners, *range).next().is_none());
-            is_lost.then(|| {
-                let (range, first) = (describe(*range), self.plan.quoted_node(first));
-                let what =
-                    format!("No node has an owner for {range}, which {first} had at the start.");
-                (Cause::NoOwner, None, what)
-            })
+            if !is_lost {
+                return None;
+            }
+
+            let range = describe(*range);
+            let owner = self.plan.quoted_node(initial_owner);
+            let what = format!("No node has an owner for {range}, which {owner} had at the start.");
+            Some((Cause::NoOwner, None, what))
         })
     }
 

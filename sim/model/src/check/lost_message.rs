@@ -216,6 +216,7 @@ impl LostMessageCheck {
         }
     }
 
+    /// Says how many of `all` messages a subscriber missed, and where it was for the `first`.
     fn describe(
         &self,
         subscriber: &TrackedSubscription,
@@ -224,7 +225,10 @@ impl LostMessageCheck {
     ) -> String {
         let host = |at: Addr| &self.plan.addresses.entry(at).host;
         // A node ends a subscription to a shard channel without closing the connection.
-        let lost = shard_channel_key(subscriber.channel).map_or("connection", |_| "subscription");
+        let lost = match shard_channel_key(subscriber.channel) {
+            Some(_) => "subscription",
+            None => "connection",
+        };
         let then = match subscriber.server_at(first.at) {
             Some((_, Some(at))) => format!("the client was subscribed at {}", host(*at)),
             Some((since, None)) => {
@@ -232,6 +236,7 @@ impl LostMessageCheck {
             }
             None => "the client was not subscribed anywhere".to_owned(),
         };
+
         let until = match subscriber.until {
             Some(until) => format!("until {until}"),
             None => "to the end".to_owned(),

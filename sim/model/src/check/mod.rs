@@ -131,8 +131,9 @@ impl RawFinding {
     #[doc(hidden)]
     #[must_use]
     pub fn without_command_if(mut self, is_stand_in: bool) -> RawFinding {
-        let command = self.command.take_if(|_| is_stand_in);
-        self.client = command.map(|(client, ..)| client).or(self.client);
+        if is_stand_in && let Some((client, ..)) = self.command.take() {
+            self.client = Some(client);
+        }
         self
     }
 
@@ -289,12 +290,13 @@ impl Findings {
         if self.is_disabled(cause) {
             return;
         }
-        let all = &mut self.by_cause(cause).affected_clients;
-        let (word, bit) = (client.0 as usize / 64, client.0 % 64);
-        if all.len() <= word {
-            all.resize(word + 1, 0);
+        let bitmap = &mut self.by_cause(cause).affected_clients;
+        let word = client.0 as usize / 64;
+        let bit = client.0 % 64;
+        if bitmap.len() <= word {
+            bitmap.resize(word + 1, 0);
         }
-        all[word] |= 1 << bit;
+        bitmap[word] |= 1 << bit;
     }
 
     fn by_cause(&mut self, cause: Cause) -> &mut CauseFindings {
@@ -490,6 +492,7 @@ impl CheckState {
         (0..).map(NodeId).zip(&self.inspections)
     }
 
+    /// Passes an event to each tracker that needs its kind.
     #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, kind: EventKind) {
         if matches!(
@@ -501,6 +504,7 @@ impl CheckState {
                 event: *event,
             });
         }
+
         match kind {
             EventKind::Nodes => {
                 if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event

@@ -74,19 +74,23 @@ impl Check for NoPrimaryCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        // Outages that are still open end with the run.
         for shard in 0..self.since.len() {
             if let Some(since) = self.since[shard].take() {
                 self.close_outage(shard, (since, ending.at), true, state);
             }
         }
+
         self.outages
             .sort_by_key(|outage| (outage.since, outage.shard));
-        let (idle, own): (Vec<&PrimaryOutage>, Vec<&PrimaryOutage>) =
+        let (idle, leaderless): (Vec<&PrimaryOutage>, Vec<&PrimaryOutage>) =
             (self.outages.iter()).partition(|outage| outage.idle_primary.is_some());
+
         // An outage by `CLUSTERDOWN` is a symptom. Report it once, with the first outage that it
         // overlaps.
-        let source = |idle: &PrimaryOutage| own.iter().position(|outage| outage.overlaps(idle));
-        for (position, outage) in own.iter().enumerate() {
+        let source =
+            |idle: &PrimaryOutage| leaderless.iter().position(|outage| outage.overlaps(idle));
+        for (position, outage) in leaderless.iter().enumerate() {
             let cause = self.classify_outage(outage, state);
             findings.add_owned(cause, outage.owner(state), || {
                 let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
@@ -95,18 +99,18 @@ impl Check for NoPrimaryCheck {
                 self.shard_finding(cause, outage, &affected, state)
             });
         }
+
+        // Those that overlap no such outage share one finding.
         let mut unattributed = idle.iter().copied().filter(|idle| source(idle).is_none());
         if let Some(first) = unattributed.next() {
-            let owners = unattributed.clone().map(|outage| outage.owner(state));
-            findings.add_owned(
-                Cause::ClusterDown,
-                owners.fold(first.owner(state), Owner::min),
-                || {
-                    let all: Vec<&PrimaryOutage> =
-                        std::iter::once(first).chain(unattributed).collect();
-                    self.all_idle(&all)
-                },
-            );
+            let owner = unattributed
+                .clone()
+                .map(|outage| outage.owner(state))
+                .fold(first.owner(state), Owner::min);
+            findings.add_owned(Cause::ClusterDown, owner, || {
+                let all: Vec<&PrimaryOutage> = std::iter::once(first).chain(unattributed).collect();
+                self.all_idle(&all)
+            });
         }
     }
 }
@@ -192,6 +196,7 @@ impl NoPrimaryCheck {
         };
         let allowed = self.allowed_duration;
         let mut why = format!("{origin} {span}; {allowed} is allowed.");
+
         if self.plan.cluster.is_some() {
             let elections = ShardElections {
                 plan: &self.plan,
@@ -202,12 +207,14 @@ impl NoPrimaryCheck {
             };
             why += &Wording(&self.plan).elections(&elections.diagnose());
         }
+
         if !affected.is_empty() {
             let (names, pronoun) = self.idle_nodes(affected);
             why += &format!(
                 " Meanwhile {names} also served no commands, because {pronoun} considered the cluster down."
             );
         }
+
         let resigned = state.primary_lost_at(since, shard);
         let node = resigned.map_or(NodeId(shard as u16), |entry| entry.node);
         RawFinding::of_nodes(cause, since + allowed, why)
@@ -239,13 +246,13 @@ impl NoPrimaryCheck {
     /// Returns the names of the idle primaries, and the pronoun for them.
     fn idle_nodes(&self, outages: &[&PrimaryOutage]) -> (String, &'static str) {
         let nodes = outages.iter().filter_map(|outage| outage.idle_primary);
-        let mut names = Vec::from_iter(nodes.map(|node| self.plan.quoted_node(node).to_string()));
+        let mut names: Vec<_> = nodes
+            .map(|node| self.plan.quoted_node(node).to_string())
+            .collect();
         let mut seen = BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
-        (
-            join_nodes(&names),
-            if names.len() == 1 { "it" } else { "they" },
-        )
+        let pronoun = if names.len() == 1 { "it" } else { "they" };
+        (join_nodes(&names), pronoun)
     }
 
     /// Describes the length of an outage and the events at its two ends.

@@ -68,25 +68,30 @@ impl Check for OrphanedReplicaCheck {
         if let Event::Node(node, ServerEvent::Process(ProcessEvent::Moves { to })) = *event {
             self.moves[usize::from(node.0)] = Some((to, now));
         }
+
         if let Some((node, NodeRoleOrDown::Gone)) = NodeRoleOrDown::from_event(event) {
             self.links[usize::from(node.0)] = None;
         } else if let Event::Node(node, ServerEvent::Role { primary, link, .. }) = *event {
             let slot = &mut self.links[usize::from(node.0)];
+            // The link's history carries over only while the replica follows the same primary.
             let before = slot.filter(|before| Some(before.primary) == primary);
             let down_since = before.and_then(|before| before.down_since).unwrap_or(now);
+
             let mut resyncs = before.map_or([None; RESYNC_LOOP], |before| before.resyncs);
             if link == LinkState::Sync && before.is_none_or(|before| before.state != link) {
                 resyncs[0] = Some(now);
                 resyncs.rotate_left(1);
             }
+
+            let is_up = link == LinkState::Up;
             let rejected = before.and_then(|before| before.rejected_rdb_version);
             *slot = primary.map(|primary| UpstreamLink {
                 primary,
                 since: before.map_or(now, |before| before.since),
-                down_since: (link != LinkState::Up).then_some(down_since),
+                down_since: if is_up { None } else { Some(down_since) },
                 state: link,
                 resyncs,
-                rejected_rdb_version: rejected.filter(|_| link != LinkState::Up),
+                rejected_rdb_version: if is_up { None } else { rejected },
             });
         } else if let Event::Node(node, ServerEvent::Process(event)) = *event
             && let ProcessEvent::SnapshotRejected { rdb_version } = event
@@ -119,6 +124,7 @@ impl Check for OrphanedReplicaCheck {
 }
 
 impl OrphanedReplicaCheck {
+    /// Returns a finding if `replica` has for too long followed a dead node, or failed to sync.
     fn judge(
         &self,
         replica: NodeId,
@@ -132,7 +138,9 @@ impl OrphanedReplicaCheck {
         let primary_since = last_change(primary)?;
         let allowed = self.plan.checks.orphaned_replica.allowed_for;
         let names = self.plan.names().quoted();
-        let (name, followed) = (names.quoted_node(replica), names.listener(link.primary));
+        let name = names.quoted_node(replica);
+        let followed = names.listener(link.primary);
+
         let upstream = state.node_at(&self.plan, link.primary, end);
         // A cluster replica follows a node, wherever it is. Any other follows an address.
         let moved = upstream.and_then(|node| self.moves[usize::from(node.0)]);
@@ -145,6 +153,7 @@ impl OrphanedReplicaCheck {
             None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };
+
         let (cause, since, why) = if let Some(dead_since) = dead_since {
             let since = dead_since.max(link.since).max(primary_since);
             if end.since(since) <= allowed {
@@ -155,6 +164,7 @@ impl OrphanedReplicaCheck {
             } else {
                 "which is not running"
             };
+
             let why = format!(
                 "{name} still follows {followed}, {outcome}. The primary was {} \
                  from {since} to the end of the run.",
@@ -165,6 +175,7 @@ impl OrphanedReplicaCheck {
             let since = link.down_since?;
             let stable_since = primary_since.max(self.last_fault);
             let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
+            // Repeated resyncs, or a snapshot that cannot be loaded, need no time limit.
             let is_looping = link.resyncs[0].is_some_and(|first| first >= stable_since);
             // A real replica also reports a sync while the primary refuses its `SYNC`.
             let is_granted = self.last_grants[usize::from(replica.0)] >= link.resyncs[0];
@@ -179,12 +190,14 @@ impl OrphanedReplicaCheck {
             } else {
                 return None;
             };
+
             let why = format!(
                 "{name} never finished syncing with {followed}: its link was not up from {since} \
                  to the end of the run.{reason}"
             );
             (Cause::NeverSynced, since, why)
         };
+
         Some(
             RawFinding::of_nodes(cause, since, why)
                 .about_node(replica)

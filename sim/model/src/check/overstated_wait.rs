@@ -57,6 +57,7 @@ impl Check for OverstatedWaitCheck {
 }
 
 impl OverstatedWaitCheck {
+    /// Returns a finding if `wait` counted more replicas than can have had the write.
     fn judge(&self, primary: NodeId, wait: &WaitReply, state: &CheckState) -> Option<RawFinding> {
         // A node that has changed since the write may have acknowledged it and then lost it.
         let has_changed = |node: NodeId| {
@@ -67,6 +68,7 @@ impl OverstatedWaitCheck {
         if has_changed(primary) || wait.lacking.contains(&primary) {
             return None;
         }
+
         let shards = state.primaries.shards();
         let (lacking, others): (Vec<NodeId>, Vec<NodeId>) = shards
             .nodes_before(wait.at, shards.shard_before(wait.at, primary))
@@ -75,6 +77,7 @@ impl OverstatedWaitCheck {
         if lacking.is_empty() || wait.replicas as usize <= others.len() {
             return None;
         }
+
         let lacking: Vec<String> = lacking
             .iter()
             .map(|node| self.plan.quoted_node(*node).to_string())

@@ -18,14 +18,17 @@ use crate::trace::Event;
 
 /// Returns whether a client did not go where a redirect led, or went there without `ASKING`.
 pub(super) fn is_mishandled(plan: &Plan, client: ClientId, chain: &RedirectChain) -> bool {
-    match ObservedRun::of(plan).filter(|_| plan.is_external(client)) {
-        Some(run) => run.commands.mishandles_redirect(client, chain.command),
-        // The preset of a modelled client always sends `ASKING`.
-        None => chain
-            .hops
-            .windows(2)
-            .all(|pair| pair[0].from == pair[1].from),
+    if let Some(run) = ObservedRun::of(plan)
+        && plan.is_external(client)
+    {
+        return run.commands.mishandles_redirect(client, chain.command);
     }
+
+    // The preset of a modelled client always sends `ASKING`.
+    chain
+        .hops
+        .windows(2)
+        .all(|pair| pair[0].from == pair[1].from)
 }
 
 /// Returns the period for which a client followed redirects in a circle.
@@ -47,14 +50,14 @@ impl CheckState {
         key: Option<u32>,
     ) -> Demand {
         let shard = self.plan.cluster.as_ref().and_then(|cluster| {
-            cluster.initial_owner(if self.plan.is_external(client) {
+            let slot = if self.plan.is_external(client) {
                 self.plan.visit.as_ref()?.command_slot(client, number)?
+            } else if kind.is_sharded_pubsub() {
+                return None;
             } else {
-                HashSlot::of_key(
-                    key.filter(|_| !kind.is_sharded_pubsub())?,
-                    cluster.keys_per_tag,
-                )
-            })
+                HashSlot::of_key(key?, cluster.keys_per_tag)
+            };
+            cluster.initial_owner(slot)
         });
         Demand::new(client, kind, shard)
     }
@@ -107,10 +110,12 @@ impl CheckState {
     #[cold]
     fn observe_setback(&mut self, now: Time, event: &Event, client: ClientId, has_bounced: bool) {
         if let Some(request) = self.failed_request(now, event)
-            && let (FailureKind::Refused, Some(node)) = (request.kind, request.node)
+            && request.kind == FailureKind::Refused
+            && let Some(node) = request.node
         {
             self.service.interrupt(self.plan.node_host(node), now..now);
         }
+
         // Outside a cluster, the roles already show that nobody serves.
         if has_bounced
             && self.plan.cluster.is_some()

@@ -116,7 +116,8 @@ impl PrimaryTracker {
     pub fn observe(&mut self, now: Time, event: &Event) {
         self.changed_shard = self.apply_event(now, event);
         if let Some(shard) = self.changed_shard {
-            let (nodes, shards) = (&self.nodes, &self.shards);
+            let nodes = &self.nodes;
+            let shards = &self.shards;
             let accepts = |node: &NodeId| {
                 shards.shard_of(*node) == shard && nodes[usize::from(node.0)].accepts_writes()
             };
@@ -130,27 +131,23 @@ impl PrimaryTracker {
     fn apply_event(&mut self, now: Time, event: &Event) -> Option<Shard> {
         if let Some((node, left)) = self.shards.apply_shard_joined(now, event) {
             // The node joins another shard as a replica. Its role event follows.
-            let standing = &mut self.nodes[usize::from(node.0)].status;
+            let status = &mut self.nodes[usize::from(node.0)].status;
             // A primary can leave its shard only if that has no slots.
-            self.has_slots[left] &= *standing != NodeRoleOrDown::Primary;
-            *standing = NodeRoleOrDown::Replica;
+            self.has_slots[left] &= *status != NodeRoleOrDown::Primary;
+            *status = NodeRoleOrDown::Replica;
             self.update_serving();
             return Some(left);
         }
-        let (node, now) = if let Some((node, standing)) = NodeRoleOrDown::from_event(event) {
-            let before = match standing {
+
+        let (node, after) = if let Some((node, status)) = NodeRoleOrDown::from_event(event) {
+            // A node that is gone keeps none of its state.
+            let before = match status {
                 NodeRoleOrDown::Primary | NodeRoleOrDown::Replica => {
                     self.nodes[usize::from(node.0)]
                 }
                 NodeRoleOrDown::Gone => TrackedNode::NOTHING,
             };
-            (
-                node,
-                TrackedNode {
-                    status: standing,
-                    ..before
-                },
-            )
+            (node, TrackedNode { status, ..before })
         } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event {
             if takes_slots(node, what) {
                 self.has_slots[self.shards.shard_of(node)] = true;
@@ -159,8 +156,9 @@ impl PrimaryTracker {
         } else {
             return None;
         };
-        let before = std::mem::replace(&mut self.nodes[usize::from(node.0)], now);
-        if before.serves() == now.serves() && before.accepts_writes() == now.accepts_writes() {
+
+        let before = std::mem::replace(&mut self.nodes[usize::from(node.0)], after);
+        if before.serves() == after.serves() && before.accepts_writes() == after.accepts_writes() {
             return None;
         }
         self.update_serving();

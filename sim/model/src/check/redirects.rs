@@ -71,12 +71,12 @@ impl<'a> RedirectChainAnalysis<'a> {
 
     fn unknown(&self) -> RedirectLoopDiagnosis<'a> {
         let end = self.hops[self.hops.len() - 1].at;
-        let mut changes = Vec::from_iter(
-            self.state
-                .role_log
-                .changes_between(Time::ZERO, end)
-                .copied(),
-        );
+        let mut changes: Vec<_> = self
+            .state
+            .role_log
+            .changes_between(Time::ZERO, end)
+            .copied()
+            .collect();
         RedirectLoopDiagnosis::Unknown(changes.split_off(changes.len().saturating_sub(3)))
     }
 
@@ -127,7 +127,8 @@ impl<'a> RedirectChainAnalysis<'a> {
 
     /// Diagnoses a chain in which no two nodes were replicas of each other.
     fn diagnose_role_changes(&self) -> RedirectLoopDiagnosis<'a> {
-        let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
+        let first = self.hops[0].at;
+        let last = self.hops[self.hops.len() - 1].at;
         let since = self.issued_at.unwrap_or(first);
         let changes: Vec<RoleLogEntry> = self
             .state
@@ -173,24 +174,29 @@ impl<'a> RedirectChainAnalysis<'a> {
     fn diagnose_owners(&self, slot: HashSlot) -> RedirectLoopDiagnosis<'a> {
         let owners = self.successive_owners(slot);
         let start = self.issued_at.unwrap_or(self.hops[0].at);
-        let mut given_since = start;
+
+        let mut previous_hop_at = start;
         for hop in self.hops {
             let owned = |owner: &&SlotOwner| owner.since <= hop.at;
-            let at_follow = owners.iter().rev().find(owned);
+            let owner_on_arrival = owners.iter().rev().find(owned);
             // A hop has the time of its arrival. The node sent it at some point since the previous
             // hop, so any owner in that interval is a correct target.
             let meanwhile = owners
                 .iter()
-                .filter(|owner| owned(owner) && owner.since > given_since);
-            let before = owners.iter().rev().find(|owner| owner.since <= given_since);
+                .filter(|owner| owned(owner) && owner.since > previous_hop_at);
+            let before = owners
+                .iter()
+                .rev()
+                .find(|owner| owner.since <= previous_hop_at);
             let mut possible = before.into_iter().chain(meanwhile);
-            if let (Some(to), Some(owner)) = (self.target(hop), at_follow)
+            if let (Some(to), Some(owner)) = (self.target(hop), owner_on_arrival)
                 && !possible.any(|owner| owner.node == to)
             {
                 return RedirectLoopDiagnosis::LateNews(slot, hop, *owner);
             }
-            given_since = hop.at;
+            previous_hop_at = hop.at;
         }
+
         let last = self.hops[self.hops.len() - 1].at;
         // Correct redirects from one node mean that the client did not stay where they led.
         if let Some(series) = self
@@ -199,9 +205,16 @@ impl<'a> RedirectChainAnalysis<'a> {
         {
             return self.repeated(series);
         }
+
+        // The owner's change explains the chain only if every hop could be checked above.
         let is_checked = self.hops.iter().all(|hop| self.target(hop).is_some());
-        let new_owner =
-            (owners.iter()).rfind(|owner| is_checked && start < owner.since && owner.since <= last);
+        let new_owner = if is_checked {
+            owners
+                .iter()
+                .rfind(|owner| start < owner.since && owner.since <= last)
+        } else {
+            None
+        };
         self.dead_target()
             .or(new_owner.map(|owner| RedirectLoopDiagnosis::SlotMoved(slot, *owner)))
             .unwrap_or_else(|| self.unknown())
@@ -212,12 +225,13 @@ impl<'a> RedirectChainAnalysis<'a> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
         };
-        let Some(first) = cluster.initial_owner(slot) else {
+        let Some(initial_owner) = cluster.initial_owner(slot) else {
             return Vec::new();
         };
+
         let shards = self.state.primaries.shards();
         let mut owners = vec![SlotOwner {
-            node: first,
+            node: initial_owner,
             since: Time::ZERO,
             epoch: None,
         }];
@@ -227,7 +241,7 @@ impl<'a> RedirectChainAnalysis<'a> {
             .elections_between(Time::ZERO, Time::NEVER)
         {
             if let ClusterEvent::SlotsMoved { epoch, .. } = what
-                && shards.shard_before(*at, *node) == shards.shard_before(Time::ZERO, first)
+                && shards.shard_before(*at, *node) == shards.shard_before(Time::ZERO, initial_owner)
             {
                 owners.push(SlotOwner {
                     node: *node,

@@ -17,31 +17,29 @@ pub(super) struct RoleLog {
 
 impl RoleLog {
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
-        let (node, became) = if let Some((node, standing)) = NodeRoleOrDown::from_event(event) {
-            let became = match standing {
+        if let Some((node, status)) = NodeRoleOrDown::from_event(event) {
+            let became = match status {
                 NodeRoleOrDown::Primary => RoleTransition::Primary,
                 NodeRoleOrDown::Replica => RoleTransition::Replica,
                 NodeRoleOrDown::Gone => RoleTransition::Dead,
             };
-            (node, became)
+            self.record_transition(at, node, became);
         } else if let Event::Node(node, ServerEvent::Failover { how, .. }) = *event
             && how == FailoverEnd::Forced
         {
-            (node, RoleTransition::Forced)
-        } else {
-            if let Event::Node(node, ServerEvent::Cluster(what)) = *event
-                && affects_ownership(node, what)
-            {
-                self.elections.push((at, node, what));
-            } else if let Event::Node(
-                node,
-                ServerEvent::Process(ProcessEvent::ReachedBy { name }),
-            ) = *event
-            {
-                self.name_targets.push((at, name, node));
-            }
-            return;
-        };
+            self.record_transition(at, node, RoleTransition::Forced);
+        } else if let Event::Node(node, ServerEvent::Cluster(what)) = *event
+            && affects_ownership(node, what)
+        {
+            self.elections.push((at, node, what));
+        } else if let Event::Node(node, ServerEvent::Process(ProcessEvent::ReachedBy { name })) =
+            *event
+        {
+            self.name_targets.push((at, name, node));
+        }
+    }
+
+    fn record_transition(&mut self, at: Time, node: NodeId, became: RoleTransition) {
         // A node also reports its role whenever its replication link changes.
         if self.changes_of(node).next_back().map(|last| last.became) != Some(became) {
             self.entries.push(RoleLogEntry { at, node, became });

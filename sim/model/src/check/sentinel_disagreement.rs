@@ -26,10 +26,15 @@ impl Check for SentinelDisagreementCheck {
     fn observe(&mut self, _now: Time, _event: &Event, _state: &CheckState, _: &mut Findings) {}
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        let (plan, end) = (&state.plan, ending.at);
-        let Some(sentinels) = plan.sentinel.as_ref().filter(|_| end >= ending.healed_at) else {
+        let plan = &state.plan;
+        let end = ending.at;
+        let Some(sentinels) = &plan.sentinel else {
             return;
         };
+        if end < ending.healed_at {
+            return;
+        }
+
         // Sentinel identifies a node that has moved by the index of its new address.
         let node_of = |named: NodeId| state.node_at(plan, Addr(named.0), end);
         let supporters = |primary: &NodeId| {
@@ -39,16 +44,20 @@ impl Check for SentinelDisagreementCheck {
                 .count()
         };
         let primaries = || state.primaries.in_shard_of(sentinels.primary);
+        // Of several primaries, the one that most Sentinels name is taken as the right one.
         // `no-primary` reports a deployment without a primary.
         let Some(primary) = primaries().max_by_key(supporters) else {
             return;
         };
+
+        // After the last change, the Sentinels get the time to detect it and to hold an election.
         let role_changes = state
             .role_log
             .changes_between(Time::ZERO, end)
             .map(|change| change.at);
         let stable_since = role_changes.fold(state.service.last_fault_at, Time::max);
         let allowed = state.service.detection_time().unwrap_or_default() + ELECTION_TIME;
+
         for (id, named, changed_at) in state.service.sentinel_answers() {
             let since = changed_at.max(stable_since);
             let (cause, condition) = match node_of(named) {
@@ -62,12 +71,20 @@ impl Check for SentinelDisagreementCheck {
                 }
                 Some(_) | None => (Cause::NotAPrimary, "not running"),
             };
+
             findings.add(cause, || {
                 let why = format!(
-                    "{} still names {} as the primary at the end, but that node is {condition}. {} of the {} running Sentinels name the primary {}.",
-                    plan.names().sentinel(id), plan.quoted_node(named), supporters(&primary), state.service.sentinel_answers().count(), plan.quoted_node(primary)
+                    "{} still names {} as the primary at the end, but that node is {condition}. \
+                     {} of the {} running Sentinels name the primary {}.",
+                    plan.names().sentinel(id),
+                    plan.quoted_node(named),
+                    supporters(&primary),
+                    state.service.sentinel_answers().count(),
+                    plan.quoted_node(primary)
                 );
-                RawFinding::of_nodes(cause, since, why).about_node(node_of(named)).during(since, end)
+                RawFinding::of_nodes(cause, since, why)
+                    .about_node(node_of(named))
+                    .during(since, end)
             });
         }
     }

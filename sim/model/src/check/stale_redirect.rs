@@ -47,6 +47,7 @@ impl Check for StaleRedirectCheck {
         else {
             return;
         };
+
         // The event does not say to which node a DNS name resolves.
         if self.plan.dns_name_at(to).is_some() {
             return;
@@ -58,14 +59,18 @@ impl Check for StaleRedirectCheck {
             Some(NodeRoleOrDown::Gone) => (Cause::ToDeadNode, "which was not running"),
             None => (Cause::ToNobody, "where no server of the scenario listens"),
         };
+
         self.stale_count += 1;
         if self.stale_count <= self.most {
             return;
         }
+
         findings.mark_affected(cause, client);
         findings.add(cause, || {
-            let standing = primaries.in_shard_of(target.unwrap_or(from));
-            let names = Vec::from_iter(standing.map(|it| self.plan.quoted_node(it).to_string()));
+            let names: Vec<_> = primaries
+                .in_shard_of(target.unwrap_or(from))
+                .map(|primary| self.plan.quoted_node(primary).to_string())
+                .collect();
             let others = if names.is_empty() {
                 "there was no primary".to_owned()
             } else {
@@ -73,17 +78,12 @@ impl Check for StaleRedirectCheck {
             };
             let to = self.plan.names().quoted().listener(to);
             let why = format!(
-                "{from} ({belief}) redirected the client to {to}{by}, {was} when the client followed; {others}.",
+                "{from} ({belief}) redirected the client to {to}{by}, {was} when the client \
+                 followed; {others}.",
                 from = self.plan.quoted_node(from),
                 by = via.slot().map_or(String::new(), |_| format!(" by {via}")),
             );
-            RawFinding::of_command(
-                cause,
-                now,
-                (client, command, kind),
-                why,
-            )
-            .about_node(from)
+            RawFinding::of_command(cause, now, (client, command, kind), why).about_node(from)
         });
     }
 }

@@ -154,6 +154,7 @@ impl StaleReadDetector {
         }
     }
 
+    /// Records the acknowledgement of a command's writes, each at the head of its key's list.
     fn on_ended(&mut self, now: Time, WriteRange { first, count }: WriteRange) {
         for write in first.0..first.0 + u32::from(count) {
             let Some(written) = self.writes.get_mut(write as usize) else {
@@ -166,6 +167,7 @@ impl StaleReadDetector {
                 key,
                 ..
             } = *written;
+
             let index = self.acknowledged.len() as u32;
             let state = self.key_versions_mut(key);
             let before = std::mem::replace(&mut state.latest, index);
@@ -173,6 +175,7 @@ impl StaleReadDetector {
                 state.removals_open -= 1;
                 state.removed_at = Some(now);
             }
+
             let write = WriteId(write);
             let newest = self
                 .acknowledged
@@ -189,17 +192,23 @@ impl StaleReadDetector {
         }
     }
 
+    /// Returns the evidence if `read` is stale.
     #[inline]
     fn read(&self, read: CompletedRead) -> Option<DetectedStaleRead> {
-        let (key, value, issued) = (read.key, read.value, read.issued_at);
+        let key = read.key;
+        let value = read.value;
+        let issued = read.issued_at;
         let state = self.keys.get(key as usize)?;
         let mut latest = self.acknowledged.get(state.latest as usize)?;
         if value == StoredValue::Text(latest.newest) {
             return None;
         }
+
+        // Only writes that were acknowledged before the read was issued count.
         while latest.at >= issued {
             latest = self.acknowledged.get(latest.previous_write as usize)?;
         }
+
         let written = match value {
             StoredValue::Absent if state.removals_open > 0 => return None,
             StoredValue::Absent => state.removed_at,
@@ -214,6 +223,7 @@ impl StaleReadDetector {
         if !overwrites(latest.newest) || !self.scope.covers_read(&read) {
             return None;
         }
+
         // The earliest overwriting write determines how long the value had been stale.
         let mut first = latest.newest;
         let mut older = Some(latest);
@@ -226,6 +236,7 @@ impl StaleReadDetector {
             }
             older = self.acknowledged.get(acknowledged.previous_write as usize);
         }
+
         Some(DetectedStaleRead {
             command: read.command,
             from: read.from,

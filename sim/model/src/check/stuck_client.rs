@@ -35,37 +35,34 @@ impl StuckClientCheck {
         let issued_at = Time(now.0 - took.0);
         let until = waited_until(&self.plan, command.0, command.1, now);
         let waited = until.since(issued_at.max(self.healed_at));
-        if waited > self.within {
-            findings.mark_affected(Cause::EndedLate, command.0);
-            let wait = UnservedRequest {
-                demand: state.demand_of(command, Some(key)),
-                period: issued_at..until,
-                kind: FailureKind::Unanswered,
-                node: None,
-            };
-            findings.add_owned(
-                Cause::EndedLate,
-                state.service.owner_of_wait(&wait, true),
-                || {
-                    let late = if issued_at < self.healed_at {
-                        let healed_at = self.healed_at;
-                        format!(
-                            ", and {waited} of that after the fault phase ended, at {healed_at}"
-                        )
-                    } else {
-                        String::new()
-                    };
-                    let wait = if until < now {
-                        format!("kept its client waiting for {}", until.since(issued_at))
-                    } else {
-                        format!("took {took}")
-                    };
-                    let why = format!("The command {wait}{late}; {} is allowed.", self.within);
-                    RawFinding::of_command(Cause::EndedLate, now, command, why)
-                        .during(issued_at, until)
-                },
-            );
+        if waited <= self.within {
+            return;
         }
+
+        findings.mark_affected(Cause::EndedLate, command.0);
+        let wait = UnservedRequest {
+            demand: state.demand_of(command, Some(key)),
+            period: issued_at..until,
+            kind: FailureKind::Unanswered,
+            node: None,
+        };
+        let owner = state.service.owner_of_wait(&wait, true);
+
+        findings.add_owned(Cause::EndedLate, owner, || {
+            let late = if issued_at < self.healed_at {
+                let healed_at = self.healed_at;
+                format!(", and {waited} of that after the fault phase ended, at {healed_at}")
+            } else {
+                String::new()
+            };
+            let wait = if until < now {
+                format!("kept its client waiting for {}", until.since(issued_at))
+            } else {
+                format!("took {took}")
+            };
+            let why = format!("The command {wait}{late}; {} is allowed.", self.within);
+            RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, until)
+        });
     }
 }
 
@@ -153,7 +150,7 @@ impl StuckClientCheck {
 
     /// Reports the external clients that were stuck without an open command, once each.
     fn judge_stalls(&self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        let stalls = self.plan.visit.iter().flat_map(|it| it.stalls());
+        let stalls = self.plan.visit.iter().flat_map(|clients| clients.stalls());
         let mut reported = Vec::new();
         for stall in stalls.filter(|stall| stall.is_stuck(&self.plan)) {
             let client = stall.command.0;
@@ -165,8 +162,10 @@ impl StuckClientCheck {
             {
                 continue;
             }
+
             reported.push(client);
             findings.mark_affected(stall.cause.into(), stall.command.0);
+
             let (_, number, _) = stall.command;
             let failure =
                 ObservedRun::of(&self.plan).and_then(|run| run.commands.failure(client, number));
@@ -180,6 +179,7 @@ impl StuckClientCheck {
                 kind: failure.unwrap_or(FailureKind::Unanswered),
                 node: None,
             };
+
             findings.add_owned(
                 stall.cause.into(),
                 state.service.owner_of_wait(&wait, stall.has_ended),

@@ -158,6 +158,7 @@ impl TwoPrimariesCheck {
         self.any = true;
     }
 
+    /// Reports an overlap that lasted too long. Its cause is how many of the primaries took writes.
     fn judge(
         &self,
         now: Time,
@@ -175,12 +176,14 @@ impl TwoPrimariesCheck {
         if lasted <= self.allowed_duration {
             return;
         }
-        let writes = |node: &&NodeId| self.acknowledged_writes[usize::from(node.0)] > 0;
-        let cause = match all_primaries.iter().filter(writes).count() {
+
+        let took_writes = |node: &&NodeId| self.acknowledged_writes[usize::from(node.0)] > 0;
+        let cause = match all_primaries.iter().filter(took_writes).count() {
             0 => Cause::NoneWritten,
             1 => Cause::OneWritten,
             _ => Cause::SeveralWritten,
         };
+
         findings.add_owned(cause, owner, || {
             let names: Vec<String> = all_primaries
                 .iter()

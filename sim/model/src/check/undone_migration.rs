@@ -47,6 +47,7 @@ impl Check for UndoneMigrationCheck {
         let ClusterEvent::SlotMigration { slots, peer, step } = what else {
             return;
         };
+
         let shards = state.primaries.shards();
         if step == MigrationStep::Succeeds {
             self.migrations.push(CompletedMigration {
@@ -57,11 +58,13 @@ impl Check for UndoneMigrationCheck {
             });
         } else if step == MigrationStep::Undone
             && !self.is_moved_by_hand(slots, peer)
-            && let Some(taken) = (self.migrations.iter().rev())
-                .find(|taken| taken.node == node && taken.slots == slots)
+            && let Some(migration) = self
+                .migrations
+                .iter()
+                .rfind(|earlier| earlier.node == node && earlier.slots == slots)
         {
-            let own = shards.shard_of(taken.from) == shards.shard_of(peer);
-            let cause = if own {
+            let is_same_shard = shards.shard_of(migration.from) == shards.shard_of(peer);
+            let cause = if is_same_shard {
                 Cause::BackToSource
             } else {
                 Cause::ToAnotherShard
@@ -71,8 +74,8 @@ impl Check for UndoneMigrationCheck {
                 let why = format!(
                     "{} had taken slots {slots} from {} at {}, and lost them to {}, although no migration had moved them there.",
                     name(node),
-                    name(taken.from),
-                    taken.at,
+                    name(migration.from),
+                    migration.at,
                     name(peer),
                 );
                 RawFinding::of_nodes(cause, now, why).about_node(node)

@@ -36,16 +36,19 @@ impl Check for UnvotedElectionCheck {
         else {
             return;
         };
+
         let votes = state.role_log.vote_count(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
         if votes >= needed {
             return;
         }
-        let before = state.role_log.last_voted(node, epoch);
-        let cause = match before {
+
+        let earlier_epoch = state.role_log.last_voted(node, epoch);
+        let cause = match earlier_epoch {
             Some(_) => Cause::OldVotes,
             None => Cause::TooFewVotes,
         };
+
         findings.add(cause, || {
             let majority = match self.shards {
                 Some(shards) => format!("; a majority of {shards} shards is {needed}"),
@@ -56,9 +59,9 @@ impl Check for UnvotedElectionCheck {
                 self.plan.quoted_node(node),
                 count_votes(votes)
             );
-            if let Some(before) = before {
-                let votes = count_votes(state.role_log.vote_count(node, before));
-                why += &format!(" In epoch {before} it had received {votes}.");
+            if let Some(earlier_epoch) = earlier_epoch {
+                let votes = count_votes(state.role_log.vote_count(node, earlier_epoch));
+                why += &format!(" In epoch {earlier_epoch} it had received {votes}.");
             }
             RawFinding::of_nodes(cause, now, why).about_node(node)
         });

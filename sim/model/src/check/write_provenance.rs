@@ -67,9 +67,10 @@ impl LostWriteAnalysis<'_> {
             let drops_later = node
                 .dropped
                 .iter()
-                .any(|it| it.at >= at && it.has(self.write));
+                .any(|dropped| dropped.at >= at && dropped.has(self.write));
             self.at <= at && (drops_later || node.data.has(self.write))
         };
+
         let service = &self.state.service;
         if service.is_lost_by_election(has_write) {
             Owner::Servers

@@ -180,7 +180,10 @@ impl DnsResolver {
     fn answer(&mut self, now: Time, name: &str) -> Option<DnsAnswer> {
         let mut latency = self.latency()?;
         let record = self.plan.dns().find(name);
-        let (expiry, addresses) = record.map_or((now, Vec::new()), |it| self.cached(now, it));
+        let (expiry, addresses) = match record {
+            Some(record) => self.cached(now, record),
+            None => (now, Vec::new()),
+        };
         if addresses.is_empty() {
             latency = latency.max(self.plan.dns().failure_latency);
         }

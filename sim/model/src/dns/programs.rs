@@ -56,14 +56,16 @@ impl DnsResolver {
     ) -> Option<AnsweredProgramQuery> {
         let question = DnsQuestion::parse(query)?;
         let name = &question.name;
+
+        // Hosts of the command line are answered directly, and other names by their records.
         let (address, answer, ips);
-        let own_ip = command_line_host_ip(&self.plan, name);
-        if let Some(ip) = own_ip {
+        let command_line_ip = command_line_host_ip(&self.plan, name);
+        if let Some(ip) = command_line_ip {
             let mut mappings = self.plan.address_map().iter();
             let mapping = mappings.find(|mapping| mapping.host.eq_ignore_ascii_case(name));
             address = mapping.map(|mapping| mapping.target);
             answer = self.latency().map(|latency| DnsAnswer {
-                addresses: Vec::from_iter(address),
+                addresses: address.into_iter().collect(),
                 ttl: Duration::ZERO,
                 latency,
             });
@@ -74,9 +76,10 @@ impl DnsResolver {
             let addresses = answer.iter().flat_map(|answer| &answer.addresses);
             ips = addresses.copied().map(simulated_ip).collect();
         }
+
         Some(AnsweredProgramQuery {
             asks_for_ipv4: question.asks_for_ipv4,
-            is_known: own_ip.is_some() || address.is_some(),
+            is_known: command_line_ip.is_some() || address.is_some(),
             address,
             response: answer.map(|answer| {
                 let bytes = question.response(&ips, answer.ttl);

@@ -26,7 +26,10 @@ impl DnsQuestion<'_> {
         let [_, _, 0..8, _, 0, 1, ..] = message else {
             return None;
         };
-        let (mut labels, mut at) = (Vec::new(), HEADER_BYTES);
+
+        // The name is a sequence of labels, each after its length, and ends with a length of zero.
+        let mut labels = Vec::new();
+        let mut at = HEADER_BYTES;
         while let length @ 1.. = usize::from(*message.get(at)?) {
             labels.push(String::from_utf8_lossy(message.get(at + 1..=at + length)?));
             at += 1 + length;
@@ -34,6 +37,7 @@ impl DnsQuestion<'_> {
                 return None;
             }
         }
+
         let bytes = message.get(..=at + IPV4_ADDRESS.len())?;
         Some(DnsQuestion {
             name: labels.join("."),

@@ -30,9 +30,10 @@ impl WaivableGuarantee {
         let initial = initial.map(|(name, value)| (name.as_str(), value.as_str()));
         let mut settings = initial.chain(plan.real.commands.iter().flat_map(changed_settings));
         settings.any(|(name, value)| {
-            let (name, value) = (setting_name(name), value.trim_matches(['"', '\'', ' ']));
+            let name = setting_name(name);
+            let value = value.trim_matches(['"', '\'', ' ']);
             let mut required = self.required_settings().iter();
-            required.any(|(own, safe)| *own == name && !value.eq_ignore_ascii_case(safe))
+            required.any(|(setting, safe)| *setting == name && !value.eq_ignore_ascii_case(safe))
         })
     }
 }

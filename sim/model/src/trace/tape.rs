@@ -137,8 +137,11 @@ impl TraceTape {
             while let Some((_, call)) = calls.next_if(|(before, _)| *before == index) {
                 call.repeat(sink);
             }
-            let (at, mut event) = (Time(at), self.shapes[shape as usize]);
+
+            let at = Time(at);
+            let mut event = self.shapes[shape as usize];
             replace_number(&mut event, number as u32);
+            // A send has the shape of its delivery. The row's kind tells them apart.
             if let Event::Net(TcpEvent::Delivered {
                 conn,
                 from,
@@ -161,7 +164,10 @@ impl TraceTape {
             }
             sink.record(&Record { at, event });
         }
-        calls.for_each(|(_, call)| call.repeat(sink));
+
+        for (_, call) in calls {
+            call.repeat(sink);
+        }
     }
 }
 

@@ -44,7 +44,8 @@ impl BlockingPops {
 
     /// Records that a pop is blocked on `node`, and returns its previous state.
     pub(super) fn on_blocked(&mut self, number: u32, node: NodeId) -> Option<BlockingPop> {
-        let (before, host) = (self.take(number)?, HostId(node.0.into()));
+        let before = self.take(number)?;
+        let host = HostId(node.0.into());
         let pop = BlockingPop {
             key: before.key,
             blocked_on: Some(host),

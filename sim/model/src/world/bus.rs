@@ -232,10 +232,12 @@ impl ActiveRun<'_> {
         event: BusEvent,
         sched: &mut Scheduler,
     ) {
-        let (peer, way) = (self.bus_peer(conn, side), way_of(side));
+        let peer = self.bus_peer(conn, side);
+        let way = way_of(side);
         let Some(bus) = self.bus_links_mut(id) else {
             return;
         };
+
         let link = bus.link_mut(peer, way);
         let replaced = if *link == Some(conn) {
             None
@@ -244,6 +246,7 @@ impl ActiveRun<'_> {
         } else {
             return;
         };
+
         let input = match event {
             BusEvent::Connected => BusLinkEvent::Connected,
             BusEvent::Failed => {
@@ -256,6 +259,7 @@ impl ActiveRun<'_> {
                 BusLinkEvent::Closed(way)
             }
         };
+
         if let Some(old) = replaced {
             let now = sched.now();
             self.state.net.close(sched, now, old, side);

@@ -253,6 +253,7 @@ impl ClientMetrics {
         prompt
     }
 
+    /// Counts a command that the fast path has not, and updates its client's outages.
     #[inline(never)]
     fn on_command_ended(
         &mut self,
@@ -266,6 +267,7 @@ impl ClientMetrics {
         let client = &mut self.clients[client.0 as usize];
         let took = took + client.forget_queued(number);
         let group = &mut self.groups[usize::from(summary.group)];
+
         let code = outcome.code();
         match code {
             None => group.commands.served += 1,
@@ -274,6 +276,7 @@ impl ClientMetrics {
                 group.error(code, 1);
             }
         }
+
         let was_postponed = client.forget_postponed(number);
         let target = OutageScope::of(&self.plan, kind, key);
         if kind.is_blocking_pop() {
@@ -281,15 +284,17 @@ impl ClientMetrics {
             summary.is_healthy = client.is_healthy();
             return;
         }
+
         let kind = ReadOrWrite::of(kind);
         group.service[kind as usize].latencies.add(took.as_nanos());
+
         let issued = Time(now.0 - took.0);
         let outages = &mut client.outages_by_kind[kind as usize];
         if code.is_some() {
             outages.on_failed(target, issued, now);
         } else {
-            let longest = self.healthy_latencies[usize::from(summary.group)];
-            let prompt = hops == 0 && !was_postponed && took <= longest;
+            let healthy_latency = self.healthy_latencies[usize::from(summary.group)];
+            let prompt = hops == 0 && !was_postponed && took <= healthy_latency;
             outages.on_served(target, issued, now, prompt);
         }
         summary.is_healthy = client.is_healthy();
@@ -390,6 +395,7 @@ impl ClientMetrics {
         }
     }
 
+    /// Counts a client's unfinished commands. Each that is late leaves an outage that never ends.
     pub(super) fn count_unfinished(
         &mut self,
         client: ClientId,
@@ -399,6 +405,7 @@ impl ClientMetrics {
         let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         let group = &mut self.groups[usize::from(summary.group)];
+
         for pending in unfinished {
             group.commands.unfinished += 1;
             let kind = ReadOrWrite::of(pending.kind);
@@ -412,6 +419,7 @@ impl ClientMetrics {
                 let is_late = took > self.healthy_latencies[usize::from(summary.group)];
                 is_late.then(|| Time(now.0 - took.0))
             };
+
             if let Some(since) = since {
                 // The scope does not matter, since the outage lasts until the end.
                 client.outages_by_kind[kind as usize].on_failed(

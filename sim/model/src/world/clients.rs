@@ -137,6 +137,7 @@ impl ActiveRun<'_> {
         let Some(simulated) = state.clients.get_mut(id.0 as usize) else {
             return self.run_external_turn(Some(input), sched);
         };
+
         let mut context = Context {
             now,
             chooser: &mut sched.chooser,
@@ -154,7 +155,9 @@ impl ActiveRun<'_> {
         else {
             return self.apply_client_effects(id, sched);
         };
-        let (recorder, sink) = (&mut state.recorder, &mut self.sink);
+
+        let recorder = &mut state.recorder;
+        let sink = &mut self.sink;
         recorder.record_elements(sink, now, (id, &step.note), &state.payloads.elements);
         recorder.record_client(sink, now, id, &step.note);
         sink.open_commands(now, id, &simulated.client);
@@ -178,12 +181,14 @@ impl ActiveRun<'_> {
         let simulated = &mut state.clients[id.0 as usize];
         simulated.latest_slot = slot;
         if let Some(conn) = simulated.slots[slot.0 as usize] {
-            let (end, message) = ((conn, ConnectionSide::Initiator), Message::Request(request));
+            let end = (conn, ConnectionSide::Initiator);
+            let message = Message::Request(request);
             let now = sched.now();
             transmit(&mut state.net, &mut self.sink, now, end, &message, sched);
         }
     }
 
+    /// Carries out the effects that a client has queued, and clears them.
     #[inline(never)]
     fn apply_client_effects(&mut self, id: ClientId, sched: &mut Scheduler) {
         let now = sched.now();
@@ -202,13 +207,15 @@ impl ActiveRun<'_> {
                 }
                 &Effect::WakeAt(at) => sched.schedule(at, ScheduledEvent::ClientWake(id).into()),
                 Effect::Note(event) => {
-                    let (recorder, sink) = (&mut state.recorder, &mut self.sink);
+                    let recorder = &mut state.recorder;
+                    let sink = &mut self.sink;
                     recorder.record_elements(sink, now, (id, event), &state.payloads.elements);
                     recorder.record_client(sink, now, id, event);
                 }
             }
         }
         self.state.client_effects.clear();
+
         if self.sink.wants_records() {
             let client = &self.state.clients[id.0 as usize].client;
             self.sink.open_commands(now, id, client);
@@ -244,17 +251,24 @@ impl ActiveRun<'_> {
             self.state.unresolved_slots.push(slot);
             return;
         };
+
         let group = self.state.clients[id.0 as usize].group;
         if let Some(keepalive) = self.state.client_specs[group].policy.keepalive {
-            let (side, options) = (ConnectionSide::Initiator, keepalive.options());
-            self.state.net.set_keepalive(sched, conn, side, options);
+            self.state.net.set_keepalive(
+                sched,
+                conn,
+                ConnectionSide::Initiator,
+                keepalive.options(),
+            );
         }
+
         let slots = &mut self.state.clients[id.0 as usize].slots;
         set_slot(slots, slot.0, conn);
         if let Some(node) = self.state.plan.node_at(to) {
             let client = &mut self.state.clients[id.0 as usize].client;
             client.set_resolved_node(slot, node);
         }
+
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 

@@ -14,11 +14,14 @@ impl WorldState {
     pub(super) fn conclude(&mut self, sched: &Scheduler, stop: StopReason) -> RunConclusion {
         self.assert_invariants();
         self.inspect_nodes();
-        let (at, steps) = (sched.now(), &mut self.recorder.steps);
+
+        let at = sched.now();
+        let steps = &mut self.recorder.steps;
         steps.end(self.pending_steps.iter().map(|step| usize::from(step.item)));
         for (step, since) in &self.waiting_steps {
             steps.give_up(usize::from(*step), *since, at);
         }
+
         RunConclusion {
             at,
             steps: steps.report(),
@@ -86,15 +89,18 @@ impl WorldState {
     /// Returns the budget that has stopped the run, if one has, with a description.
     fn exhausted_budget(&self, now: Time, stop: StopReason) -> Option<(BudgetExhaustion, String)> {
         let limits = &self.plan.limits;
-        let reconnects = self.plan.extensions().max_reconnects.unwrap_or(u32::MAX);
+        let max_reconnects = self.plan.extensions().max_reconnects.unwrap_or(u32::MAX);
         let (setting, limit, what) = match stop {
             StopReason::Settled | StopReason::Deadline => return None,
             StopReason::EventBudget
-                if self.server_dials.values().any(|dials| *dials > reconnects) =>
+                if self
+                    .server_dials
+                    .values()
+                    .any(|dials| *dials > max_reconnects) =>
             {
                 (
                     "budget.max_reconnects",
-                    reconnects.into(),
+                    max_reconnects.into(),
                     "attempts of one server to connect to another",
                 )
             }
@@ -111,11 +117,13 @@ impl WorldState {
             ),
             StopReason::MemoryBudget => ("budget.max_memory", limits.max_memory, "bytes of memory"),
         };
+
         let mut stopped = BudgetExhaustion::new(now, limits.load_until, setting, limit);
         if stop == StopReason::EventBudget
             && let Some((reserve, spent)) = self.exceeded_load()
         {
-            (stopped.unexplained_events, stopped.limit) = (Some(reserve), spent);
+            stopped.unexplained_events = Some(reserve);
+            stopped.limit = spent;
             return Some((
                 stopped,
                 format!("{reserve} events more than its load explains"),

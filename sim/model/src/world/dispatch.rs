@@ -64,9 +64,10 @@ impl ActiveRun<'_> {
     /// Handles a network event on the general path.
     #[inline(never)]
     pub(super) fn handle_net_event(&mut self, event: NetEvent, sched: &mut Scheduler) {
+        // The receiver may drop or refuse a SYN, which the network must know before it answers.
         if let NetEvent::SynArrives(conn) = event {
             let host = self.state.net.host(conn, ConnectionSide::Acceptor);
-            if with_owner!(self.state.owner_of(host), it => it.is_backlog_full(self, host)) {
+            if with_owner!(self.state.owner_of(host), owner => owner.is_backlog_full(self, host)) {
                 return self.state.net.drop_syn(sched, conn);
             }
             if self.is_between_programs(conn) && self.state.net.is_open(conn) {
@@ -77,6 +78,7 @@ impl ActiveRun<'_> {
                 }
             }
         }
+
         match self.state.net.handle(sched, event) {
             None => {}
             Some(NetworkNotification::Arrivals(conn, side)) => {
@@ -84,7 +86,7 @@ impl ActiveRun<'_> {
             }
             Some(NetworkNotification::Accepted(conn)) => {
                 let host = self.state.net.host(conn, ConnectionSide::Acceptor);
-                with_owner!(self.state.owner_of(host), it => it.accept(self, conn, sched));
+                with_owner!(self.state.owner_of(host), owner => owner.accept(self, conn, sched));
             }
             Some(NetworkNotification::Connected(conn)) => {
                 self.on_connect_outcome(conn, Ok(()), sched)
@@ -105,12 +107,15 @@ impl ActiveRun<'_> {
         if self.is_between_programs(conn) {
             return self.deliver_from_peer(conn, end.side, PeerArrival::Connected(outcome), sched);
         }
+
         // The trace names a connection from its initiator, which is the receiver here.
-        let (from, to) = (end.to, end.from);
+        let from = end.to;
+        let to = end.from;
         let event = match outcome {
             Ok(()) => TcpEvent::Connected { conn, from, to },
             Err(why) => TcpEvent::ConnectFailed { from, to, why },
         };
+
         if self.external.is_some()
             && self
                 .state
@@ -121,9 +126,9 @@ impl ActiveRun<'_> {
             self.sink.external_connection(ConnSlot(end.cookie));
         }
         self.emit_tcp(event, sched);
-        with_owner!(self.state.owner_of(from), it => {
-            it.connected(self, end, outcome, sched);
-            it.poll(self, sched);
+        with_owner!(self.state.owner_of(from), owner => {
+            owner.connected(self, end, outcome, sched);
+            owner.poll(self, sched);
         });
     }
 
@@ -135,18 +140,18 @@ impl ActiveRun<'_> {
             match received {
                 Ok((sent_at, message)) => {
                     self.trace_delivery(end, sent_at, message, sched);
-                    with_owner!(owner, it => it.receive(self, end, &message, sched));
+                    with_owner!(owner, owner => owner.receive(self, end, &message, sched));
                 }
                 Err(how) => {
                     self.emit_tcp(end.closed_event(how), sched);
-                    with_owner!(owner, it => it.closed(self, end, how, sched));
+                    with_owner!(owner, owner => owner.closed(self, end, how, sched));
                 }
             }
             if more == MoreArrivalsHint::No {
                 break;
             }
         }
-        with_owner!(owner, it => it.poll(self, sched));
+        with_owner!(owner, owner => owner.poll(self, sched));
     }
 
     /// The fast path for [`NetEvent::Arrives`], the most frequent event. It is compiled once per
@@ -167,9 +172,9 @@ impl ActiveRun<'_> {
             return self.handle_net_event(NetEvent::Arrives(conn, side), sched);
         };
         self.trace_delivery(end, sent_at, message, sched);
-        with_owner!(self.state.owner_of(end.to), it => {
-            it.receive(self, end, &message, sched);
-            it.poll(self, sched);
+        with_owner!(self.state.owner_of(end.to), owner => {
+            owner.receive(self, end, &message, sched);
+            owner.poll(self, sched);
         });
     }
 

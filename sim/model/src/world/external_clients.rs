@@ -85,6 +85,7 @@ impl ActiveRun<'_> {
     /// Then applies their effects.
     #[cold]
     pub(super) fn run_external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
+        // The request is looked up before the clients see its reply, while it is still open.
         let answered = if let Some(Input::Reply(slot, tag, reply)) = input {
             self.external_connection(slot)
                 .and_then(|conn| self.request_in(conn, &Message::Reply { tag, reply }))
@@ -94,15 +95,19 @@ impl ActiveRun<'_> {
         let Some(mut clients) = self.external.take() else {
             return;
         };
-        let (now, mut effects) = (sched.now(), Effects::new());
+
+        let now = sched.now();
+        let mut effects = Effects::new();
         match input {
             Some(input) => clients.external.handle(now, input, &mut effects),
             None => clients.external.step(now, &mut effects),
         }
+
+        // The list can grow meanwhile, because a dial without a target is refused at once.
         let first_external = self.state.clients.len() as u32;
-        let mut done = 0;
-        while let Some(&(client, effect)) = effects.get(done) {
-            done += 1;
+        let mut applied = 0;
+        while let Some(&(client, effect)) = effects.get(applied) {
+            applied += 1;
             let client = ClientId(first_external + client.0);
             match effect {
                 Effect::Dial(slot, address) => {
@@ -130,8 +135,10 @@ impl ActiveRun<'_> {
                 Effect::WakeAt(_) => unreachable!("external clients have a clock of their own"),
             }
         }
+
         let event = clients.external.take_program_event();
         self.external = Some(clients);
+
         while let Some((slot, message)) = self
             .external
             .as_mut()
@@ -146,6 +153,7 @@ impl ActiveRun<'_> {
                 self.transmit(now, (conn, ConnectionSide::Initiator), message, sched);
             }
         }
+
         if let Some((program, event)) = event {
             self.apply_program_event(program, event, sched);
         }
@@ -180,7 +188,8 @@ impl ActiveRun<'_> {
         address: Addr,
         sched: &mut Scheduler,
     ) -> Option<ConnId> {
-        let (now, to) = (sched.now(), self.resolve_host(address)?);
+        let now = sched.now();
+        let to = self.resolve_host(address)?;
         let from = self.state.plan.client_host(client);
         let shared_host = self.program_host(self.state.plan.program_at(from).unwrap_or(0));
         let conn = self.state.net.connect(sched, now, shared_host, to, slot.0);

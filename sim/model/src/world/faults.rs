@@ -220,7 +220,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Carries out a fault or an operator's action.
+    /// Carries out a fault or an operator's action. `lasts` overrides the action's own duration.
     pub(super) fn apply_action(
         &mut self,
         action: &TimelineAction,
@@ -235,11 +235,11 @@ impl ActiveRun<'_> {
                 }
             }
             TimelineAction::Point(name, ref nodes) => self.repoint_name(name, nodes, sched),
-            TimelineAction::Sentinel(id, ref done) => {
-                self.apply_sentinel_action(id, done, lasts, sched)
+            TimelineAction::Sentinel(id, ref action) => {
+                self.apply_sentinel_action(id, action, lasts, sched)
             }
-            TimelineAction::Paths(ref paths, fault, own) => {
-                self.begin_path_fault(paths, fault, lasts.unwrap_or(own), sched)
+            TimelineAction::Paths(ref paths, fault, duration) => {
+                self.begin_path_fault(paths, fault, lasts.unwrap_or(duration), sched)
             }
             TimelineAction::Reset(ref paths) => {
                 let paths = self.state.plan.pairs(paths);
@@ -251,26 +251,14 @@ impl ActiveRun<'_> {
             // These faults hit a running process, and do not carry over to the next one.
             TimelineAction::Pause(id, _) | TimelineAction::Slow(id, ..)
                 if !self.node_mut(id).has_process(sched.now()) => {}
-            TimelineAction::Pause(id, own) => self.pause(of_node(id), lasts.unwrap_or(own), sched),
-            TimelineAction::Refuse(id, own) => {
-                self.trace_node_fault(FaultKind::Refuse, FaultKind::Refuse, id, sched);
-                self.state.nodes[usize::from(id.0)].refuse_faults += 1;
-                self.state.net.listen(HostId(u32::from(id.0)), false);
-                self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), sched);
+            TimelineAction::Pause(id, duration) => {
+                self.pause(of_node(id), lasts.unwrap_or(duration), sched)
             }
-            TimelineAction::Slow(id, factor, own) => {
-                let lasts = lasts.unwrap_or(own);
-                let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
-                if factor > MILD_SLOWDOWN {
-                    let host = self.state.plan.node_host(id);
-                    self.annotate(sched.now(), host, &Annotation::Degraded(host, until));
-                }
-                self.trace_node_fault(FaultKind::Slow, FaultKind::Slow, id, sched);
-                let slowdown = Slowdown { factor, until };
-                let node = &mut self.state.nodes[usize::from(id.0)];
-                node.slowdowns.push(slowdown);
-                let undo = FaultUndo::RestoreSpeed(id, node.life.generation, slowdown);
-                self.schedule_undo(undo, lasts, sched);
+            TimelineAction::Refuse(id, duration) => {
+                self.begin_refusal(id, lasts.unwrap_or(duration), sched)
+            }
+            TimelineAction::Slow(id, factor, duration) => {
+                self.begin_slowdown(id, factor, lasts.unwrap_or(duration), sched)
             }
             TimelineAction::Crash(node, restart) => {
                 self.crash(of_node(node), sched);
@@ -278,7 +266,9 @@ impl ActiveRun<'_> {
                     self.start_later(node, lasts.unwrap_or(after), sched);
                 }
             }
-            TimelineAction::HostDown(id, own) => self.power_off(of_node(id), own, lasts, sched),
+            TimelineAction::HostDown(id, duration) => {
+                self.power_off(of_node(id), duration, lasts, sched)
+            }
             TimelineAction::Restart(node) => self.restart(node, sched),
             TimelineAction::Send(process, ref commands) => {
                 for index in commands.clone() {
@@ -294,28 +284,56 @@ impl ActiveRun<'_> {
                     self.send_input(InstanceId::Node(node), Input::Exercise(index), sched);
                 }
             }
-            TimelineAction::Program(group, done) => {
-                self.apply_program_action(group, done, lasts, sched)
+            TimelineAction::Program(group, action) => {
+                self.apply_program_action(group, action, lasts, sched)
             }
             TimelineAction::Wait => {}
             TimelineAction::Zone(_, ref parts) => {
-                parts
-                    .iter()
-                    .for_each(|part| self.begin_fault(part, lasts, sched));
+                for part in parts {
+                    self.begin_fault(part, lasts, sched);
+                }
             }
-            TimelineAction::Disk(process, fault, own) => {
+            TimelineAction::Disk(process, fault, duration) => {
                 self.send_input(process, Input::DiskFaultBegins(fault), sched);
                 let undo = FaultUndo::RestoreDisk(process, fault);
-                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
+                self.schedule_undo(undo, lasts.unwrap_or(duration), sched);
             }
-            TimelineAction::Dns(fault, own) => {
+            TimelineAction::Dns(fault, duration) => {
                 self.state.resolver.begin_fault(fault);
-                self.schedule_undo(FaultUndo::RestoreDns(fault), lasts.unwrap_or(own), sched);
+                self.schedule_undo(
+                    FaultUndo::RestoreDns(fault),
+                    lasts.unwrap_or(duration),
+                    sched,
+                );
             }
             TimelineAction::JumpClock(process, nanos) => {
                 self.send_input(process, Input::JumpClock(nanos), sched);
             }
         }
+    }
+
+    /// Makes a node refuse new connections for a while.
+    fn begin_refusal(&mut self, id: NodeId, lasts: Duration, sched: &mut Scheduler) {
+        self.trace_node_fault(FaultKind::Refuse, FaultKind::Refuse, id, sched);
+        self.state.nodes[usize::from(id.0)].refuse_faults += 1;
+        self.state.net.listen(HostId(u32::from(id.0)), false);
+        self.schedule_undo(FaultUndo::Listen(id), lasts, sched);
+    }
+
+    /// Slows a node's process down by `factor`, at most until the faults heal.
+    fn begin_slowdown(&mut self, id: NodeId, factor: u32, lasts: Duration, sched: &mut Scheduler) {
+        let until = (sched.now() + lasts).min(self.state.plan.limits.heal_at);
+        if factor > MILD_SLOWDOWN {
+            let host = self.state.plan.node_host(id);
+            self.annotate(sched.now(), host, &Annotation::Degraded(host, until));
+        }
+        self.trace_node_fault(FaultKind::Slow, FaultKind::Slow, id, sched);
+
+        let slowdown = Slowdown { factor, until };
+        let node = &mut self.state.nodes[usize::from(id.0)];
+        node.slowdowns.push(slowdown);
+        let undo = FaultUndo::RestoreSpeed(id, node.life.generation, slowdown);
+        self.schedule_undo(undo, lasts, sched);
     }
 
     /// Returns whether any fault is in effect.
@@ -401,6 +419,7 @@ impl ActiveRun<'_> {
         if std::mem::replace(&mut active.has_ended, true) {
             return;
         }
+
         let undo = active.undo.clone();
         match undo {
             FaultUndo::Paths(paths, fault) => {
@@ -420,6 +439,7 @@ impl ActiveRun<'_> {
             }
             FaultUndo::RestoreSpeed(id, generation, slowdown) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
+                // The slowdown belongs to one process, and a restart has ended it already.
                 if node.life.generation == generation {
                     if let Some(index) = node.slowdowns.iter().position(|each| *each == slowdown) {
                         node.slowdowns.swap_remove(index);

@@ -61,6 +61,7 @@ impl ActiveRun<'_> {
         {
             let state = &mut *self.state;
             let mut wait = WaitReply::new(now, replicas, state.plan.names().key(key), written_at);
+
             // Every `SET` of the operator stores this value.
             let written = StoredValue::Text(rebound_server::valkey::WriteId::NONE);
             let nodes = (0..).map(NodeId).zip(&state.nodes);
@@ -69,6 +70,7 @@ impl ActiveRun<'_> {
                     wait.lacking.push(id);
                 }
             }
+
             state
                 .recorder
                 .checks
@@ -83,6 +85,7 @@ impl WorldState {
     /// Hands the checks the state of each node at the end of a run.
     pub(super) fn inspect_nodes(&mut self) {
         let checks = &mut self.recorder.checks;
+        // Real servers have been inspected already, so their results are only moved.
         if let Some(real) = &mut self.real {
             for (id, node) in (0..).map(NodeId).zip(&mut real.final_states) {
                 let inspection = checks.inspected_state_mut(id);
@@ -95,6 +98,7 @@ impl WorldState {
             }
             return;
         }
+
         let plan = &*self.plan;
         let alive = || living_servers(&self.nodes, &self.modelled_servers);
         for (id, node) in alive() {
@@ -144,6 +148,8 @@ fn living_servers<'a>(
     servers.filter(|(id, _)| nodes[usize::from(id.0)].life.alive)
 }
 
+/// Lists the keys in which a replica differs from its primary. Returns `None` if the two cannot be
+/// compared: the link is down, no living primary matches, or the replica merely lags.
 fn compare_with_primary<'a>(
     plan: &Plan,
     process: &ModelledServer,
@@ -157,21 +163,29 @@ fn compare_with_primary<'a>(
     let (id, primary) = living.find(|(_, node)| {
         node.server.primary().is_none() && node.server.replids().0 == replica.replids().0
     })?;
+
     let unapplied_since = if primary.server.offset() == replica.offset() {
         None
     } else {
         Some(process.unapplied_since()?)
     };
-    let both = [primary.server.data(), replica.data()];
-    let only_at_replica = (both[1].keys()).filter(|key| both[0].get(*key) == StoredValue::Absent);
-    let differences = (both[0].keys().chain(only_at_replica))
-        .filter(|key| stored_value(both[0], *key) != stored_value(both[1], *key))
+
+    let at_primary = primary.server.data();
+    let at_replica = replica.data();
+    let only_at_replica = at_replica
+        .keys()
+        .filter(|key| at_primary.get(*key) == StoredValue::Absent);
+    let differences = at_primary
+        .keys()
+        .chain(only_at_replica)
+        .filter(|key| stored_value(at_primary, *key) != stored_value(at_replica, *key))
         .map(|key| {
             KeyDifference::new(
                 plan.names().key(key),
-                both.map(|data| describe(stored_value(data, key))),
+                [at_primary, at_replica].map(|data| describe(stored_value(data, key))),
             )
         });
+
     Some(ReplicaDataDiff {
         at: None,
         primary: id,

@@ -67,9 +67,13 @@ impl ActiveRun<'_> {
         if !can_start {
             return;
         }
+
         if let Some(version) = &changes.version {
             let is_same = |other: &RestartChanges| {
-                (other.version.as_ref()).is_some_and(|it| it.name == version.name)
+                other
+                    .version
+                    .as_ref()
+                    .is_some_and(|other| other.name == version.name)
             };
             let index = (self.state.plan.restart_changes()).position(|(_, other)| is_same(other));
             let index = index.expect("the changes are part of the plan");
@@ -78,6 +82,7 @@ impl ActiveRun<'_> {
         if let Some((to, _)) = changes.address {
             self.state.resolver.process_moved(sched.now(), process, to);
         }
+
         match process {
             InstanceId::Node(id) => {
                 if let Some((to, old)) = changes.address {
@@ -124,7 +129,8 @@ impl ActiveRun<'_> {
     /// Gives a booting node its address back, if another has had it meanwhile. Returns `false` if that
     /// node is still there.
     pub(super) fn reclaim_address(&mut self, id: NodeId, sched: &mut Scheduler) -> bool {
-        let (now, address) = (sched.now(), self.state.addresses.current(id));
+        let now = sched.now();
+        let address = self.state.addresses.current(id);
         if let Some(holder) = self.address_holder(id, None, now) {
             let plan = &self.state.plan;
             let text = format!(
@@ -135,6 +141,7 @@ impl ActiveRun<'_> {
             self.node_mut(id).forget_past_launches(now);
             return false;
         }
+
         if self.state.addresses.node(address) != Some(id) {
             self.move_node(id, address, VacatedAddressMode::Silent, sched);
         }

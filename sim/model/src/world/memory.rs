@@ -43,7 +43,8 @@ impl WorldState {
     /// subscribers, among the effects from `before` on, are then never sent.
     #[cold]
     pub(super) fn check_budgets_of_turn(&mut self, before: usize, sched: &mut Scheduler) {
-        let (limits, count) = (&self.plan.limits, self.node_effects.len());
+        let limits = &self.plan.limits;
+        let count = self.node_effects.len();
         if self.net.in_flight() + count as u64 > limits.max_backlog {
             sched.stop(StopReason::BacklogBudget);
         } else if self.memory() + memory_of_effects(count) > limits.max_memory {
@@ -51,6 +52,7 @@ impl WorldState {
         } else {
             return;
         }
+
         let mut index = 0;
         self.node_effects.retain(|effect| {
             index += 1;

@@ -204,8 +204,14 @@ impl ActiveRun<'_> {
         message: Message,
         sched: &mut Scheduler,
     ) {
-        let (net, sink) = (&mut self.state.net, &mut self.sink);
-        transmit(net, sink, at, end, &message, sched);
+        transmit(
+            &mut self.state.net,
+            &mut self.sink,
+            at,
+            end,
+            &message,
+            sched,
+        );
     }
 }
 
@@ -281,7 +287,8 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             None => self.state.recorder.counters.open_commands() == 0,
             Some(clients) => {
                 let mut modelled = self.state.clients.iter();
-                clients.external.are_gone() && modelled.all(|it| it.client.open_commands() == 0)
+                clients.external.are_gone()
+                    && modelled.all(|simulated| simulated.client.open_commands() == 0)
             }
         }
     }

@@ -14,8 +14,13 @@ use rebound_server::valkey::{Addr, NodeId, ProcessEvent, ServerEvent};
 /// Returns the address that a client is configured with: a node's host name under `dns.hostnames`.
 pub(super) fn configured_address(plan: &Plan, address: Addr) -> Addr {
     let dns = plan.dns();
-    let node = plan.addresses.node(address).filter(|_| dns.uses_hostnames);
-    node.and_then(|node| dns.host_record(InstanceId::Node(node)).address)
+    if !dns.uses_hostnames {
+        return address;
+    }
+
+    plan.addresses
+        .node(address)
+        .and_then(|node| dns.host_record(InstanceId::Node(node)).address)
         .unwrap_or(address)
 }
 
@@ -61,13 +66,16 @@ impl ActiveRun<'_> {
         mut at: Time,
         sched: &mut Scheduler,
     ) -> Option<(ConnId, HostId)> {
-        let (dns, resolver) = (self.state.plan.dns(), &mut self.state.resolver);
-        let (mut is_answered, mut is_resolved) = (true, true);
+        let dns = self.state.plan.dns();
+        let resolver = &mut self.state.resolver;
+        let mut is_answered = true;
+        let mut is_resolved = true;
         if let Some(record) = dns.record_at(address) {
             let name = &dns.records[record].name;
             let answer = resolver.look_up(at, from, name);
             self.sink
                 .annotate(at, from, &Annotation::Lookup(address, answer.clone()));
+
             is_answered = answer.is_some();
             let answer = answer.unwrap_or_default();
             is_resolved = !answer.addresses.is_empty();
@@ -77,6 +85,7 @@ impl ActiveRun<'_> {
             self.log_dns_notes(at);
             at += answer.latency;
         }
+
         let to = self.resolve_host(address)?;
         let conn = self.state.net.connect(sched, at, from, to, cookie);
         if is_resolved {

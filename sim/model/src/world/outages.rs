@@ -103,7 +103,10 @@ impl ClientOutageTracker {
     }
 
     pub(super) fn longest(&self) -> Duration {
-        let lengths = self.of_consumer.iter().map(|it| it.until.since(it.since));
+        let lengths = self
+            .of_consumer
+            .iter()
+            .map(|outage| outage.until.since(outage.since));
         lengths.fold(self.longest.length, Duration::max)
     }
 
@@ -134,13 +137,18 @@ impl ClientOutageTracker {
     /// commands, which any node can serve.
     pub(super) fn on_served(&mut self, target: OutageScope, issued: Time, now: Time, prompt: bool) {
         let [_, ended] = &mut self.longest_active;
-        let ends = |it: &mut OngoingOutage| [target, OutageScope::Keyless].contains(&it.scope);
+        let ends =
+            |outage: &mut OngoingOutage| [target, OutageScope::Keyless].contains(&outage.scope);
         for outage in self.ongoing_outages.extract_if(.., ends) {
-            let (since, last) = (outage.since.min(issued), outage.busy_until);
+            let since = outage.since.min(issued);
+            let busy_until = outage.busy_until;
             self.longest.keep_longer(target, [since, now], true);
-            let was_silent = issued > last + ClientOutage::LONGEST_SILENCE;
-            ended.keep_longer(target, [since, if was_silent { last } else { now }], true);
+            // For the active outage, a long silence of the client does not count.
+            let was_silent = issued > busy_until + ClientOutage::LONGEST_SILENCE;
+            let until = if was_silent { busy_until } else { now };
+            ended.keep_longer(target, [since, until], true);
         }
+
         if !prompt {
             self.longest.keep_longer(target, [issued, now], true);
             ended.keep_longer(target, [issued, now], true);
@@ -160,8 +168,15 @@ impl ClientOutageTracker {
     /// Records a command that failed `at` a time, which is [`Time::NEVER`] if it is unfinished.
     pub(super) fn on_failed(&mut self, scope: OutageScope, issued: Time, at: Time) {
         self.mark_busy(scope, issued, at);
-        match self.ongoing_outages.iter_mut().find(|it| it.scope == scope) {
-            Some(it) => (it.since, it.failures) = (issued.min(it.since), [it.failures[1], at]),
+        match self
+            .ongoing_outages
+            .iter_mut()
+            .find(|outage| outage.scope == scope)
+        {
+            Some(outage) => {
+                outage.since = issued.min(outage.since);
+                outage.failures = [outage.failures[1], at];
+            }
             None => self.ongoing_outages.push(OngoingOutage {
                 scope,
                 since: issued,
@@ -191,8 +206,10 @@ impl ClientOutageTracker {
     /// of the faults to the end of the load.
     pub(super) fn end(&mut self, now: Time, recovery: Range<Time>) {
         for outage in self.ongoing_outages.drain(..) {
-            let (since, [previous, last]) = (outage.since, outage.failures);
+            let since = outage.since;
+            let [previous, last] = outage.failures;
             self.longest.keep_longer(outage.scope, [since, now], false);
+
             // A client may learn of a failover only by failing, so one late failure proves nothing.
             let is_stuck = previous >= recovery.start || last >= recovery.end;
             let period = [since, if is_stuck { now } else { last }];

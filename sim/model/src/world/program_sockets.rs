@@ -21,6 +21,7 @@ impl ActiveRun<'_> {
         self.state.owner_of(self.state.net.host(conn, Acceptor))
     }
 
+    /// Carries out what a program has done with one of its sockets.
     pub(super) fn apply_endpoint_action(
         &mut self,
         endpoint: ProgramEndpoint,
@@ -33,7 +34,9 @@ impl ActiveRun<'_> {
         let Some((conn, side)) = clients.locate(endpoint) else {
             return;
         };
-        let (net, now) = (&mut self.state.net, sched.now());
+
+        let net = &mut self.state.net;
+        let now = sched.now();
         match action {
             EndpointAction::SetKeepalive(options) => net.set_keepalive(sched, conn, side, options),
             EndpointAction::SetTimeLimits(limits) => net.set_time_limits(sched, conn, side, limits),
@@ -97,14 +100,18 @@ impl ActiveRun<'_> {
 
     /// Returns a half-closed connection whose FIN a modelled process reads next, and when it does.
     pub(super) fn due_half_close(&mut self) -> Option<(ConnId, Time)> {
-        let (net, waiting) = (&self.state.net, &mut self.external.as_mut()?.half_closed);
+        let net = &self.state.net;
+        let waiting = &mut self.external.as_mut()?.half_closed;
         waiting.retain(|conn| net.can_send(*conn, Initiator) && net.can_send(*conn, Acceptor));
-        let arrived = waiting
+
+        let arrived: Vec<_> = waiting
             .iter()
             .copied()
-            .filter(|conn| net.undelivered(*conn, Initiator) == 0);
-        let mut arrived = Vec::from_iter(arrived).into_iter();
-        arrived.find_map(|conn| Some((conn, self.modelled_acceptor_idle_at(conn)?)))
+            .filter(|conn| net.undelivered(*conn, Initiator) == 0)
+            .collect();
+        arrived
+            .into_iter()
+            .find_map(|conn| Some((conn, self.modelled_acceptor_idle_at(conn)?)))
     }
 
     /// Makes a modelled process close a connection at the end of its input, as `readQueryFromClient`
@@ -120,7 +127,8 @@ impl ActiveRun<'_> {
     }
 
     pub(super) fn dial_peer(&mut self, program: usize, peer: usize, sched: &mut Scheduler) {
-        let (from, to) = (self.program_host(program), self.program_host(peer));
+        let from = self.program_host(program);
+        let to = self.program_host(peer);
         if let Some(clients) = &mut self.external {
             let number = clients.between_programs.len() as u32;
             let conn = self.state.net.connect(sched, sched.now(), from, to, number);
@@ -135,13 +143,11 @@ impl ActiveRun<'_> {
 
     /// Returns the reaction of a program's kernel to the SYN of another program.
     pub(super) fn answer_peer_syn(&self, conn: ConnId) -> SynResponse {
-        let (clients, number) = (
-            self.external.as_ref(),
-            self.state.net.cookie(conn, Initiator),
-        );
-        clients.map_or(SynResponse::Refuse, |clients| {
-            clients.external.answer_syn(number)
-        })
+        let number = self.state.net.cookie(conn, Initiator);
+        match &self.external {
+            Some(clients) => clients.external.answer_syn(number),
+            None => SynResponse::Refuse,
+        }
     }
 
     #[cold]

@@ -27,7 +27,9 @@ pub(super) struct ProgramHost {
 impl ProgramHost {
     /// Creates the hosts of a plan's programs, and registers their random streams.
     pub(super) fn all(plan: &Plan, chooser: &mut RandomChooser) -> Vec<ProgramHost> {
-        let groups = plan.programs().map(|it| &plan.groups[it.first_group..]);
+        let groups = plan
+            .programs()
+            .map(|programs| &plan.groups[programs.first_group..]);
         let names = groups.into_iter().flatten().map(|group| &group.name);
         let streams = names.map(|name| RandomStreamName::new("program", name, "start"));
         streams
@@ -106,6 +108,7 @@ impl ActiveRun<'_> {
         self.sink.log(sched.now(), host, text);
     }
 
+    /// Tells the controller of a program's event, and then carries it out.
     pub(super) fn apply_program_event(
         &mut self,
         program: usize,
@@ -114,6 +117,7 @@ impl ActiveRun<'_> {
     ) {
         let now = sched.now();
         self.notify_controller(ControlInput::Program(program, &event), sched);
+
         match event {
             ProgramEvent::Control { .. } => {}
             ProgramEvent::Log(text) => self.log_program(program, &text, sched),
@@ -155,6 +159,7 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Answers a program's DNS query after the resolver's latency, unless the resolver is silent.
     fn answer_program_query(
         &mut self,
         program: usize,
@@ -162,10 +167,12 @@ impl ActiveRun<'_> {
         datagram: &[u8],
         sched: &Scheduler,
     ) {
-        let (now, host) = (sched.now(), self.program_host(program));
+        let now = sched.now();
+        let host = self.program_host(program);
         let Some(query) = self.state.resolver.answer_program(now, host, datagram) else {
             return;
         };
+
         if query.asks_for_ipv4 {
             if let Some(address) = query.address {
                 let answer = query.response.as_ref().map(|(answer, _)| answer.clone());
@@ -174,6 +181,7 @@ impl ActiveRun<'_> {
                 self.control_program(program, ProgramInput::UnknownName(query.name), sched);
             }
         }
+
         if let Some((answer, bytes)) = query.response {
             let at = now + answer.latency;
             self.control_program(
@@ -191,17 +199,20 @@ impl ActiveRun<'_> {
         group: usize,
         required: Option<RequiredProcessState>,
     ) -> Option<TimelineStepProblem> {
-        let host = self
-            .program_of_group(group)
-            .map(|it| &self.state.programs[it]);
-        let state = match host {
-            None => "is not a program",
-            Some(host) => match (required? == RequiredProcessState::Dead, host.life.alive) {
-                (true, true) => "was still running",
-                (true, false) if host.life.is_down() => "was on a host that was down",
-                (false, false) => "was not running",
-                (true, false) | (false, true) => return None,
-            },
+        let Some(program) = self.program_of_group(group) else {
+            return Some(TimelineStepProblem::ProgramState(group, "is not a program"));
+        };
+
+        let life = &self.state.programs[program].life;
+        let must_be_dead = required? == RequiredProcessState::Dead;
+        let state = if must_be_dead && life.alive {
+            "was still running"
+        } else if must_be_dead && life.is_down() {
+            "was on a host that was down"
+        } else if !must_be_dead && !life.alive {
+            "was not running"
+        } else {
+            return None;
         };
         Some(TimelineStepProblem::ProgramState(group, state))
     }
@@ -218,22 +229,24 @@ impl ActiveRun<'_> {
         let Some(program) = self.program_of_group(group) else {
             return;
         };
+
         let process = AnyProcessId::Program(program);
         match action {
             ProgramAction::Restart => self.start_program(program, sched),
-            ProgramAction::HostDown(own) => self.power_off(process, own, lasts, sched),
+            ProgramAction::HostDown(duration) => self.power_off(process, duration, lasts, sched),
+            // The other actions need a running process.
             _ if !self.state.programs[program].life.alive => {}
-            ProgramAction::Pause(own) => self.pause(process, lasts.unwrap_or(own), sched),
+            ProgramAction::Pause(duration) => self.pause(process, lasts.unwrap_or(duration), sched),
             ProgramAction::Terminate(grace) => {
                 self.log_program(program, "receives SIGTERM", sched);
                 self.control_program(program, ProgramInput::Terminate(grace), sched);
             }
             ProgramAction::Crash(restart_after) => {
                 self.crash(process, sched);
-                if let Some(own) = restart_after {
+                if let Some(duration) = restart_after {
                     self.schedule_undo(
                         FaultUndo::RestartProgram(program),
-                        lasts.unwrap_or(own),
+                        lasts.unwrap_or(duration),
                         sched,
                     );
                 }

@@ -2,6 +2,7 @@
 
 use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
 use rebound_scenario::scenario::ProxyHealthCheck;
 use rebound_server::valkey::{Addr, NodeId, Role};
 
@@ -25,7 +26,8 @@ impl ActiveRun<'_> {
     /// Starts the health checks. A proxy has been running, so it knows the initial roles.
     pub(super) fn plan_health_checks(&mut self, sched: &mut Scheduler) {
         for index in 0..self.state.plan.extensions().proxies.len() {
-            let (plan, backends) = (&self.state.plan, &mut self.state.proxy_backends);
+            let plan = &self.state.plan;
+            let backends = &mut self.state.proxy_backends;
             let (name, check) = plan.extensions().proxies[index];
             for (position, node) in (1..).zip(&plan.names[name]) {
                 // HAProxy spreads the first checks evenly over the interval.
@@ -35,6 +37,7 @@ impl ActiveRun<'_> {
                     first,
                     ScheduledEvent::HealthCheck(backends.len() as u32).into(),
                 );
+
                 let is_up =
                     !check.only_primary || plan.nodes[usize::from(node.0)].replica_of.is_none();
                 backends.push(ProxyBackend {
@@ -51,28 +54,28 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Returns whether the proxy would get no answer at all from `node`, not even a refusal.
     fn is_silent(&self, node: NodeId) -> bool {
-        let (plan, life) = (
-            &self.state.plan,
-            &self.state.nodes[usize::from(node.0)].life,
-        );
-        life.is_down()
-            || life.is_stopped()
-            || plan.clients() > 0
-                && self.is_blocked(plan.client_host(ClientId(0)), plan.node_host(node))
+        let plan = &self.state.plan;
+        let life = &self.state.nodes[usize::from(node.0)].life;
+        if life.is_down() || life.is_stopped() {
+            return true;
+        }
+
+        // The proxy is beside the clients, so it shares the first one's path.
+        plan.clients() > 0 && self.is_blocked(plan.client_host(ClientId(0)), plan.node_host(node))
     }
 
+    /// Points a proxy's name at its healthy nodes. If there is none, the proxy refuses connections.
     fn route_proxy(&mut self, name: usize, check: ProxyHealthCheck, sched: &Scheduler) {
         let healthy = self
             .state
             .proxy_backends
             .iter()
             .filter(|backend| backend.name == name && backend.is_up);
-        let nodes = Vec::from_iter(
-            healthy
-                .map(|backend| backend.node)
-                .take(if check.only_first { 1 } else { usize::MAX }),
-        );
+        let most = if check.only_first { 1 } else { usize::MAX };
+        let nodes: Vec<_> = healthy.map(|backend| backend.node).take(most).collect();
+
         let address = Addr((self.state.nodes.len() + name) as u16);
         self.state
             .refusing_addresses
@@ -80,12 +83,12 @@ impl ActiveRun<'_> {
         if nodes.is_empty() {
             self.state.refusing_addresses.push(address);
             // The refusal travels on the path to a node, which must therefore not be a silent one.
-            let own = self
+            let backends = self
                 .state
                 .proxy_backends
                 .iter()
                 .filter(|backend| backend.name == name);
-            let reachable = own
+            let reachable = backends
                 .min_by_key(|backend| self.is_silent(backend.node))
                 .map(|backend| backend.node);
             self.repoint_name(name, reachable.as_slice(), sched);
@@ -94,37 +97,47 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Runs the health check of one backend and schedules the next. If the node's state changes,
+    /// the proxy is routed anew.
     #[cold]
     pub(super) fn check_health(&mut self, index: u32, sched: &mut Scheduler) {
         let ProxyBackend {
             name, node, check, ..
         } = self.state.proxy_backends[index as usize];
-        let (now, host) = (sched.now(), self.state.plan.node_host(node));
-        let clients = (0..self.state.plan.clients()).map(ClientId);
+        let now = sched.now();
+        let host = self.state.plan.node_host(node);
+
         let is_silent = self.is_silent(node);
         let listens = self.state.net.listening()[host.0 as usize];
-        let fits = self
+        let has_right_role = self
             .ready_role(node)
             .is_some_and(|role| role == Role::Primary || !check.only_primary);
         let backend = &mut self.state.proxy_backends[index as usize];
-        let passes = !is_silent && listens && fits && !backend.is_waiting;
+        // If a check was waiting, this event is its timeout, and it has failed.
+        let passes = !is_silent && listens && has_right_role && !backend.is_waiting;
+
         // `tcp-check expect` goes on reading after a reply that does not match, until its timeout.
-        backend.is_waiting = (is_silent || listens && !fits) && !backend.is_waiting;
-        let delay = match check.timeout.filter(|_| backend.is_waiting) {
+        let gets_wrong_reply = listens && !has_right_role;
+        backend.is_waiting = (is_silent || gets_wrong_reply) && !backend.is_waiting;
+        let delay = match check.timeout {
             // An attempt to connect never gets more than the interval.
-            Some(timeout) if is_silent => timeout.min(check.every),
-            timeout => timeout.unwrap_or(check.every),
+            Some(timeout) if backend.is_waiting && is_silent => timeout.min(check.every),
+            Some(timeout) if backend.is_waiting => timeout,
+            Some(_) | None => check.every,
         };
         sched.schedule(now + delay, ScheduledEvent::HealthCheck(index).into());
+
         let silence = if is_silent {
             now.since(backend.answered_at)
         } else {
             Duration::ZERO
         };
-        let mut closes = check.idle_timeout.is_some_and(|limit| silence > limit);
-        if closes || !is_silent {
+        let mut closes_connections = check.idle_timeout.is_some_and(|limit| silence > limit);
+        if closes_connections || !is_silent {
             backend.answered_at = now;
         }
+
+        // The node's state changes only after enough results in a row contradict it.
         if !backend.is_waiting {
             backend.streak = if passes == backend.is_up {
                 0
@@ -132,30 +145,36 @@ impl ActiveRun<'_> {
                 backend.streak + 1
             };
         }
-        if backend.streak
-            >= if backend.is_up {
-                check.fall
-            } else {
-                check.rise
-            }
-        {
-            (backend.is_up, backend.streak) = (passes, 0);
-            closes |= check.closes_connections && !passes;
+        let needed_streak = if backend.is_up {
+            check.fall
+        } else {
+            check.rise
+        };
+        if backend.streak >= needed_streak {
+            backend.is_up = passes;
+            backend.streak = 0;
+            closes_connections |= check.closes_connections && !passes;
             self.route_proxy(name, check, sched);
         }
-        let (plan, address) = (
-            &self.state.plan,
-            Addr((self.state.nodes.len() + name) as u16),
-        );
-        for client in clients.filter(|client| {
-            closes
-                && plan.groups[plan.group_of(client.0).0]
-                    .start
-                    .contains(&address)
-        }) {
-            self.state
-                .net
-                .reset_path_at_initiator(sched, plan.client_host(client), host);
+
+        if closes_connections {
+            self.reset_proxied_connections(name, host, sched);
+        }
+    }
+
+    /// Resets the connections to `host` of all clients that start at the proxy `name`.
+    fn reset_proxied_connections(&mut self, name: usize, host: HostId, sched: &mut Scheduler) {
+        let plan = &self.state.plan;
+        let address = Addr((self.state.nodes.len() + name) as u16);
+        for client in (0..plan.clients()).map(ClientId) {
+            if plan.groups[plan.group_of(client.0).0]
+                .start
+                .contains(&address)
+            {
+                self.state
+                    .net
+                    .reset_path_at_initiator(sched, plan.client_host(client), host);
+            }
         }
     }
 }

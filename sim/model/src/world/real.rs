@@ -148,7 +148,8 @@ impl SocketOwner for RealProcess {
     #[inline(never)]
     fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
         let (host, peer, cookie) = run.state.net.receiver(conn, ConnectionSide::Initiator);
-        let (servers, side) = (run.real_driver().servers(), ConnectionSide::Acceptor);
+        let servers = run.real_driver().servers();
+        let side = ConnectionSide::Acceptor;
         if let Some(socket) = servers.and_then(|servers| servers.accept(host, peer, cookie)) {
             run.state.net.set_cookie(conn, side, socket.0);
             run.real_driver()
@@ -257,6 +258,7 @@ impl ActiveRun<'_> {
         let Some(servers) = real.servers() else {
             return Default::default();
         };
+
         let mut effects = Vec::new();
         let mut context = Context {
             now: sched.now(),
@@ -269,6 +271,7 @@ impl ActiveRun<'_> {
             next_write: &mut state.next_write,
             resolver: &mut state.resolver,
         };
+
         match call(servers, &mut context) {
             Ok(result) => (result, effects),
             Err(error) => {
@@ -375,7 +378,8 @@ impl ActiveRun<'_> {
         if self.is_stopped(process) {
             return Time::NEVER;
         }
-        let next = (self.real_driver().servers()).map_or(Time::NEVER, |it| it.next_turn(process));
+        let next = (self.real_driver().servers())
+            .map_or(Time::NEVER, |servers| servers.next_turn(process));
         next.max(self.process_schedule(process).busy_until)
     }
 
@@ -469,6 +473,7 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Carries out one effect of a real process. What it sends leaves at `at` or later.
     fn apply_real_effect(
         &mut self,
         process: InstanceId,
@@ -485,28 +490,7 @@ impl ActiveRun<'_> {
                 self.state.net.listen(host, up && !refusing);
             }
             Effect::Dial { socket, from, to } => {
-                let vacated = match to {
-                    ConnectDestination::Vacated(_, address) => Some(address),
-                    ConnectDestination::Host(_) | ConnectDestination::Name(_) => None,
-                };
-                let to = match to {
-                    ConnectDestination::Host(host) | ConnectDestination::Vacated(host, _) => {
-                        Some(host)
-                    }
-                    ConnectDestination::Name(name) => self.resolve_host(name),
-                };
-                let Some(to) = to else {
-                    let refused = Input::ConnectFailed(socket, ConnectFailure::Refused);
-                    return self.queue_input(process, refused, sched);
-                };
-                let conn = self.state.net.connect(sched, at, from, to, socket.0);
-                self.count_server_dial((from, to), sched);
-                if let Some(address) = vacated {
-                    self.miss_vacated(conn, address, sched);
-                }
-                let end = (process, conn, ConnectionSide::Initiator);
-                self.real_driver().connections.insert(socket, end);
-                self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
+                self.dial_from_real(process, socket, (from, to), at, sched)
             }
             Effect::Send(socket, message, after) => {
                 self.send_from_real(socket, message, at + after, sched)
@@ -575,5 +559,34 @@ impl ActiveRun<'_> {
                 InstanceId::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
             },
         }
+    }
+
+    /// Opens a connection for a real process. It is refused at once if a name does not resolve.
+    fn dial_from_real(
+        &mut self,
+        process: InstanceId,
+        socket: SocketId,
+        (from, destination): (HostId, ConnectDestination),
+        at: Time,
+        sched: &mut Scheduler,
+    ) {
+        let to = match destination {
+            ConnectDestination::Host(host) | ConnectDestination::Vacated(host, _) => Some(host),
+            ConnectDestination::Name(name) => self.resolve_host(name),
+        };
+        let Some(to) = to else {
+            let refused = Input::ConnectFailed(socket, ConnectFailure::Refused);
+            return self.queue_input(process, refused, sched);
+        };
+
+        let conn = self.state.net.connect(sched, at, from, to, socket.0);
+        self.count_server_dial((from, to), sched);
+        if let ConnectDestination::Vacated(_, address) = destination {
+            self.miss_vacated(conn, address, sched);
+        }
+
+        let end = (process, conn, ConnectionSide::Initiator);
+        self.real_driver().connections.insert(socket, end);
+        self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 }

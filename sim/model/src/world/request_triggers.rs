@@ -27,10 +27,19 @@ impl ActiveRun<'_> {
         conn: ConnId,
         message: &Message,
     ) -> Option<(ProgramRequest, NodeId)> {
-        let clients = self.external.as_ref().filter(|_| self.awaits_request())?;
-        let (plan, net) = (&self.state.plan, &self.state.net);
-        plan.client_at(net.host(conn, ConnectionSide::Initiator))
-            .filter(|client| plan.is_external(*client))?;
+        let clients = self.external.as_ref()?;
+        if !self.awaits_request() {
+            return None;
+        }
+
+        let plan = &self.state.plan;
+        let net = &self.state.net;
+        let client = plan.client_at(net.host(conn, ConnectionSide::Initiator))?;
+        if !plan.is_external(client) {
+            return None;
+        }
+
+        // An error or a redirect has not served the request.
         let tag = if let Message::Request(request) = message {
             request.tag
         } else if let Message::Reply { tag, reply } = message
@@ -43,10 +52,8 @@ impl ActiveRun<'_> {
         let request = clients
             .external
             .open_request(ExternalRequestId(tag.part_of()?))?;
-        Some((
-            request,
-            plan.node_at(net.host(conn, ConnectionSide::Acceptor))?,
-        ))
+        let node = plan.node_at(net.host(conn, ConnectionSide::Acceptor))?;
+        Some((request, node))
     }
 
     /// Runs the steps that wait for this stage of the result of [`request_in`](Self::request_in).
@@ -60,6 +67,7 @@ impl ActiveRun<'_> {
             return;
         };
         self.notify_controller(ControlInput::Request(&request, node, stage), sched);
+
         let plan = self.state.plan.clone();
         for (index, (trigger, wanted)) in plan.request_triggers().enumerate() {
             let is_due = self
@@ -70,6 +78,9 @@ impl ActiveRun<'_> {
             if !is_due || wanted.stage != stage || !wanted.matches(&request, node) {
                 continue;
             }
+
+            // If the first trigger's request has other names than the plan assumed, the run is
+            // repeated with them.
             let names = RequestNames::of(&plan, node, request.slot);
             if index == 0
                 && names != plan.extensions().request_names
@@ -82,6 +93,7 @@ impl ActiveRun<'_> {
                 // This run is discarded, so the reason is never reported.
                 return sched.stop(StopReason::Deadline);
             }
+
             self.fire_trigger(trigger, sched);
         }
     }

@@ -109,15 +109,17 @@ impl ScenarioRunner {
     /// Prepares the scheduler for a run. If there are programs, it executes the run with them, and
     /// leaves only its judging to do.
     fn prepare(&mut self, choices: RunChoices<'_>) -> Result<(), ServerError> {
-        // An earlier execution has not kept its choices.
-        let executed = self
-            .plan
-            .programs()
-            .filter(|_| choices.is_recorded && ObservedRun::of(&self.plan).is_some());
-        if let Some(plan) = self
-            .unrecorded
-            .clone()
-            .or_else(|| executed?.unrecorded.clone())
+        // An earlier execution has not kept its choices, so recording them takes another.
+        let must_repeat = choices.is_recorded && ObservedRun::of(&self.plan).is_some();
+        let to_execute = match &self.unrecorded {
+            Some(plan) => Some(Arc::clone(plan)),
+            None if must_repeat => self
+                .plan
+                .programs()
+                .and_then(|programs| programs.unrecorded.clone()),
+            None => None,
+        };
+        if let Some(plan) = to_execute
             && let Some(programs) = plan.programs()
         {
             // This frees the last run before the next one fills the memory.
@@ -129,6 +131,7 @@ impl ScenarioRunner {
             self.plan = Arc::new(recorded.map_err(ServerError::new)?);
             self.rebuild();
         }
+
         self.sched.reset(choices.seed);
         if choices.is_recorded {
             self.sched.chooser.record();
@@ -269,12 +272,12 @@ impl ScenarioRunner {
     ) -> Result<UnjudgedRun, ServerError> {
         self.state.recorder.checks = Checks::new(&self.plan, |_| false);
         self.prepare(choices)?;
-        let (mut clients, mut tape) = (
-            ExternalClientConnections::new(external),
-            TraceTape::new(self.plan.program_hosts().collect()),
-        );
-        clients.controller = controller.map(|it| it as _);
+
+        let mut clients = ExternalClientConnections::new(external);
+        let mut tape = TraceTape::new(self.plan.program_hosts().collect());
+        clients.controller = controller.map(|controller| controller as _);
         let stop = self.simulate(choices.seed, Some(clients), &mut tape)?;
+
         let state = &mut self.state;
         let conclusion = state.conclude(&self.sched, stop);
         let checks = &mut state.recorder.checks;
@@ -298,15 +301,14 @@ impl ScenarioRunner {
         })
     }
 
+    /// Runs a seed, or plays back a run that has been executed already, and judges the result.
     fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> Result<RunReport, ServerError> {
         let plan = Arc::clone(&self.plan);
         let (mut conclusion, nodes);
         if let Some(observed) = ObservedRun::of(&plan) {
             playback::play(&plan, observed, &mut self.state.recorder, sink);
-            (conclusion, nodes) = (
-                observed.run.conclusion.clone(),
-                observed.run.nodes().collect(),
-            );
+            conclusion = observed.run.conclusion.clone();
+            nodes = observed.run.nodes().collect();
         } else {
             let mut external = plan.visit.as_ref().map(|visit| visit.guests());
             let clients = external
@@ -322,8 +324,11 @@ impl ScenarioRunner {
                 self.state.real.as_deref(),
             );
         }
-        let (recorder, behaviour) = (&mut self.state.recorder, self.state.behaviour);
+
+        let recorder = &mut self.state.recorder;
+        let behaviour = self.state.behaviour;
         recorder.end(&plan, behaviour, &mut conclusion, nodes);
+
         sink.outages(&mut recorder.metrics.longest_outages());
         sink.active_outages(&mut recorder.metrics.active_outages());
         sink.lost_writes_by_group(&recorder.checks.findings.lost_writes_by_group);

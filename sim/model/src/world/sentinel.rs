@@ -208,7 +208,7 @@ impl Process for SentinelHandle {
                 let release = SentinelRelease::of_server(name);
                 let has_remedy = [run.state.behaviour, version.behaviour]
                     .iter()
-                    .any(|it| it.remedies.has(Remedy::ExpireDownReports));
+                    .any(|behaviour| behaviour.remedies.has(Remedy::ExpireDownReports));
                 run.modelled_sentinel(id)
                     .sentinel
                     .set_release(release, has_remedy);
@@ -246,7 +246,9 @@ impl SocketOwner for SentinelHandle {
             accepted_conns.len() - 1
         });
         accepted_conns[index] = Some(conn);
-        let (net, side) = (&mut run.state.net, ConnectionSide::Acceptor);
+
+        let net = &mut run.state.net;
+        let side = ConnectionSide::Acceptor;
         net.set_keepalive(sched, conn, side, Config::default().client_keepalive());
         net.set_cookie(conn, side, index as u32);
     }
@@ -385,6 +387,7 @@ impl ActiveRun<'_> {
             let steps = &mut state.recorder.steps;
             steps.on_sentinel_error(id, command, error.to_owned());
         }
+
         let mut context = Context {
             now,
             chooser: &mut sched.chooser,
@@ -395,16 +398,18 @@ impl ActiveRun<'_> {
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
         };
-        if let (Input::Request(peer, request), Some(outside)) = (input, &mut self.external)
+        if let (Input::Request(peer, request), Some(clients)) = (input, &mut self.external)
             && let Some(call) = request.command.call()
         {
-            let subscriber = (outside.external).call_sentinel(call, &model.sentinel.report(now));
+            let subscriber = (clients.external).call_sentinel(call, &model.sentinel.report(now));
             model.sentinel.set_subscriber(peer, subscriber);
             let answer = Effect::Answer(peer, request.tag, Reply::Module(call));
             context.effects.push(answer);
         } else {
             model.sentinel.handle(input, &mut context);
         }
+
+        // The process is busy until its disk writes are done.
         let generation = state.sentinels[usize::from(id.0)].life.generation;
         let mut end = now;
         for effect in &state.sentinel_effects {
@@ -416,6 +421,7 @@ impl ActiveRun<'_> {
         if end > now {
             sched.schedule(end, ScheduledEvent::SentinelReady(id, generation).into());
         }
+
         // An event can fire a trigger that runs another Sentinel or kills this one. Take the vector
         // so that a nested turn starts with an empty one.
         let mut effects = std::mem::take(&mut self.state.sentinel_effects);
@@ -423,54 +429,62 @@ impl ActiveRun<'_> {
             if self.sentinel_host(id).life.generation != generation {
                 break;
             }
-            match effect {
-                Effect::Dial(slot) => self.dial_from_sentinel(id, slot, end, sched),
-                Effect::Send(slot, request) => {
-                    self.send_from_sentinel(id, slot, request, end, sched)
-                }
-                Effect::Close(slot) => {
-                    self.modelled_sentinel(id).discard_inputs(slot);
-                    let conn = self.modelled_sentinel(id).slots.get_mut(slot.0 as usize);
-                    if let Some(conn) = conn.and_then(Option::take) {
-                        self.state
-                            .net
-                            .close(sched, end, conn, ConnectionSide::Initiator);
-                    }
-                }
-                // The slot may already belong to the next connection.
-                Effect::Answer(peer, ..) if self.modelled_sentinel(id).has_unread_close(peer) => {}
-                Effect::Answer(peer, tag, reply) => {
-                    let conn = self
-                        .modelled_sentinel(id)
-                        .accepted_conns
-                        .get(peer.0 as usize)
-                        .copied();
-                    if let Some(conn) = conn.flatten() {
-                        let message = Message::Reply { tag, reply };
-                        self.transmit(end, (conn, ConnectionSide::Acceptor), message, sched);
-                    }
-                }
-                Effect::WakeAt(at) => {
-                    let at = at + end.since(now);
-                    sched.schedule(at, ScheduledEvent::SentinelWake(id, generation).into());
-                }
-                Effect::Write(_) => {}
-                Effect::Note { what, about, epoch } => {
-                    let by = id;
-                    let about = self.process_behind(about);
-                    let event = TraceEvent::Sentinel {
-                        by,
-                        what,
-                        about,
-                        epoch,
-                    };
-                    self.emit_and_trigger(&event, sched);
-                }
-                Effect::Die => self.kill_sentinel(id, sched),
-            }
+            self.apply_sentinel_effect(id, generation, effect, end, sched);
         }
         effects.clear();
         self.state.sentinel_effects = effects;
+    }
+
+    /// Carries out one effect of a turn that began now and lasts until `end`.
+    fn apply_sentinel_effect(
+        &mut self,
+        id: SentinelId,
+        generation: u16,
+        effect: Effect,
+        end: Time,
+        sched: &mut Scheduler,
+    ) {
+        match effect {
+            Effect::Dial(slot) => self.dial_from_sentinel(id, slot, end, sched),
+            Effect::Send(slot, request) => self.send_from_sentinel(id, slot, request, end, sched),
+            Effect::Close(slot) => {
+                self.modelled_sentinel(id).discard_inputs(slot);
+                let conn = self.modelled_sentinel(id).slots.get_mut(slot.0 as usize);
+                if let Some(conn) = conn.and_then(Option::take) {
+                    self.state
+                        .net
+                        .close(sched, end, conn, ConnectionSide::Initiator);
+                }
+            }
+            // The slot may already belong to the next connection.
+            Effect::Answer(peer, ..) if self.modelled_sentinel(id).has_unread_close(peer) => {}
+            Effect::Answer(peer, tag, reply) => {
+                let conn = self
+                    .modelled_sentinel(id)
+                    .accepted_conns
+                    .get(peer.0 as usize)
+                    .copied();
+                if let Some(conn) = conn.flatten() {
+                    let message = Message::Reply { tag, reply };
+                    self.transmit(end, (conn, ConnectionSide::Acceptor), message, sched);
+                }
+            }
+            Effect::WakeAt(at) => {
+                let at = at + end.since(sched.now());
+                sched.schedule(at, ScheduledEvent::SentinelWake(id, generation).into());
+            }
+            Effect::Write(_) => {}
+            Effect::Note { what, about, epoch } => {
+                let event = TraceEvent::Sentinel {
+                    by: id,
+                    what,
+                    about: self.process_behind(about),
+                    epoch,
+                };
+                self.emit_and_trigger(&event, sched);
+            }
+            Effect::Die => self.kill_sentinel(id, sched),
+        }
     }
 
     fn send_from_sentinel(
@@ -532,7 +546,8 @@ impl ActiveRun<'_> {
         peer: IncomingConnSlot,
         sched: &mut Scheduler,
     ) {
-        let (model, index) = (self.modelled_sentinel(id), peer.0 as usize);
+        let model = self.modelled_sentinel(id);
+        let index = peer.0 as usize;
         if let Some(conn) = model.accepted_conns.get_mut(index)
             && conn.take().is_some()
         {

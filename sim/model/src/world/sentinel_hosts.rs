@@ -47,7 +47,7 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// Applies a timeline step or a fault to a Sentinel.
+    /// Applies a timeline step or a fault to a Sentinel. `lasts` overrides the action's duration.
     pub(super) fn apply_sentinel_action(
         &mut self,
         which: SentinelTarget,
@@ -58,6 +58,7 @@ impl ActiveRun<'_> {
         let Some(id) = self.resolve_sentinel(which) else {
             return;
         };
+
         let process = AnyProcessId::Server(InstanceId::Sentinel(id));
         match *action {
             SentinelAction::Commands(ref commands) => {
@@ -69,9 +70,9 @@ impl ActiveRun<'_> {
                     );
                 }
             }
-            SentinelAction::Pause(own) => {
+            SentinelAction::Pause(duration) => {
                 if self.sentinel_host(id).life.alive {
-                    self.pause(process, lasts.unwrap_or(own), sched);
+                    self.pause(process, lasts.unwrap_or(duration), sched);
                 }
             }
             SentinelAction::Crash(restart) => {
@@ -81,7 +82,7 @@ impl ActiveRun<'_> {
                     sched.schedule(at, ScheduledEvent::SentinelBoot(id).into());
                 }
             }
-            SentinelAction::HostDown(own) => self.power_off(process, own, lasts, sched),
+            SentinelAction::HostDown(duration) => self.power_off(process, duration, lasts, sched),
             SentinelAction::Restart => self.restart_sentinel(id, sched),
         }
     }

@@ -64,14 +64,19 @@ impl ActiveRun<'_> {
     /// Runs a step if its state holds. Otherwise checks again later, or gives up.
     #[cold]
     pub(super) fn probe_step(&mut self, item: u16, sched: &mut Scheduler) {
-        let (now, step) = (sched.now(), &self.state.plan.timeline[usize::from(item)]);
-        let (StepTiming::Then(Some(wait)), may_fail) = (step.occasion, step.may_fail) else {
+        let now = sched.now();
+        let step = &self.state.plan.timeline[usize::from(item)];
+        let may_fail = step.may_fail;
+        let StepTiming::Then(Some(wait)) = step.occasion else {
             return self.run_timeline_step(item, sched);
         };
-        let probing = &mut self.state.waiting_steps;
-        let earlier = probing.iter().position(|(other, _)| *other == item);
-        let since = earlier.map_or(now, |index| probing.remove(index).1);
+
+        // The time limit counts from the step's first probe.
+        let waiting = &mut self.state.waiting_steps;
+        let earlier = waiting.iter().position(|(other, _)| *other == item);
+        let since = earlier.map_or(now, |index| waiting.remove(index).1);
         let deadline = wait.within.map_or(Time::NEVER, |within| since + within);
+
         let steps = &self.state.recorder.steps;
         let holds = if wait.state == AwaitedState::Accepted {
             match usize::from(item).checked_sub(1) {
@@ -83,6 +88,7 @@ impl ActiveRun<'_> {
         } else {
             self.is_wait_satisfied(wait, now)
         };
+
         if holds {
             self.run_timeline_step(item, sched);
         } else if now < deadline {
@@ -99,6 +105,7 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Returns whether the awaited process, or without one the cluster, is in the awaited state.
     fn is_wait_satisfied(&self, wait: StepWait, now: Time) -> bool {
         let wants_stopped = wait.state == AwaitedState::Stopped;
         match wait.process {
@@ -120,6 +127,7 @@ impl ActiveRun<'_> {
                 let Some(role) = self.ready_role(id) else {
                     return wants_stopped && !node.has_process(now);
                 };
+
                 let in_role = match role {
                     Role::Primary => AwaitedState::Primary,
                     Role::Replica => AwaitedState::Replica,
@@ -134,12 +142,11 @@ impl ActiveRun<'_> {
     /// Returns the role of a node that answers `PING` with `PONG`.
     pub(super) fn ready_role(&self, id: NodeId) -> Option<Role> {
         let node = &self.state.nodes[usize::from(id.0)];
-        let serves = |role: &Role| {
-            *role == Role::Primary
-                || node.readiness.link_is_up
-                || node.config.replica_serve_stale_data
-        };
-        (node.role.filter(serves)).filter(|_| node.is_running() && node.readiness.is_loaded)
+        let role = node.role?;
+        let serves = role == Role::Primary
+            || node.readiness.link_is_up
+            || node.config.replica_serve_stale_data;
+        (serves && node.is_running() && node.readiness.is_loaded).then_some(role)
     }
 
     fn is_cluster_healthy(&self, now: Time) -> bool {

@@ -116,19 +116,24 @@ fn modelled_sentinels(
     behaviour: &Behaviour,
     chooser: &mut RandomChooser,
 ) -> Vec<ModelledSentinel> {
-    let Some(watching) = &plan.sentinel else {
+    let Some(monitoring) = &plan.sentinel else {
         return Vec::new();
     };
+
     let replicates =
-        |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of == Some(watching.primary);
+        |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of == Some(monitoring.primary);
     let replicas: Vec<NodeId> = node_ids(plan).filter(replicates).collect();
+
     let create = |id| {
-        let others = plan.sentinels().filter(|other| *other != id);
-        let nodes = replicas.iter().copied().map(InstanceId::Node);
-        let known = nodes.chain(others.map(InstanceId::Sentinel));
-        let known = known.filter(|_| !watching.new);
-        let own = plan.sentinel_plan(id).expect("the plan has Sentinels");
-        let mut sentinel = ModelledSentinel::new(id, &own, known, chooser);
+        let mut known = Vec::new();
+        if !monitoring.new {
+            let others = plan.sentinels().filter(|other| *other != id);
+            known.extend(replicas.iter().copied().map(InstanceId::Node));
+            known.extend(others.map(InstanceId::Sentinel));
+        }
+
+        let sentinel_plan = plan.sentinel_plan(id).expect("the plan has Sentinels");
+        let mut sentinel = ModelledSentinel::new(id, &sentinel_plan, known, chooser);
         sentinel.apply_behaviour(behaviour, !plan.written["sentinel"]["version"].is_null());
         sentinel
     };
@@ -210,6 +215,7 @@ impl WorldState {
             let first = plan.bus_host(NodeId(0)).0;
             net.set_mesh(first..first + plan.nodes.len() as u32, "bus");
         }
+
         let (modelled_servers, modelled_sentinels) = match launcher {
             None => (
                 modelled_servers(&plan, behaviour, chooser),
@@ -223,6 +229,7 @@ impl WorldState {
         let fault_streams = fault_streams(&plan, chooser);
         let real =
             launcher.map(|launcher| Box::new(RealServerDriver::new(launcher, &plan, chooser)));
+
         let judged = |check| launcher.is_none() || can_judge(&plan, check);
         WorldState {
             behaviour,
@@ -311,6 +318,7 @@ impl WorldState {
             unresolved_slots,
             real,
         } = self;
+
         net.reset();
         for (id, node) in node_ids(plan).zip(nodes) {
             *node = NodeHost::new(plan, id);
@@ -321,14 +329,17 @@ impl WorldState {
         if plan.changes_addresses() {
             addresses.clone_from(&plan.addresses);
         }
+
         refusing_addresses.clear();
         terminated.clear();
         proxy_backends.clear();
         server_dials.clear();
         waiting_steps.clear();
+
         *resolver = DnsResolver::new(plan);
         dns_targets.clear();
         dns_targets.extend(plan.names.iter().map(|to| DnsTargets::from_nodes(to)));
+
         clients.iter_mut().for_each(SimulatedClient::reset);
         programs.iter_mut().for_each(ProgramHost::reset);
         sentinels.fill(SentinelHost::default());
@@ -338,6 +349,7 @@ impl WorldState {
         hellos.clear();
         *leader = None;
         payloads.clear();
+
         *next_write = WriteId(0);
         pending_steps.clear();
         injected_faults.clear();
@@ -346,6 +358,7 @@ impl WorldState {
         sampled_faults.clear();
         *healed = false;
         recorder.reset(plan);
+
         node_effects.clear();
         client_effects.clear();
         sentinel_effects.clear();

@@ -20,11 +20,14 @@ pub(super) fn slowed_length(faults: &[Slowdown], start: Time, mut work: Duration
         let Some(slowest) = active.max_by_key(|fault| fault.factor) else {
             return at.since(start) + work;
         };
+
         let factor = u64::from(slowest.factor);
-        let (needed, left) = (work.times(factor), slowest.until.since(at));
+        let needed = work.times(factor);
+        let left = slowest.until.since(at);
         if needed <= left {
             return at.since(start) + needed;
         }
+
         work = work - Duration(left.0 / factor);
         at = slowest.until;
     }

@@ -148,13 +148,16 @@ impl ActiveRun<'_> {
         sentinel: Option<SentinelId>,
         now: Time,
     ) -> Option<TimelineStepProblem> {
+        // A zone's action has an effect if any of its parts has one.
         if let TimelineAction::Zone(_, parts) = action {
             let mut obstacles = parts
                 .iter()
                 .map(|part| self.why_ineffective(part, sentinel, now));
-            let first = obstacles.next().flatten();
-            return first.filter(|_| obstacles.all(|obstacle| obstacle.is_some()));
+            let first = obstacles.next().flatten()?;
+            let is_all_ineffective = obstacles.all(|obstacle| obstacle.is_some());
+            return is_all_ineffective.then_some(first);
         }
+
         let process = match action.target() {
             ActionTarget::Node(id) => Some(InstanceId::Node(id)),
             ActionTarget::Sentinel(SentinelTarget::This(id)) => Some(InstanceId::Sentinel(id)),
@@ -168,6 +171,7 @@ impl ActiveRun<'_> {
             | ActionTarget::Name(_)
             | ActionTarget::Deployment => None,
         };
+
         let description = action.description();
         if description.is_fault() && self.state.healed {
             return Some(TimelineStepProblem::AfterHealing);
@@ -175,6 +179,7 @@ impl ActiveRun<'_> {
         if let ActionTarget::Program(group) = action.target() {
             return self.program_obstacle(group, description.requires);
         }
+
         let holder = if let TimelineAction::RestartWith(InstanceId::Node(id), changes) = action {
             self.address_holder(*id, Some(changes), now)
         } else if let TimelineAction::Restart(id) = action {
@@ -185,6 +190,7 @@ impl ActiveRun<'_> {
         if let Some(holder) = holder {
             return Some(TimelineStepProblem::AddressInUse(holder));
         }
+
         self.unmet_requirement(process?, description.requires?, now)
     }
 
@@ -217,6 +223,7 @@ impl ActiveRun<'_> {
                 self.state.recorder.steps.is_running(id)
             }
         };
+
         match required {
             RequiredProcessState::Started | RequiredProcessState::Serving => {
                 (!is_started).then_some(TimelineStepProblem::NotRunning(process))

@@ -27,7 +27,10 @@ impl TraceRecorder {
         conclusion: &mut RunConclusion,
         nodes: Vec<NodeAtEnd<'_>>,
     ) {
-        let (at, healed_at, visit) = (conclusion.at, plan.limits.heal_at, plan.visit.as_deref());
+        let at = conclusion.at;
+        let healed_at = plan.limits.heal_at;
+        let visit = plan.visit.as_deref();
+
         for (id, open) in (0..).map(ClientId).zip(&conclusion.open_commands) {
             self.metrics.end_client(id, at, open.iter().copied());
         }
@@ -35,6 +38,7 @@ impl TraceRecorder {
         if let Some(visit) = visit {
             unfinished.extend(self.finish_external(plan, visit));
         }
+
         let exhausted = conclusion.exhausted.as_ref().map(|(_, what)| &**what);
         let cut_short = exhausted.or_else(|| visit?.cut_short());
         if cut_short.is_some() {
@@ -42,6 +46,7 @@ impl TraceRecorder {
             let within = plan.checks.stuck_client.within;
             unfinished.retain(|command| at.since(command.issued_at.max(healed_at)) > within);
         }
+
         for (hops, bounces) in self.checks.open_chains() {
             self.counters.count_chain(hops, bounces);
         }
@@ -51,6 +56,18 @@ impl TraceRecorder {
             nodes,
             unfinished,
         });
+
+        self.report_model_limits(plan, behaviour);
+        if let Some(reason) = cut_short {
+            let why = format!("The run was stopped: {reason}.");
+            let found = RawFinding::of_nodes(Cause::Stopped, at, why);
+            self.checks.findings.add(found.cause, || found);
+        }
+    }
+
+    /// Reports the inputs that the run could not reproduce. Some replace its other findings.
+    fn report_model_limits(&mut self, plan: &Plan, behaviour: &Behaviour) {
+        let visit = plan.visit.as_deref();
         if let Some(problems) = plan.describe_known_problems() {
             self.checks.replace_findings(Cause::KnownProblem, problems);
         } else if let Some(why) = self.checks.findings.missing_file.take() {
@@ -65,6 +82,7 @@ impl TraceRecorder {
             self.checks
                 .report_unsimulated(Cause::UnsimulatedCommand, &what);
         }
+
         if let Some((skips_hook, why)) = plan.describe_unknowns(behaviour) {
             if skips_hook && plan.describe_known_problems().is_none() {
                 self.checks.replace_findings(Cause::SkippedHook, why);
@@ -72,11 +90,6 @@ impl TraceRecorder {
                 let found = RawFinding::of_nodes(Cause::UnknownInput, Time::ZERO, why);
                 self.checks.findings.add(found.cause, || found);
             }
-        }
-        if let Some(reason) = cut_short {
-            let why = format!("The run was stopped: {reason}.");
-            let found = RawFinding::of_nodes(Cause::Stopped, at, why);
-            self.checks.findings.add(found.cause, || found);
         }
     }
 
@@ -91,33 +104,39 @@ impl TraceRecorder {
         for stall in visit.stalls() {
             self.metrics.add_stall(stall);
         }
+
         let external = (plan.modelled_clients()..).map(ClientId);
-        for (id, left) in external.zip(visit.departures()) {
+        for (id, departure) in external.zip(visit.departures()) {
             let metrics = &mut self.metrics;
-            let mut oldest = None;
-            for pending in &left.unfinished {
-                let until = waited_until(plan, id, pending.command, left.at);
-                if let Some(since) = metrics.settle_external_command(id, left.at, pending)
+            let mut oldest: Option<&_> = None;
+            for pending in &departure.unfinished {
+                let until = waited_until(plan, id, pending.command, departure.at);
+                if let Some(since) = metrics.settle_external_command(id, departure.at, pending)
                     && until.since(since.max(plan.limits.heal_at)) > plan.checks.stuck_client.within
                 {
                     oldest.get_or_insert(pending);
                 }
             }
-            metrics.count_unfinished(id, left.at, left.unfinished.iter().copied());
+
+            metrics.count_unfinished(id, departure.at, departure.unfinished.iter().copied());
             if let Some(observed) = ObservedRun::of(plan) {
                 metrics.replace_outages(id, &observed.outages);
             }
-            metrics.end_outages(id, left.at);
+            metrics.end_outages(id, departure.at);
+
             // A request may stay unanswered long after its caller has got a timeout.
             let reports_calls =
                 ObservedRun::of(plan).is_some_and(|run| run.commands.reports_calls(id));
-            let oldest = oldest.filter(|pending| !reports_calls || pending.kind.is_blocking_pop());
-            stuck.extend(oldest.map(|pending| UnfinishedCommand {
-                command: (id, pending.command, pending.kind),
-                issued_at: pending.issued_at,
-                waits: Some(pending.waits),
-                reason: pending.reason(left.at, &plan.addresses),
-            }));
+            if let Some(pending) = oldest
+                && (!reports_calls || pending.kind.is_blocking_pop())
+            {
+                stuck.push(UnfinishedCommand {
+                    command: (id, pending.command, pending.kind),
+                    issued_at: pending.issued_at,
+                    waits: Some(pending.waits),
+                    reason: pending.reason(departure.at, &plan.addresses),
+                });
+            }
         }
         stuck
     }
@@ -131,26 +150,21 @@ impl TraceRecorder {
         conclusion: RunConclusion,
     ) -> RunReport {
         let by_check = |count: &dyn Fn(CheckId) -> u64| -> BTreeMap<String, u64> {
-            let counts = CheckId::ALL.iter().map(|check| (check, count(*check)));
-            let some = counts.filter(|(_, count)| *count > 0);
-            some.map(|(check, count)| (check.name().to_owned(), count))
+            CheckId::ALL
+                .iter()
+                .map(|check| (check, count(*check)))
+                .filter(|(_, count)| *count > 0)
+                .map(|(check, count)| (check.name().to_owned(), count))
                 .collect()
         };
         let findings_total = by_check(&|check| self.checks.total(check));
         let findings_clients = by_check(&|check| self.checks.clients(check));
-        let flagged = CheckId::ALL
-            .iter()
-            .any(|check| !check.is_inconclusive() && self.checks.total(*check) > 0);
-        let undecided = CheckId::ALL
-            .iter()
-            .any(|check| check.is_inconclusive() && self.checks.total(*check) > 0);
+
         let steps = conclusion.steps;
-        let verdict = match (flagged, undecided || steps.iter().any(StepReport::failed)) {
-            (true, _) => Verdict::Flagged,
-            (false, true) => Verdict::Inconclusive,
-            (false, false) => Verdict::Clean,
-        };
+        let verdict = self.verdict(&steps);
         let causes = self.checks.causes();
+
+        // Findings that can be fixed come first.
         let mut found = self.checks.take_detailed_findings();
         found.sort_by_key(|found| {
             let is_fixable =
@@ -160,26 +174,28 @@ impl TraceRecorder {
                 harm::finding_sort_key(&found.raw, conclusion.at),
             )
         });
-        let mut commands = self.counters.commands.clone();
-        commands.unfinished = self.counters.open_commands();
-        let groups = self.metrics.groups();
+
         let findings: Vec<Finding> = found
             .into_iter()
             .map(|found| format_finding(plan, behaviour, seed, found))
             .collect();
+
+        let mut commands = self.counters.commands.clone();
+        commands.unfinished = self.counters.open_commands();
+        let groups = self.metrics.groups();
+
         let mut real_servers = RealServersReport::of(behaviour, plan);
         if let Some(servers) = &mut real_servers {
-            servers.failed_commands.extend(
-                self.checks
-                    .inspected_states()
-                    .iter()
-                    .flat_map(|node| node.failed_commands.clone()),
-            );
+            for node in self.checks.inspected_states() {
+                servers.failed_commands.extend(node.failed_commands.clone());
+            }
             for site in FindingIdentity::crash_sites(&findings) {
                 let crash = servers.crashes.entry(site).or_default();
-                (crash.runs, crash.first_seed) = (1, seed.to_string());
+                crash.runs = 1;
+                crash.first_seed = seed.to_string();
             }
         }
+
         RunReport {
             schema: RunReport::SCHEMA.to_owned(),
             scenario: plan.name.clone(),
@@ -218,6 +234,24 @@ impl TraceRecorder {
             causes,
         }
     }
+
+    /// Returns the verdict. A finding flags the run even if a step failed or a check is undecided.
+    fn verdict(&self, steps: &[StepReport]) -> Verdict {
+        let fired = || {
+            CheckId::ALL
+                .iter()
+                .filter(|check| self.checks.total(**check) > 0)
+        };
+        if fired().any(|check| !check.is_inconclusive()) {
+            Verdict::Flagged
+        } else if fired().any(|check| check.is_inconclusive())
+            || steps.iter().any(StepReport::failed)
+        {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Clean
+        }
+    }
 }
 
 /// Rekeys the resync counts by node name.
@@ -250,6 +284,7 @@ fn format_finding(
         details,
         owner,
     } = found;
+
     let mut data = FindingCauseAndSubjects::new(found.cause);
     data.node = found.node;
     data.client = found.command.map(|(client, _, _)| client).or(found.client);
@@ -258,17 +293,24 @@ fn format_finding(
     data.events = found.events;
     data.details = details;
     data.owner = owner;
+
     let client = data.client.map(|client| plan.client_name(client));
-    let whose = client
+    let client_option = client
         .as_ref()
         .map(|name| format!(" --client {name}"))
         .unwrap_or_default();
+
     // The command of a stall only stands for its client.
-    let command = found
-        .command
-        .filter(|_| !matches!(found.cause, Cause::NeverResumed | Cause::NoConnection));
-    let key =
-        command.and_then(|(client, number, _)| plan.visit.as_ref()?.command_key(client, number));
+    let is_stall = matches!(found.cause, Cause::NeverResumed | Cause::NoConnection);
+    let mut why = found.why;
+    if !is_stall
+        && let Some((client, number, _)) = found.command
+        && let Some(clients) = &plan.visit
+        && let Some(key) = clients.command_key(client, number)
+    {
+        why += &format!(" Its key is \"{key}\".");
+    }
+
     Finding {
         check: found.cause.check(),
         cause: found.cause.name().to_owned(),
@@ -278,18 +320,15 @@ fn format_finding(
             let name = plan
                 .visit
                 .as_ref()
-                .and_then(|it| it.command_name(client, number));
+                .and_then(|clients| clients.command_name(client, number));
             format!(
                 "{} #{number}",
                 name.unwrap_or(kind.name()).to_ascii_uppercase()
             )
         }),
         chain: found.chain,
-        why: found.why
-            + &key
-                .map(|key| format!(" Its key is \"{key}\"."))
-                .unwrap_or_default(),
-        replay: replay_command(plan, behaviour, seed) + &whose,
+        why,
+        replay: replay_command(plan, behaviour, seed) + &client_option,
         client,
         data: Some(data),
     }

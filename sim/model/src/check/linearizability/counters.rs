@@ -27,37 +27,43 @@ pub(super) fn find_contradiction(
     history: &[Operation],
     last: usize,
 ) -> Option<IncrHistoryViolation> {
-    let counts = |operation: &Operation| {
+    let is_counter_operation = |operation: &Operation| {
         matches!(operation.action, Action::Increment(None)) || returned_count(operation).is_some()
     };
-    if !history.iter().all(counts) {
+    if !history.iter().all(is_counter_operation) {
         return None;
     }
-    let (own, own_adds) = returned_count(&history[last])?;
+
+    // Look for one other operation whose count contradicts this one's.
+    let (count, increments) = returned_count(&history[last])?;
     let other = (0..history.len()).find(|index| {
         let other = &history[*index];
-        let Some((number, adds)) = returned_count(other) else {
+        let Some((other_count, other_increments)) = returned_count(other) else {
             return false;
         };
         if *index == last {
             return false;
         }
-        let twice = adds && own_adds && number == own;
-        let before = other.returned < history[last].invoked;
-        let after = history[last].returned < other.invoked;
+
+        let is_returned_twice = other_increments && increments && other_count == count;
         // A later operation must see at least the same count, and a higher one if it increments.
-        twice
-            || before && own < number + u32::from(own_adds)
-            || after && number < own + u32::from(adds)
+        let is_below_earlier =
+            other.returned < history[last].invoked && count < other_count + u32::from(increments);
+        let is_above_later = history[last].returned < other.invoked
+            && other_count < count + u32::from(other_increments);
+        is_returned_twice || is_below_earlier || is_above_later
     });
     if let Some(other) = other {
         return Some(IncrHistoryViolation::Between(other, last));
     }
-    let added = |one: &&Operation| matches!(one.action, Action::Increment(_));
-    let by_then = history.iter().filter(added);
-    let issued = by_then.filter(|one| one.invoked <= history[last].returned);
-    let issued = issued.count();
-    (own as usize > issued).then_some(IncrHistoryViolation::TooMany(last, issued))
+
+    // No count can exceed the number of increments that had been issued when it was returned.
+    let issued = history
+        .iter()
+        .filter(|operation| matches!(operation.action, Action::Increment(_)))
+        .filter(|operation| operation.invoked <= history[last].returned)
+        .count();
+    (count as usize > issued).then_some(IncrHistoryViolation::TooMany(last, issued))
 }
 
 #[cfg(test)]

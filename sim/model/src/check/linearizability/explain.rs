@@ -25,27 +25,54 @@ pub(super) fn describe<'a>(
         .map(ClientOperation::to_history)
         .collect();
     let last = single::first_violation(&plain);
-    let state = single::prefix_until(&plain, all[last].returned_at);
-    let before = state.len() - 1;
-    let (indices, history): (Vec<usize>, Vec<single::Operation>) = state.into_iter().unzip();
+    let prefix = single::prefix_until(&plain, all[last].returned_at);
+    let before = prefix.len() - 1;
+    let (indices, history): (Vec<usize>, Vec<single::Operation>) = prefix.into_iter().unzip();
+
+    // A counter has short counterexamples of its own. Any other history is minimized.
     let position = indices.iter().position(|index| *index == last);
-    let counted = position.and_then(|position| find_contradiction(&history, position));
-    let (few, remark) = match counted {
-        Some(IncrHistoryViolation::Between(one, other)) => (vec![one, other], String::new()),
-        Some(IncrHistoryViolation::TooMany(one, issued)) => {
+    let contradiction = position.and_then(|position| find_contradiction(&history, position));
+    let (positions, remark) = match contradiction {
+        Some(IncrHistoryViolation::Between(first, second)) => (vec![first, second], String::new()),
+        Some(IncrHistoryViolation::TooMany(position, issued)) => {
             let remark = format!(", though only {issued} increments had been issued by then");
-            (vec![one], remark)
+            (vec![position], remark)
         }
         None => (minimize(&history), String::new()),
     };
-    let mut few: Vec<usize> = few.into_iter().map(|index| indices[index]).collect();
-    few.sort_by_key(|index| (all[*index].invoked_at, *index));
+
+    let mut witnesses: Vec<usize> = positions.into_iter().map(|index| indices[index]).collect();
+    witnesses.sort_by_key(|index| (all[*index].invoked_at, *index));
     // The offending operation must survive the truncation of the list.
-    if let Some(position) = few.iter().position(|index| *index == last) {
-        few.remove(position);
-        few.insert(few.len().min(MAX_OPERATIONS_SHOWN - 1), last);
+    if let Some(position) = witnesses.iter().position(|index| *index == last) {
+        witnesses.remove(position);
+        witnesses.insert(witnesses.len().min(MAX_OPERATIONS_SHOWN - 1), last);
     }
-    let history = all;
+
+    let listing = list_operations(plan, all, &witnesses, origin);
+    let more = match witnesses.len().saturating_sub(MAX_OPERATIONS_SHOWN) {
+        0 => String::new(),
+        more => format!("; and {more} more"),
+    };
+    let lead = match witnesses.len() {
+        1 => "One of them shows it".to_owned(),
+        count => format!("{count} of them show it"),
+    };
+    let why = format!(
+        "The operations on key {key} are not linearizable: the {before} before this one can be \
+         ordered, but not together with this one. {lead}: {listing}{remark}{more}.",
+        key = plan.names().key(all[last].key),
+    );
+    (last, why)
+}
+
+/// Describes the operations of `history` at the first [`MAX_OPERATIONS_SHOWN`] of `indices`.
+fn list_operations<'a>(
+    plan: &Plan,
+    history: &[ClientOperation],
+    indices: &[usize],
+    origin: impl Fn(usize) -> &'a OperationCommandAndNode,
+) -> String {
     let writers: BTreeMap<WriteId, usize> = (0..history.len())
         .filter_map(|index| match history[index].action {
             OperationEffect::Write(write) => Some((write, index)),
@@ -58,54 +85,39 @@ pub(super) fn describe<'a>(
         let (client, number, kind) = origin(index).command;
         format!("{} #{number} of {}", kind.name(), plan.client_name(client))
     };
-    let listing: Vec<String> = few
-        .iter()
-        .take(MAX_OPERATIONS_SHOWN)
-        .map(|index| {
-            let operation = &history[*index];
-            let by = origin(*index).from.map(|from| answered_by(plan, from));
-            let from = operation.invoked_at;
-            let when = match &by {
-                Some(node) => format!(
-                    "{from} to {}, at {}",
-                    operation.returned_at,
-                    QuotedName(node)
-                ),
-                None => format!("from {from}, never acknowledged"),
-            };
-            let what = match operation.action {
-                OperationEffect::Read(StoredValue::Text(write)) => match writers.get(&write) {
-                    Some(writer) => format!(" returned what {} wrote", name(*writer)),
-                    None => " returned a value that nobody wrote".to_owned(),
-                },
-                OperationEffect::Read(StoredValue::Absent) => " returned no value".to_owned(),
-                OperationEffect::Read(StoredValue::Number(number))
-                | OperationEffect::Increment(Some(number)) => {
-                    format!(" returned {number}")
-                }
-                OperationEffect::Read(StoredValue::List(_)) => " returned a list".to_owned(),
-                OperationEffect::Read(StoredValue::Stream(_)) => " returned a stream".to_owned(),
-                OperationEffect::Write(_)
-                | OperationEffect::Remove
-                | OperationEffect::Increment(None) => String::new(),
-            };
-            format!("{} ({when}){what}", name(*index))
-        })
-        .collect();
-    let more = match few.len().saturating_sub(MAX_OPERATIONS_SHOWN) {
-        0 => String::new(),
-        more => format!("; and {more} more"),
-    };
-    let few = match few.len() {
-        1 => "One of them shows it".to_owned(),
-        count => format!("{count} of them show it"),
-    };
-    let why = format!(
-        "The operations on key {key} are not linearizable: the {before} before this one can be ordered, but not together with this one. {few}: {listing}{remark}{more}.",
-        key = plan.names().key(history[last].key),
-        listing = listing.join("; "),
-    );
-    (last, why)
+
+    let mut listing = Vec::new();
+    for &index in indices.iter().take(MAX_OPERATIONS_SHOWN) {
+        let operation = &history[index];
+        let server = origin(index).from.map(|from| answered_by(plan, from));
+        let from = operation.invoked_at;
+        let when = match &server {
+            Some(node) => format!(
+                "{from} to {}, at {}",
+                operation.returned_at,
+                QuotedName(node)
+            ),
+            None => format!("from {from}, never acknowledged"),
+        };
+        let what = match operation.action {
+            OperationEffect::Read(StoredValue::Text(write)) => match writers.get(&write) {
+                Some(writer) => format!(" returned what {} wrote", name(*writer)),
+                None => " returned a value that nobody wrote".to_owned(),
+            },
+            OperationEffect::Read(StoredValue::Absent) => " returned no value".to_owned(),
+            OperationEffect::Read(StoredValue::Number(number))
+            | OperationEffect::Increment(Some(number)) => {
+                format!(" returned {number}")
+            }
+            OperationEffect::Read(StoredValue::List(_)) => " returned a list".to_owned(),
+            OperationEffect::Read(StoredValue::Stream(_)) => " returned a stream".to_owned(),
+            OperationEffect::Write(_)
+            | OperationEffect::Remove
+            | OperationEffect::Increment(None) => String::new(),
+        };
+        listing.push(format!("{} ({when}){what}", name(index)));
+    }
+    listing.join("; ")
 }
 
 /// Returns the indices of a small subset that is still not linearizable.
@@ -116,24 +128,26 @@ pub(super) fn describe<'a>(
 fn minimize(history: &[single::Operation]) -> Vec<usize> {
     let mut kept: Vec<usize> = (0..history.len()).collect();
     let fails = |indices: &[usize]| {
-        let some: Vec<single::Operation> = indices.iter().map(|index| history[*index]).collect();
-        is_linearizable(&some) == Ok(false)
+        let subset: Vec<single::Operation> = indices.iter().map(|index| history[*index]).collect();
+        is_linearizable(&subset) == Ok(false)
     };
+
     type OperationGrouping = fn(&[single::Operation], &[usize]) -> Vec<Vec<usize>>;
     let groups: [OperationGrouping; 3] = [group_by_value, group_each_read, overwritten_deletions];
     for group in groups {
+        // Try to drop all units at once, and then ever shorter runs of them.
         let mut units = group(history, &kept);
         let mut size = units.len();
         while size > 0 {
             let mut at = 0;
             while at < units.len() {
                 let end = units.len().min(at + size);
-                let mut gone: Vec<usize> = units[at..end].concat();
-                gone.sort_unstable();
+                let mut dropped: Vec<usize> = units[at..end].concat();
+                dropped.sort_unstable();
                 let rest: Vec<usize> = kept
                     .iter()
                     .copied()
-                    .filter(|index| gone.binary_search(index).is_err())
+                    .filter(|index| dropped.binary_search(index).is_err())
                     .collect();
                 if fails(&rest) {
                     kept = rest;

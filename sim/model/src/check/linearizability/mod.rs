@@ -64,6 +64,7 @@ impl Check for LinearizabilityCheck {
 }
 
 impl LinearizabilityCheck {
+    /// Checks the operations at `positions`, which are all those on one key.
     fn judge_key(&self, positions: &[u32], end: Time, findings: &mut Findings) {
         let all: Vec<ClientOperation> = positions
             .iter()
@@ -74,7 +75,11 @@ impl LinearizabilityCheck {
             .copied()
             .map(ClientOperation::to_history)
             .collect();
-        let history: Vec<_> = prepare(&plain).into_iter().map(|(_, one)| one).collect();
+        let history: Vec<_> = prepare(&plain)
+            .into_iter()
+            .map(|(_, operation)| operation)
+            .collect();
+
         let key = &self.plan.names().key(all[0].key);
         match is_linearizable(&history) {
             Ok(true) => {}
@@ -82,7 +87,8 @@ impl LinearizabilityCheck {
                 let origin =
                     |position: usize| &self.operations.origin[positions[position] as usize];
                 let (last, why) = explain::describe(&self.plan, &all, origin);
-                let (at, command) = (all[last].returned_at, origin(last).command);
+                let at = all[last].returned_at;
+                let command = origin(last).command;
                 RawFinding::of_command(Cause::NoOrder, at, command, why)
             }),
             Err(SearchLimitReached::TooManyOpen(open)) => {

@@ -68,25 +68,30 @@ impl CheckedOperations {
     }
 
     fn on_issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
+        // `writes` is indexed by write ID, so a write that is not checked gets an entry too.
         for position in 0..writes.count {
             let write = WriteId(writes.first.0 + u32::from(position));
             let key = keys.key(position);
-            let action =
-                OperationEffect::of_write(command.2, write).filter(|_| self.scope.covers_key(key));
-            self.writes
-                .push(action.map(|_| self.operations.len() as u32));
-            if let Some(action) = action {
-                self.operations.push(ClientOperation {
-                    key,
-                    invoked_at: now,
-                    returned_at: Time::NEVER,
-                    action,
-                });
-                self.origin.push(OperationCommandAndNode {
-                    command,
-                    from: None,
-                });
+            let Some(action) = OperationEffect::of_write(command.2, write) else {
+                self.writes.push(None);
+                continue;
+            };
+            if !self.scope.covers_key(key) {
+                self.writes.push(None);
+                continue;
             }
+
+            self.writes.push(Some(self.operations.len() as u32));
+            self.operations.push(ClientOperation {
+                key,
+                invoked_at: now,
+                returned_at: Time::NEVER,
+                action,
+            });
+            self.origin.push(OperationCommandAndNode {
+                command,
+                from: None,
+            });
         }
     }
 
@@ -98,10 +103,8 @@ impl CheckedOperations {
             let position = *position as usize;
             let operation = &mut self.operations[position];
             operation.returned_at = now;
-            if let (
-                OperationEffect::Increment(count),
-                ReadResult::Value(StoredValue::Number(number)),
-            ) = (&mut operation.action, saw)
+            if let OperationEffect::Increment(count) = &mut operation.action
+                && let ReadResult::Value(StoredValue::Number(number)) = saw
             {
                 *count = Some(number);
             }

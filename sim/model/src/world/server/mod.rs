@@ -113,6 +113,7 @@ impl ModelledServer {
             last_set,
             stream_arrival,
         } = self;
+
         server.reset(root);
         *behaviour = initial;
         *busy_until = Time::ZERO;
@@ -156,6 +157,7 @@ impl Process for ServerHandle {
                 .add(found.cause, || found);
             return run.on_server_panicked(id, sched);
         }
+
         let start = if restarted {
             ServerStartMode::Now
         } else {
@@ -165,10 +167,13 @@ impl Process for ServerHandle {
         let primary = plan.nodes[usize::from(id.0)]
             .replica_of
             .map(AddressBook::of);
-        let (now, host) = (sched.now(), plan.node_host(id));
+        let now = sched.now();
+        let host = plan.node_host(id);
+
         let listens = run.node_mut(id).refuse_faults == 0;
         run.state.net.listen(host, listens);
         run.listen_on_bus(id, true);
+
         let limit = run.state.effects_within_budget();
         let model = run.modelled_server(id);
         model.busy_until = now;
@@ -178,6 +183,7 @@ impl Process for ServerHandle {
         // The first slot is the operator's, which has no connection.
         model.slots.push(None);
         model.server.limit_fan_out(limit);
+
         run.run_first_turn(id, primary, start, sched);
     }
 

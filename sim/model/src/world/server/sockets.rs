@@ -67,6 +67,7 @@ impl ModelledServer {
                 };
                 let slot = ConnSlot(cookie);
                 self.server.deliver(Input::Request(slot, *request));
+
                 let Command::Psync { failover: true, .. } = request.command else {
                     return None;
                 };
@@ -79,11 +80,13 @@ impl ModelledServer {
                 }
                 self.server
                     .deliver(Input::LinkMessage(PrimaryLinkId(cookie), *message));
+
                 let Message::Reply { reply, .. } = message else {
                     return None;
                 };
-                (self.server.awaits_psync_failover_reply() && *reply != Reply::NewLine)
-                    .then_some(TriggerMessage::PsyncFailoverReply)
+                let answers_hand_over =
+                    self.server.awaits_psync_failover_reply() && *reply != Reply::NewLine;
+                answers_hand_over.then_some(TriggerMessage::PsyncFailoverReply)
             }
         }
     }
@@ -92,11 +95,14 @@ impl ModelledServer {
 impl SocketOwner for ServerHandle {
     /// Offers the connection to the server, which closes it if `maxclients` is reached.
     fn accept(self, run: &mut ActiveRun<'_>, conn: ConnId, sched: &mut Scheduler) {
-        let (index, side) = (usize::from(self.0.0), ConnectionSide::Acceptor);
+        let index = usize::from(self.0.0);
+        let side = ConnectionSide::Acceptor;
         let state = &mut *run.state;
-        let (node, model) = (&state.nodes[index], &mut state.modelled_servers[index]);
+        let node = &state.nodes[index];
+        let model = &mut state.modelled_servers[index];
         let peer = state.net.host(conn, ConnectionSide::Initiator);
         (state.net).set_keepalive(sched, conn, side, node.config.client_keepalive());
+
         match model.server.accept(peer, &node.config) {
             Some(slot) => {
                 set_slot(&mut model.slots, slot.0, conn);
@@ -118,7 +124,8 @@ impl SocketOwner for ServerHandle {
         outcome: Result<(), ConnectFailure>,
         _sched: &mut Scheduler,
     ) {
-        let (model, link) = (run.modelled_server(self.0), PrimaryLinkId(end.cookie));
+        let model = run.modelled_server(self.0);
+        let link = PrimaryLinkId(end.cookie);
         match outcome {
             Ok(()) => model.server.deliver(Input::LinkConnected(link)),
             Err(why) => {
@@ -188,8 +195,10 @@ impl ActiveRun<'_> {
         let now = sched.now();
         let peer = self.state.net.host(conn, ConnectionSide::Initiator);
         if matches!(self.state.owner_of(peer), HostOwner::Client(_)) {
-            let (tag, reply) = (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients));
-            let message = Message::Reply { tag, reply };
+            let message = Message::Reply {
+                tag: RequestTag::PUSHED,
+                reply: Reply::Error(ErrorKind::MaxClients),
+            };
             self.transmit(now, (conn, ConnectionSide::Acceptor), message, sched);
         }
         self.state

@@ -72,7 +72,8 @@ impl ActiveRun<'_> {
 
     /// Handles a scheduled wake-up.
     pub(in crate::world) fn wake_node(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let (now, is_running) = (sched.now(), self.node_mut(id).is_running());
+        let now = sched.now();
+        let is_running = self.node_mut(id).is_running();
         let model = self.modelled_server(id);
         // Wake-ups cannot be cancelled, so a superseded one is ignored when it fires.
         if now < model.wake_at {
@@ -82,6 +83,7 @@ impl ActiveRun<'_> {
         if !is_running {
             return;
         }
+
         let until = model.server.next_poll(now.max(model.busy_until));
         if now < until {
             self.arm_timer_at(id, until, sched);
@@ -144,13 +146,16 @@ impl ActiveRun<'_> {
     /// `beforeSleep`.
     #[inline(never)]
     fn run_turn(&mut self, id: NodeId, sched: &mut Scheduler) {
-        let (now, is_running) = (sched.now(), self.node_mut(id).is_running());
+        let now = sched.now();
+        let is_running = self.node_mut(id).is_running();
         let model = self.modelled_server(id);
         assert!(
             is_running && model.busy_until <= now,
             "a process that is dead, stopped or busy has no turn"
         );
         let interrupted = std::mem::take(&mut model.interrupted);
+
+        // A connection's output buffer is what the network has not delivered yet.
         let WorldState {
             modelled_servers,
             net,
@@ -161,6 +166,7 @@ impl ActiveRun<'_> {
             let conn = slots.get(slot.0 as usize).copied().flatten();
             conn.map_or(0, |conn| net.undelivered(conn, ConnectionSide::Acceptor))
         });
+
         let before = self.state.node_effects.len();
         let takes = self.with_turn(id, sched, |server, turn| {
             if interrupted {
@@ -173,11 +179,13 @@ impl ActiveRun<'_> {
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         self.modelled_server(id).busy_until = end;
+
         if self.state.node_effects.len() > LARGE_TURN {
             self.state.check_budgets_of_turn(before, sched);
         }
         self.apply_effects(id, before, end, sched);
         rebound_engine::memory::release_burst(&mut self.state.node_effects);
+
         // An interrupted turn has read no input, so another follows as soon as it ends.
         if interrupted {
             self.arm_timer_at(id, end, sched);
@@ -255,8 +263,9 @@ impl ActiveRun<'_> {
             // A trigger fired by an earlier effect has killed the process, so the rest is void.
             return None;
         }
-        let mut left = &node_effects[first..];
-        while let [effect, rest @ ..] = left {
+
+        let mut remaining = &node_effects[first..];
+        while let [effect, rest @ ..] = remaining {
             if let Effect::Send(slot, message) = effect
                 && *slot != ConnSlot::OPERATOR
                 && model.handover_slot.is_none()
@@ -264,19 +273,20 @@ impl ActiveRun<'_> {
             {
                 let end = (conn, ConnectionSide::Acceptor);
                 transmit(net, &mut self.sink, at, end, message, sched);
-                if left.len() > 3 * EFFECTS_AHEAD {
-                    model.prefetch_replies(left, net, &sched.chooser);
+                if remaining.len() > 3 * EFFECTS_AHEAD {
+                    model.prefetch_replies(remaining, net, &sched.chooser);
                 }
             } else if let Effect::Note(event @ ServerEvent::Gate { .. }) = effect {
                 recorder.record_node(&mut self.sink, sched.now(), id, event);
             } else {
-                return Some(node_effects.len() - left.len());
+                return Some(node_effects.len() - remaining.len());
             }
-            left = rest;
+            remaining = rest;
         }
         None
     }
 
+    /// Carries out the effect at `index` on the general path. What it sends leaves at `at`.
     #[inline(never)]
     fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, sched: &mut Scheduler) {
         match self.state.node_effects[index] {

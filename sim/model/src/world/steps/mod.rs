@@ -186,6 +186,7 @@ impl TimelineStepTracker {
             process,
             disturbed,
         };
+
         let plan = Arc::clone(&self.plan);
         let action = &plan.timeline[step].action;
         if let TimelineAction::Operator(node, commands) = action {
@@ -196,9 +197,10 @@ impl TimelineStepTracker {
                     node,
                     command,
                 });
-                let started =
-                    operation_of(command).map(|kind| operation(kind, InstanceId::Node(node)));
-                self.operations.extend(started);
+                if let Some(kind) = operation_of(command) {
+                    self.operations
+                        .push(operation(kind, InstanceId::Node(node)));
+                }
                 if let Command::ReplicaOf(Some(primary)) = command
                     && plan.addresses.node(primary).is_none()
                     && plan.dns_name_at(primary).is_none()
@@ -211,22 +213,17 @@ impl TimelineStepTracker {
             let awaited = commands.clone().take_while(has_reply);
             self.raw_requests
                 .extend(awaited.map(|number| (step, number)));
-        } else if let (
-            TimelineAction::Sentinel(_, SentinelAction::Commands(commands)),
-            Some(sentinel),
-        ) = (action, sentinel)
+        } else if let TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) = action
+            && let Some(sentinel) = sentinel
         {
             self.sentinel_steps.push((sentinel, step));
-            let failovers = commands
-                .iter()
-                .filter(|it| matches!(it, SentinelCommand::Failover(_)));
-            let started = |_| {
-                operation(
-                    AdminOperationKind::SentinelFailover,
-                    InstanceId::Sentinel(sentinel),
-                )
-            };
-            self.operations.extend(failovers.map(started));
+            for command in commands {
+                if matches!(command, SentinelCommand::Failover(_)) {
+                    let kind = AdminOperationKind::SentinelFailover;
+                    self.operations
+                        .push(operation(kind, InstanceId::Sentinel(sentinel)));
+                }
+            }
         }
     }
 
@@ -258,7 +255,11 @@ impl TimelineStepTracker {
 
     /// Ends the operations of `process` without success.
     fn abandon(&mut self, process: InstanceId, problem: TimelineStepProblem) {
-        while let Some(index) = self.operations.iter().position(|it| it.process == process) {
+        while let Some(index) = self
+            .operations
+            .iter()
+            .position(|operation| operation.process == process)
+        {
             let operation = self.operations.remove(index);
             self.fail(operation.step, operation.outcome(), problem);
         }
@@ -284,15 +285,16 @@ impl TimelineStepTracker {
         }
     }
 
+    /// Completes, abandons or disturbs the pending operations, as a node's event implies.
     fn observe_node(&mut self, node: NodeId, event: &ServerEvent) {
         let process = InstanceId::Node(node);
         match *event {
             ServerEvent::Operator { command, reply, .. } => self.on_reply(node, command, reply),
             ServerEvent::Role { role, .. } => {
                 let before = self.roles[usize::from(node.0)].replace(role);
-                if (before, role) == (Some(Role::Replica), Role::Primary) {
+                if before == Some(Role::Replica) && role == Role::Primary {
                     self.operations
-                        .retain(|it| !it.completes_with_promotion(node));
+                        .retain(|operation| !operation.completes_with_promotion(node));
                     self.mark_disturbed();
                 }
             }
@@ -304,13 +306,17 @@ impl TimelineStepTracker {
                 FailoverEnd::TimedOut | FailoverEnd::Rejected => {
                     self.abandon(process, TimelineStepProblem::FailoverEnded(how));
                 }
-                FailoverEnd::Success => self.operations.retain(|it| it.process != process),
+                FailoverEnd::Success => self
+                    .operations
+                    .retain(|operation| operation.process != process),
                 FailoverEnd::Underway | FailoverEnd::Forced => {}
             },
             ServerEvent::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
-                let others = self.operations.iter_mut();
-                let others = others.filter(|it| it.process != InstanceId::Node(replica));
-                others.for_each(|other| other.disturbed = true);
+                for operation in &mut self.operations {
+                    if operation.process != InstanceId::Node(replica) {
+                        operation.disturbed = true;
+                    }
+                }
             }
             ServerEvent::Cluster(ClusterEvent::ManualFailoverEnded {
                 how: ManualFailoverOutcome::TimedOut,
@@ -321,8 +327,9 @@ impl TimelineStepTracker {
             ServerEvent::Cluster(ClusterEvent::SlotMigration { step, peer, .. }) => {
                 if step == MigrationStep::Succeeds {
                     let ends = [process, InstanceId::Node(peer)];
-                    self.operations.retain(|it| {
-                        it.kind != AdminOperationKind::Migration || !ends.contains(&it.process)
+                    self.operations.retain(|operation| {
+                        operation.kind != AdminOperationKind::Migration
+                            || !ends.contains(&operation.process)
                     });
                 } else if let MigrationStep::Fails(why) = step {
                     if why == MigrationFailure::Cancelled {
@@ -341,19 +348,22 @@ impl TimelineStepTracker {
         }
     }
 
+    /// Matches a reply with the oldest request of its kind, whose step fails if it is an error.
     fn on_reply(&mut self, node: NodeId, kind: CommandKind, reply: Reply) {
         let is_error = matches!(reply, Reply::Error(_) | Reply::Redirect(_));
         if !is_error && matches!(kind, CommandKind::ClientPause | CommandKind::ClientKill) {
             self.mark_disturbed();
         }
-        let answers = |it: &OperatorRequest| it.node == node && it.command.kind() == kind;
+
+        let answers =
+            |request: &OperatorRequest| request.node == node && request.command.kind() == kind;
         // A command from `faults` belongs to no step.
         let Some(index) = self.requests.iter().position(answers) else {
             return;
         };
         let OperatorRequest { step, command, .. } = self.requests.remove(index);
         if is_error {
-            self.operations.retain(|it| it.step != step);
+            self.operations.retain(|operation| operation.step != step);
             let problem = TimelineStepProblem::Rejected(node, command, reply);
             self.fail(step, StepOutcome::Rejected, problem);
         }
@@ -400,13 +410,15 @@ impl TimelineStepTracker {
         let Some(&(_, step)) = sent else {
             return;
         };
-        self.operations.retain(|it| it.step != step);
+
+        self.operations.retain(|operation| operation.step != step);
         let process = InstanceId::Sentinel(sentinel);
         let problem = TimelineStepProblem::ErrorReply(process, self.error_replies.len());
         self.error_replies.push(error);
         self.fail(step, StepOutcome::Rejected, problem);
     }
 
+    /// Fails the steps that a Sentinel refuses or aborts, and notes which Sentinels are dead.
     fn observe_sentinel(&mut self, sentinel: SentinelId, event: SentinelEvent) {
         let process = InstanceId::Sentinel(sentinel);
         if event.is_process_event()
@@ -414,12 +426,13 @@ impl TimelineStepTracker {
         {
             self.mark_disturbed();
         }
+
         if matches!(
             event,
             SentinelEvent::RefusedDuplicate | SentinelEvent::RefusedNoSuchName
         ) {
             if let Some(&(_, step)) = self.sentinel_steps.iter().rfind(|(by, _)| *by == sentinel) {
-                self.operations.retain(|it| it.step != step);
+                self.operations.retain(|operation| operation.step != step);
                 self.fail(
                     step,
                     StepOutcome::Rejected,
@@ -428,7 +441,11 @@ impl TimelineStepTracker {
             }
         } else if event.is_refusal() {
             // An earlier request may be in progress, so the refusal is of the latest one.
-            if let Some(index) = self.operations.iter().rposition(|it| it.process == process) {
+            if let Some(index) = self
+                .operations
+                .iter()
+                .rposition(|operation| operation.process == process)
+            {
                 let step = self.operations.remove(index).step;
                 self.fail(
                     step,
@@ -453,7 +470,12 @@ impl TimelineStepTracker {
         let process = InstanceId::Node(node);
         self.roles[usize::from(node.0)] = None;
         self.abandon(process, TimelineStepProblem::Died(process));
-        while let Some(index) = self.requests.iter().position(|it| it.node == node) {
+
+        while let Some(index) = self
+            .requests
+            .iter()
+            .position(|request| request.node == node)
+        {
             let request = self.requests.remove(index);
             // A successful SHUTDOWN has no reply.
             if !matches!(request.command, Command::Shutdown(_)) {

@@ -17,9 +17,13 @@ pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
             .any(|command| matches!(command, Command::FailoverMalformed(_)))
         && let Some(written) = plan.written["timeline"][index]["do"]["command"]["run"].as_array()
     {
-        let texts = Vec::from_iter(written.iter().filter_map(|command| command.as_str()));
+        let texts: Vec<_> = written
+            .iter()
+            .filter_map(|command| command.as_str())
+            .collect();
         return format!("{} on {}", escape(&texts.join("; ")), plan.node_name(*node));
     }
+
     match (step.occasion, &step.action) {
         (StepTiming::Then(Some(wait)), TimelineAction::Wait) => {
             let (subject, state) = describe_wait(plan.names(), wait);
@@ -151,6 +155,7 @@ fn describe_no_traffic(action: &TimelineAction) -> String {
     format!("It met no connection and no dial. {hint}")
 }
 
+/// Says which event a `when` step has waited for in vain.
 fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
     let StepTiming::When {
         trigger,
@@ -159,6 +164,7 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
     else {
         unreachable!("only a `when` step waits for a trigger");
     };
+
     let name = |node| plan.quoted_node(node);
     let message = |message| match message {
         TriggerMessage::HandshakePing => "handshake-ping",
@@ -193,6 +199,7 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
             )
         }
     };
+
     let after = if not_before.nanos() == 0 {
         String::new()
     } else {
