@@ -41,15 +41,19 @@ const DEFAULT_BOUNDS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 impl RequestedSearchBounds {
     /// Returns the bounds to explore in turn, until one exceeds the limits.
     pub(crate) fn bounds_in_order(self) -> Vec<ExplorationBounds> {
-        let (clients, commands) = (self.clients, self.commands);
-        let fits = |(c, n): &(u8, u8)| {
-            clients.is_none_or(|clients| clients == *c)
-                && commands.is_none_or(|commands| commands == *n)
+        let RequestedSearchBounds {
+            clients, commands, ..
+        } = self;
+        let fits = |(default_clients, default_commands): &(u8, u8)| {
+            clients.is_none_or(|clients| clients == *default_clients)
+                && commands.is_none_or(|commands| commands == *default_commands)
         };
         let mut sizes: Vec<(u8, u8)> = DEFAULT_BOUNDS.into_iter().filter(fits).collect();
-        if sizes.is_empty() || (clients.is_some() && commands.is_some()) {
+        let is_fully_specified = clients.is_some() && commands.is_some();
+        if sizes.is_empty() || is_fully_specified {
             sizes = vec![(clients.unwrap_or(2), commands.unwrap_or(1))];
         }
+
         let bounds = |(clients, commands)| ExplorationBounds {
             clients,
             commands,

@@ -32,6 +32,8 @@ impl TransitionExecutor<'_> {
         if snapshot.is_removed {
             return;
         }
+
+        // `program` has a digit for each command. The lowest is the kind of the next.
         let specs = &self.scenario.clients[index].specs;
         let kind = snapshot.program as usize % specs.len();
         let scratch = &mut *self.scratch;
@@ -49,6 +51,7 @@ impl TransitionExecutor<'_> {
             .client
             .make_mut()
             .handle(&specs[kind], input, &mut context);
+
         self.start_segments();
         let mut effects = std::mem::take(&mut self.scratch.client_effects);
         for effect in effects.drain(..) {
@@ -68,8 +71,8 @@ impl TransitionExecutor<'_> {
                     self.client_inputs
                         .push_back((client, Input::Connected(slot)));
                 } else {
-                    let fails = self.state.now + CONNECT_ATTEMPT;
-                    self.state.failing_attempts.push((fails, client, slot));
+                    let fails_at = self.state.now + CONNECT_ATTEMPT;
+                    self.state.failing_attempts.push((fails_at, client, slot));
                 }
             }
             Effect::Send(slot, request) => {
@@ -85,7 +88,7 @@ impl TransitionExecutor<'_> {
             Effect::Close(slot) => {
                 self.state
                     .failing_attempts
-                    .retain(|(_, of, tried)| (*of, *tried) != (client, slot));
+                    .retain(|(_, other, other_slot)| !(*other == client && *other_slot == slot));
                 if let Some(wire) = self.conn_opened_by(ConnectionOpener::Client(client, slot)) {
                     self.close(wire, ConnectionDirection::Forward);
                 }
@@ -95,6 +98,7 @@ impl TransitionExecutor<'_> {
         }
     }
 
+    /// Updates the state for a client's event, and records the checks that it violates.
     fn observe_event(&mut self, client: u8, event: ClientEvent) {
         self.busy = true;
         let checks = &self.scenario.plan.checks;
@@ -116,14 +120,15 @@ impl TransitionExecutor<'_> {
                 saw,
                 ..
             } => {
-                let wrote = kind != CommandKind::BlPop
-                    && (kind != CommandKind::Del
-                        || saw != ReadResult::Value(StoredValue::Number(0)));
+                let deleted_nothing =
+                    kind == CommandKind::Del && saw == ReadResult::Value(StoredValue::Number(0));
+                let wrote = kind != CommandKind::BlPop && !deleted_nothing;
                 if outcome == CommandOutcome::Served && wrote {
                     for write in 0..u32::from(writes.count) {
                         self.state.acknowledged_writes |= 1 << (writes.first.0 + write);
                     }
                 }
+
                 if let Some(code) = outcome.code()
                     && !checks
                         .error_surfaced

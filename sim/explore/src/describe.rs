@@ -34,6 +34,7 @@ impl ScenarioStateSpace {
 }
 
 impl UntimedScenario {
+    /// Describes a step that leads from the state `before` to one at `now`.
     pub(crate) fn describe_step(
         &self,
         before: &ModelCheckerState,
@@ -41,15 +42,15 @@ impl UntimedScenario {
         now: Time,
     ) -> String {
         let node = |node| self.plan.quoted_node(node);
-        let wire = |place: u8| &before.wires[usize::from(place)];
+        let wire = |index: u8| &before.wires[usize::from(index)];
         match step {
             SearchStep::Begin { client, start, .. } => {
                 let start = self.clients[usize::from(client)].start[usize::from(start)];
                 let at = QuotedName(self.plan.names().host_at(start));
                 format!("{} starts at {at}", self.client_name(client))
             }
-            SearchStep::Deliver(place, direction) => {
-                self.describe_delivery(wire(place), direction, now)
+            SearchStep::Deliver(index, direction) => {
+                self.describe_delivery(wire(index), direction, now)
             }
             SearchStep::Scripted => match &self.steps[usize::from(before.steps)].1 {
                 UntimedTimelineStep::Operator(at, commands) => {
@@ -60,8 +61,8 @@ impl UntimedScenario {
                 UntimedTimelineStep::Crash(at) => format!("{} crashes", node(*at)),
                 UntimedTimelineStep::Restart(at) => format!("{} restarts", node(*at)),
             },
-            SearchStep::Break(place) => {
-                let wire = wire(place);
+            SearchStep::Break(index) => {
+                let wire = wire(index);
                 let lost = if wire.is_busy() {
                     ", losing the data in flight"
                 } else {
@@ -109,17 +110,20 @@ impl UntimedScenario {
         }
     }
 
+    /// Describes the next arrival on `wire` in the words of a run's trace.
     fn describe_delivery(
         &self,
         wire: &ExploredConnection,
         direction: ConnectionDirection,
         now: Time,
     ) -> String {
-        let (opener, to) = (self.host_of(wire.opener), self.plan.node_host(wire.to));
+        let opener = self.host_of(wire.opener);
+        let acceptor = self.plan.node_host(wire.to);
         let (from, to) = match direction {
-            ConnectionDirection::Forward => (opener, to),
-            ConnectionDirection::Backward => (to, opener),
+            ConnectionDirection::Forward => (opener, acceptor),
+            ConnectionDirection::Backward => (acceptor, opener),
         };
+
         let conn = ConnId {
             index: 0,
             generation: 0,
@@ -140,6 +144,7 @@ impl UntimedScenario {
             },
             None => return String::new(),
         };
+
         let run = RunState::new(&Arc::clone(&self.plan), self.behaviour);
         let record = Record {
             at: now,

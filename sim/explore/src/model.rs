@@ -17,7 +17,7 @@ use crate::state::{
 use crate::step::SearchStep;
 use crate::transition::{ExploredNetworkEvent, TransitionBuffers, TransitionExecutor};
 use crate::violations::{CHECKS, ViolatedChecks};
-use crate::wire::{ConnectionDirection, ExploredConnection};
+use crate::wire::ConnectionDirection;
 
 /// The state space of a scenario within bounds.
 pub(crate) struct ScenarioStateSpace {
@@ -75,21 +75,24 @@ impl ScenarioStateSpace {
             }
         };
         let nodes = plan.nodes.iter().enumerate().map(node).collect();
-        let writes = MAX_WRITES / self.scenario.clients.len().max(1) as u32;
+
+        // Each client gets its own range of write IDs.
+        let writes_per_client = MAX_WRITES / self.scenario.clients.len().max(1) as u32;
         let explored = |index: usize| ExploredClientState {
             client: Interned::new(Client::new(ClientId(index as u32))),
             begun: false,
             is_removed: false,
             program: 0,
-            next_write: WriteId(index as u32 * writes),
+            next_write: WriteId(index as u32 * writes_per_client),
         };
         let clients = (0..self.scenario.clients.len()).map(explored).collect();
-        let left = FaultBudget {
+
+        let faults = FaultBudget {
             losses: bounds.losses,
             crashes: bounds.crashes,
             waits: bounds.waits,
         };
-        let mut state = ModelCheckerState::new(nodes, clients, left);
+        let mut state = ModelCheckerState::new(nodes, clients, faults);
         self.apply_transition(&mut state, |transition| transition.start(START_TIME));
         state
     }
@@ -123,7 +126,8 @@ impl ScenarioStateSpace {
     }
 
     fn count(&self, state: &ModelCheckerState) {
-        let (mut widths, depth) = (self.widths(), state.depth as usize);
+        let mut widths = self.widths();
+        let depth = state.depth as usize;
         if widths.len() <= depth {
             widths.resize(depth + 1, 0);
         }
@@ -179,6 +183,7 @@ impl Model for ScenarioStateSpace {
     }
 
     fn actions(&self, state: &Box<ModelCheckerState>, steps: &mut Vec<SearchStep>) {
+        // A state without steps is not expanded, which is how a search that has hit a limit ends.
         self.count(state);
         if self.halt.load(Ordering::Relaxed) {
             return;
@@ -187,6 +192,8 @@ impl Model for ScenarioStateSpace {
             self.halt.store(true, Ordering::Relaxed);
             return;
         }
+
+        // The steps that use none of the fault budget.
         let wires = || (0..).zip(&state.wires);
         for (index, wire) in wires() {
             for direction in [ConnectionDirection::Forward, ConnectionDirection::Backward] {
@@ -199,33 +206,35 @@ impl Model for ScenarioStateSpace {
         if usize::from(state.steps) < self.scenario.steps.len() {
             steps.push(SearchStep::Scripted);
         }
-        let down = |node: &NodeId| !state.nodes[usize::from(node.0)].up;
+        let is_down = |node: NodeId| !state.nodes[usize::from(node.0)].up;
         let nodes = (0..state.nodes.len() as u16).map(NodeId);
-        steps.extend(
-            nodes
-                .clone()
-                .filter(down)
-                .filter(|node| self.scenario.may_return(*node))
-                .map(SearchStep::Restart),
-        );
+        for node in nodes.clone() {
+            if is_down(node) && self.scenario.may_return(node) {
+                steps.push(SearchStep::Restart(node));
+            }
+        }
+
         let idle = steps.is_empty();
         let unfinished = state.is_unfinished();
         if idle && !unfinished {
             return;
         }
+
+        // Time may pass if nothing else can happen, or if the bounds allow another wait.
         if (idle || state.remaining_faults.waits > 0) && state.now < state.until {
             steps.push(SearchStep::Wait);
         }
+
         if state.remaining_faults.losses > 0 {
-            let whole = |wire: &ExploredConnection| !wire.cut && wire.has == [true, true];
-            steps.extend(
-                wires()
-                    .filter(|(_, wire)| whole(wire))
-                    .map(|(index, _)| SearchStep::Break(index)),
-            );
+            for (index, wire) in wires() {
+                let is_intact = !wire.cut && wire.has == [true, true];
+                if is_intact {
+                    steps.push(SearchStep::Break(index));
+                }
+            }
         }
         if state.remaining_faults.crashes > 0 {
-            steps.extend(nodes.filter(|node| !down(node)).map(SearchStep::Crash));
+            steps.extend(nodes.filter(|node| !is_down(*node)).map(SearchStep::Crash));
         }
     }
 

@@ -73,65 +73,17 @@ impl UntimedScenario {
         behaviour: &'static Behaviour,
         bounds: ExplorationBounds,
     ) -> Result<UntimedScenario, String> {
-        let plain = "plain standalone servers";
-        let is_sequenced = |item: &TimelineStep| matches!(item.occasion, StepTiming::Then(_));
-        let is_unsupported =
-            |it: &TimelineAction| it.description().untimed == UntimedForm::Unsupported;
-        let refuse = |what: &str, supported: &str| {
-            let name = &plan.name;
-            Err(format!(
-                "{name} has {what}: explore supports only {supported}"
-            ))
-        };
-        if plan.cluster.is_some() {
-            return refuse("a cluster", plain);
-        }
-        if plan.sentinel.is_some() {
-            return refuse("Sentinels", plain);
-        }
-        if (plan.timeline.iter()).any(|item| matches!(item.action, TimelineAction::Zone(..))) {
-            return refuse("a step on a zone or a machine", plain);
-        }
-        if plan.describe_unknowns(plan.behaviour).is_some() {
-            return refuse("\"unknowns\"", plain);
-        }
-        if !plan.extensions().proxies.is_empty() {
-            return refuse("\"health_check\"", plain);
-        }
-        if plan.describe_known_problems().is_some() {
-            return refuse("\"known_problems\"", plain);
-        }
-        if let Some(setting) = plan.unsimulated_setting() {
-            return refuse(
-                &format!("a setting that the model lacks ({setting})"),
-                plain,
-            );
-        }
-        if plan.nodes.len() > MAX_NODES {
-            return Err(format!(
-                "{} has {} nodes: explore supports at most {MAX_NODES}",
-                plan.name,
-                plan.nodes.len()
-            ));
-        }
-        if !plan.names.is_empty() {
-            return refuse("entries in \"names\"", plain);
-        }
-        if plan.timeline.iter().any(is_sequenced) {
-            return refuse("steps with \"then\"", "\"at\" and \"when\"");
-        }
-        if plan.actions().any(is_unsupported) {
-            let what = "\"terminate\", or a restart with a version or an address";
-            return refuse(what, "SHUTDOWN, crashes and plain restarts");
-        }
+        check_supported(plan)?;
         let clients = explored_clients(plan, behaviour, bounds);
         if let Some(why) = check_size(plan, &clients, bounds) {
             return Err(format!("{}: {why}", plan.name));
         }
-        let behaviours = plan.nodes.iter();
+
         Ok(UntimedScenario {
             behaviour,
-            behaviours: behaviours
+            behaviours: plan
+                .nodes
+                .iter()
                 .map(|node| node.behaviour.unwrap_or(behaviour))
                 .collect(),
             clients,
@@ -205,10 +157,8 @@ fn scripted_steps(action: &TimelineAction) -> Option<Vec<UntimedTimelineStep>> {
     let ActionTarget::Node(node) = action.target() else {
         return None;
     };
-    let (crash, restart) = (
-        UntimedTimelineStep::Crash(node),
-        UntimedTimelineStep::Restart(node),
-    );
+    let crash = UntimedTimelineStep::Crash(node);
+    let restart = UntimedTimelineStep::Restart(node);
     match action.description().untimed {
         UntimedForm::Commands => {
             let commands = action.commands().to_vec();
@@ -262,31 +212,97 @@ fn group_specs(
     client_specs(&plan, behaviour.client_guard)
 }
 
+/// Returns an error that names the first feature of `plan` that the model checker lacks.
+fn check_supported(plan: &Plan) -> Result<(), String> {
+    let plain = "plain standalone servers";
+    let refuse = |what: &str, supported: &str| {
+        let name = &plan.name;
+        Err(format!(
+            "{name} has {what}: explore supports only {supported}"
+        ))
+    };
+
+    if plan.cluster.is_some() {
+        return refuse("a cluster", plain);
+    }
+    if plan.sentinel.is_some() {
+        return refuse("Sentinels", plain);
+    }
+    if plan
+        .timeline
+        .iter()
+        .any(|item| matches!(item.action, TimelineAction::Zone(..)))
+    {
+        return refuse("a step on a zone or a machine", plain);
+    }
+    if plan.describe_unknowns(plan.behaviour).is_some() {
+        return refuse("\"unknowns\"", plain);
+    }
+    if !plan.extensions().proxies.is_empty() {
+        return refuse("\"health_check\"", plain);
+    }
+    if plan.describe_known_problems().is_some() {
+        return refuse("\"known_problems\"", plain);
+    }
+    if let Some(setting) = plan.unsimulated_setting() {
+        return refuse(
+            &format!("a setting that the model lacks ({setting})"),
+            plain,
+        );
+    }
+    if plan.nodes.len() > MAX_NODES {
+        return Err(format!(
+            "{} has {} nodes: explore supports at most {MAX_NODES}",
+            plan.name,
+            plan.nodes.len()
+        ));
+    }
+    if !plan.names.is_empty() {
+        return refuse("entries in \"names\"", plain);
+    }
+
+    let is_sequenced = |item: &TimelineStep| matches!(item.occasion, StepTiming::Then(_));
+    if plan.timeline.iter().any(is_sequenced) {
+        return refuse("steps with \"then\"", "\"at\" and \"when\"");
+    }
+
+    let is_unsupported =
+        |action: &TimelineAction| action.description().untimed == UntimedForm::Unsupported;
+    if plan.actions().any(is_unsupported) {
+        let what = "\"terminate\", or a restart with a version or an address";
+        return refuse(what, "SHUTDOWN, crashes and plain restarts");
+    }
+    Ok(())
+}
+
 /// Returns an error message if the clients have too many command sequences or writes.
 fn check_size(
     plan: &Plan,
     clients: &[ExploredClientSpec],
     bounds: ExplorationBounds,
 ) -> Option<String> {
-    let (count, commands) = (clients.len() as u64, u64::from(bounds.commands));
-    clients.iter().find_map(|explored| {
+    let count = clients.len() as u64;
+    let commands = u64::from(bounds.commands);
+    for explored in clients {
         let kinds = explored.specs.len() as u64;
         let programs = kinds.pow(bounds.commands.into());
         if programs > MAX_PROGRAMS {
             return Some(format!(
                 "{commands} commands of {kinds} kinds give {programs} command sequences per \
-                 client: \
-                 expected at most {MAX_PROGRAMS}, with fewer commands or a smaller workload.mix"
+                 client: expected at most {MAX_PROGRAMS}, with fewer commands or a smaller \
+                 workload.mix"
             ));
         }
-        let each = u64::from(plan.groups[explored.group].workload.most_writes());
-        let writes = count * commands * each;
-        (writes > MAX_WRITES.into()).then(|| {
-            format!(
-                "{count} clients with {commands} commands of up to {each} writes make {writes} \
-                 writes: expected at most {MAX_WRITES}, with fewer clients, fewer commands or a smaller \
-                 workload.transaction_size"
-            )
-        })
-    })
+
+        let per_command = u64::from(plan.groups[explored.group].workload.most_writes());
+        let writes = count * commands * per_command;
+        if writes > MAX_WRITES.into() {
+            return Some(format!(
+                "{count} clients with {commands} commands of up to {per_command} writes make \
+                 {writes} writes: expected at most {MAX_WRITES}, with fewer clients, fewer \
+                 commands or a smaller workload.transaction_size"
+            ));
+        }
+    }
+    None
 }

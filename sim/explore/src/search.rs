@@ -94,6 +94,8 @@ pub fn explore(
         }
         wanted = vec![check];
     }
+
+    // Each round has larger bounds, and looks only for the checks that no round has broken yet.
     let mut found = BTreeMap::new();
     let mut last = None;
     for bounds in options.asked.bounds_in_order() {
@@ -102,12 +104,14 @@ pub fn explore(
             Err(_) if last.is_some() => break,
             scenario => scenario?,
         };
+
         let open: Vec<CheckId> = (wanted.iter().copied())
             .filter(|check| !found.contains_key(check))
             .collect();
         if open.is_empty() {
             break;
         }
+
         let searched = search(options, scenario, &open, observer)?;
         let complete = searched.stopped.is_none();
         // A complete search of smaller bounds says more than a partial search of larger ones.
@@ -120,8 +124,9 @@ pub fn explore(
             break;
         }
     }
+
     let last = last.ok_or(Error::Stopped)?;
-    let of = |check: CheckId| CheckVerdict {
+    let verdict_of = |check: CheckId| CheckVerdict {
         check,
         broken: found.remove(&check),
     };
@@ -134,7 +139,7 @@ pub fn explore(
         depth: last.depth,
         complete: last.stopped.is_none(),
         stopped: last.stopped,
-        checks: wanted.into_iter().map(of).collect(),
+        checks: wanted.into_iter().map(verdict_of).collect(),
         left_out: first.left_out(),
     })
 }
@@ -179,9 +184,12 @@ fn search(
     let bounds = scenario.bounds;
     let halt = Arc::new(AtomicBool::new(false));
     let exploration = ScenarioStateSpace::new(scenario, checks, &halt, options.most_states);
+
     // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
+
+    // The search runs on its own thread. This one reports progress and enforces the other limits.
     let mut limit = ExploreStopReason::States;
     while handles.iter().any(|handle| !handle.is_finished()) {
         let progress = ExploreProgress {
@@ -195,6 +203,7 @@ fn search(
         } else {
             (bytes > options.most_bytes).then_some(ExploreStopReason::Memory)
         };
+        // Only the first limit that halts the search is reported.
         if let Some(reached) = reached
             && !halt.swap(true, Ordering::Relaxed)
         {
@@ -209,25 +218,29 @@ fn search(
                 .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         }
     })?;
+
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
     let stopped = halted.then(|| EarlyStopDetails::new(limit, &model.widths()));
     model.lift_limit();
+
     let discoveries = checker.discoveries();
     let mut broken = Vec::new();
     for check in checks {
         if let Some(path) = discoveries.get(check.name()) {
             let steps = path.clone().into_actions();
-            let order = build_counterexample(options, model, &steps, *check)?;
-            broken.push((*check, order));
+            let counterexample = build_counterexample(options, model, &steps, *check)?;
+            broken.push((*check, counterexample));
         }
     }
+
+    // A search that has broken every check had nothing left to find.
     let all_found = broken.len() == checks.len();
     Ok(BoundedSearchResult {
         bounds,
         states: checker.unique_state_count() as u64,
         depth: checker.max_depth() as u64,
-        stopped: stopped.filter(|_| !all_found),
+        stopped: if all_found { None } else { stopped },
         broken,
     })
 }
@@ -238,7 +251,8 @@ fn build_counterexample(
     steps: &[SearchStep],
     check: CheckId,
 ) -> Result<Counterexample, Error> {
-    let run = confirm(model, steps, check).map(|it| minimise_timed_run(it, check, options.threads));
+    let run =
+        confirm(model, steps, check).map(|run| minimise_timed_run(run, check, options.threads));
     Ok(Counterexample {
         bounds: model.scenario.bounds,
         steps: model.describe_steps(steps),

@@ -120,6 +120,8 @@ impl ModelCheckerState {
     pub(crate) fn sort_and_hash(&mut self, interned: &mut InternTables) {
         self.wires.retain(|wire| !wire.is_over());
         self.wires.sort_by_key(|wire| (wire.opener, wire.to));
+
+        // The patterns are exhaustive, so that no new field is left out of the hash by accident.
         let ModelCheckerState {
             depth: _,
             now,
@@ -136,6 +138,7 @@ impl ModelCheckerState {
             broken,
             fingerprint,
         } = self;
+
         let mut hasher = Xxh3Default::new();
         for node in nodes {
             let process = node.process.hash_and_deduplicate(&mut interned.processes);
@@ -146,17 +149,18 @@ impl ModelCheckerState {
             let ExploredClientState {
                 client: _,
                 begun,
-                is_removed: remaining_faults,
+                is_removed,
                 program,
                 next_write,
             } = snapshot;
-            (client, begun, remaining_faults, program, next_write).hash(&mut hasher);
+            (client, begun, is_removed, program, next_write).hash(&mut hasher);
         }
         for wire in wires {
             wire.state
                 .hash_and_deduplicate(&mut interned.wires)
                 .hash(&mut hasher);
         }
+
         let snapshots = snapshots.hash_and_deduplicate(&mut interned.snapshots);
         (now, failing_attempts, snapshots, steps).hash(&mut hasher);
         (
@@ -195,9 +199,11 @@ impl fmt::Debug for ModelCheckerState {
                 (true, None) => "primary".to_owned(),
                 (true, Some(primary)) => format!("replica of node {}", primary.0),
             };
-            let (failover, offset) = (server.failover_state().name(), server.offset());
+            let failover = server.failover_state().name();
+            let offset = server.offset();
             writeln!(f, "node {number}: {role}, {failover}, offset {offset}")?;
         }
+
         for wire in &self.wires {
             writeln!(f, "{:?} > node {}", wire.opener, wire.to.0)?;
             for (direction, items) in ["sends", "is sent"].iter().zip(&wire.queues) {

@@ -146,17 +146,20 @@ pub(crate) struct TimedInterleaving<'t> {
 }
 
 impl<'t> TimedInterleaving<'t> {
+    /// Names the clients that begin, and gives each step a time at least `gap` after the last.
     fn new(
         scenario: &'t UntimedScenario,
         path: &'t InterleavingWithNetEvents,
         gap: Duration,
     ) -> TimedInterleaving<'t> {
+        let mut times = Vec::new();
         let mut last = START_TIME;
-        let times = path.states[1..].iter().map(|state| {
+        for state in &path.states[1..] {
             last = (last + gap).max(state.now);
-            last
-        });
-        let times = times.collect();
+            times.push(last);
+        }
+
+        // The first client of a group has the group's name, and the others are numbered from 2.
         let mut names = vec![None; scenario.clients.len()];
         for step in &path.steps {
             if let SearchStep::Begin { client, .. } = *step {
@@ -166,13 +169,14 @@ impl<'t> TimedInterleaving<'t> {
                 let first = scenario
                     .clients
                     .iter()
-                    .position(|caller| caller.group == group);
+                    .position(|other| other.group == group);
                 names[client] = Some(match client - first.unwrap_or(client) {
                     0 => name.clone(),
                     more => format!("{name}-{}", more + 1),
                 });
             }
         }
+
         TimedInterleaving {
             scenario,
             path,
@@ -233,11 +237,12 @@ impl<'t> TimedInterleaving<'t> {
         let mut sent = Vec::new();
         let mut arrivals = Vec::new();
         let end = self.times.last().map_or(START_TIME, |last| *last) + LATE_ARRIVAL;
-        let first = self
+
+        let initial = self
             .path
             .initial_events
             .iter()
-            .map(|events| (Time::ZERO, false, events));
+            .map(|event| (Time::ZERO, false, event));
         let steps = self
             .path
             .steps
@@ -247,26 +252,30 @@ impl<'t> TimedInterleaving<'t> {
         let steps = steps.flat_map(|((step, at), events)| {
             let delivers = matches!(step, SearchStep::Deliver(..));
             // Further arrivals within the same step need no delay of their own.
-            let events = events.iter().enumerate();
-            events.map(move |(index, events)| (*at, delivers && index == 0, events))
+            events
+                .iter()
+                .enumerate()
+                .map(move |(index, event)| (*at, delivers && index == 0, event))
         });
-        for (at, is_step, events) in first.chain(steps) {
-            match *events {
+
+        for (at, is_step, event) in initial.chain(steps) {
+            match *event {
                 ExploredNetworkEvent::Made(..) => {}
-                ExploredNetworkEvent::Sent(wire, direction, what, first) => {
-                    let message_kind = match what {
+                ExploredNetworkEvent::Sent(wire, direction, payload, starts_segment) => {
+                    let message_kind = match payload {
                         InFlightPayload::Message(message) => Some(message_match_key(message)),
                         InFlightPayload::End(_) => None,
                     };
                     let key = (wire, direction, message_kind);
                     let number = sent.iter().filter(|other| **other == key).count();
                     sent.push(key);
-                    if first {
+
+                    if starts_segment {
                         in_flight.entry((wire, direction)).or_default().push_back(
                             PlannedSegmentArrival {
                                 wire,
                                 direction,
-                                payload: what,
+                                payload,
                                 number,
                                 sent_at: at,
                                 at: end,
@@ -274,13 +283,14 @@ impl<'t> TimedInterleaving<'t> {
                         );
                     }
                 }
-                ExploredNetworkEvent::Arrived(wire, direction, what) => {
+                ExploredNetworkEvent::Arrived(wire, direction, payload) => {
                     let segments = in_flight.entry((wire, direction)).or_default();
                     // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
-                        if segment.payload == what {
-                            arrivals
-                                .extend(is_step.then_some(PlannedSegmentArrival { at, ..segment }));
+                        if segment.payload == payload {
+                            if is_step {
+                                arrivals.push(PlannedSegmentArrival { at, ..segment });
+                            }
                             break;
                         }
                         arrivals.push(segment);
@@ -288,6 +298,7 @@ impl<'t> TimedInterleaving<'t> {
                 }
             }
         }
+
         arrivals.extend(in_flight.into_values().flatten());
         arrivals.sort_by_key(|arrival| arrival.sent_at);
         arrivals
@@ -304,31 +315,35 @@ impl<'t> TimedInterleaving<'t> {
         arrival: &PlannedSegmentArrival,
         log: &SentMessageLog,
     ) -> Option<(RandomChoiceName, Time)> {
-        let events = self
+        // The run's connection is the one with the same position among those of the same two hosts.
+        let connections: Vec<_> = self
             .path
             .initial_events
             .iter()
-            .chain(self.path.events.iter().flatten());
-        let made = events.filter_map(|events| match events {
-            ExploredNetworkEvent::Made(number, opener, to) => {
-                Some((*number, self.host_of(*opener), *to))
-            }
-            ExploredNetworkEvent::Sent(..) | ExploredNetworkEvent::Arrived(..) => None,
-        });
-        let made: Vec<_> = made.collect();
-        let (_, opener, to) = *made.iter().find(|(number, ..)| *number == arrival.wire)?;
-        let earlier = made
+            .chain(self.path.events.iter().flatten())
+            .filter_map(|event| match event {
+                ExploredNetworkEvent::Made(number, opener, to) => {
+                    Some((*number, self.host_of(*opener), *to))
+                }
+                ExploredNetworkEvent::Sent(..) | ExploredNetworkEvent::Arrived(..) => None,
+            })
+            .collect();
+        let (_, opener, to) = *connections
             .iter()
-            .take_while(|(number, ..)| *number != arrival.wire);
-        let part = earlier
-            .filter(|(_, from, other)| (from, other) == (&opener, &to))
+            .find(|(number, ..)| *number == arrival.wire)?;
+        let position = connections
+            .iter()
+            .take_while(|(number, ..)| *number != arrival.wire)
+            .filter(|(_, from, other)| *from == opener && *other == to)
             .count();
         let to_host = HostId(to.0.into());
-        let dialled = log
+        let (_, _, conn) = *log
             .dialled
             .iter()
-            .filter(|(from, other, _)| *from == opener && *other == to_host);
-        let (_, _, conn) = *dialled.clone().nth(part)?;
+            .filter(|(from, other, _)| *from == opener && *other == to_host)
+            .nth(position)?;
+
+        // Messages of one instant share a segment, and so a draw.
         let (sender, what) = match arrival.direction {
             ConnectionDirection::Forward => (opener, "forward-delay"),
             ConnectionDirection::Backward => (to_host, "backward-delay"),
@@ -350,6 +365,8 @@ impl<'t> TimedInterleaving<'t> {
                 arrival.sent_at
             }
         };
+
+        // Draws count from 1, and the handshake has taken the first.
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
         let name = RandomChoiceName {
             subject: format!(
@@ -358,7 +375,7 @@ impl<'t> TimedInterleaving<'t> {
                 self.scenario.plan.node_name(to)
             ),
             what: what.to_owned(),
-            part: Some(part as u32 + 1),
+            part: Some(position as u32 + 1),
             number,
         };
         Some((name, at))

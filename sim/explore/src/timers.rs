@@ -131,15 +131,30 @@ impl TransitionExecutor<'_> {
 
     /// Returns whether the next delivery is the only reply that a client is waiting for.
     fn is_awaited(&self, wire: &ExploredConnection, direction: ConnectionDirection) -> bool {
-        let (ConnectionOpener::Client(client, _), ConnectionDirection::Backward) =
-            (wire.opener, direction)
-        else {
+        let ConnectionOpener::Client(client, _) = wire.opener else {
             return false;
         };
-        let first = wire.peek(direction);
-        let own = self.state.wires.iter().filter(|wire| {matches!(wire.opener, ConnectionOpener::Client(of, _) if of == client && wire.has[0]) });
-        matches!(first, Some(InFlightPayload::Message(Message::Reply { .. })))
-            && own.map(|wire| u32::from(wire.open_requests)).sum::<u32>() == 1
+        let is_reply = direction == ConnectionDirection::Backward
+            && matches!(
+                wire.peek(direction),
+                Some(InFlightPayload::Message(Message::Reply { .. }))
+            );
+        if !is_reply {
+            return false;
+        }
+
+        let is_held_by_client = |wire: &&ExploredConnection| {
+            matches!(wire.opener, ConnectionOpener::Client(opener, _) if opener == client)
+                && wire.has[0]
+        };
+        let open_requests: u32 = self
+            .state
+            .wires
+            .iter()
+            .filter(is_held_by_client)
+            .map(|wire| u32::from(wire.open_requests))
+            .sum();
+        open_requests == 1
     }
 
     /// Records the checks that the state violates.
@@ -158,11 +173,14 @@ impl TransitionExecutor<'_> {
         if self.state.several_since.is_some_and(too_long) {
             self.state.broken.add(CheckId::TwoPrimaries);
         }
+
+        // The remaining checks judge only a state in which nothing is left to happen.
         let in_flight = self.state.wires.iter().any(|wire| wire.is_busy());
         let has_pending_steps = self.state.now < self.state.until && self.state.is_unfinished();
         if in_flight || has_pending_steps || self.scenario.has_pending_steps(self.state) {
             return;
         }
+
         if self.state.several_since.is_some() {
             self.state.broken.add(CheckId::TwoPrimaries);
         }

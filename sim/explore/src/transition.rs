@@ -105,13 +105,13 @@ impl<'m> TransitionExecutor<'m> {
 
     /// Takes a step, with all its immediate consequences.
     pub(crate) fn take(&mut self, step: SearchStep) {
-        let mut chosen = true;
+        let mut extends_deadline = true;
         match step {
             SearchStep::Deliver(wire, direction) => {
                 self.deliver(usize::from(wire), direction);
-                chosen = false;
+                extends_deadline = false;
             }
-            SearchStep::Wait => chosen = self.wait(),
+            SearchStep::Wait => extends_deadline = self.wait(),
             SearchStep::Begin {
                 client,
                 start,
@@ -132,10 +132,12 @@ impl<'m> TransitionExecutor<'m> {
             }
             SearchStep::Restart(node) => self.restart(node),
         }
+
         self.settle();
-        if chosen {
+        if extends_deadline {
             self.state.until = self.state.now + self.scenario.stuck_after;
         }
+
         self.check_properties();
         self.canonicalise();
         self.state.sort_and_hash(&mut self.scratch.interned);
@@ -295,12 +297,15 @@ impl<'m> TransitionExecutor<'m> {
         let Command::ReplConfAck(offset) = request.command else {
             return false;
         };
+
         let offset = offset.bytes();
         let wire = &mut self.state.wires[wire];
         if std::mem::replace(&mut wire.acked_offset, offset) != offset {
             return false;
         }
-        let (to, slot) = (wire.to, wire.slot);
+
+        let to = wire.to;
+        let slot = wire.slot;
         if wire.queues[0].is_empty() && wire.has[1] && !wire.cut {
             self.server_mut(to).deliver(Input::Request(slot, request));
         }
@@ -401,13 +406,16 @@ impl<'m> TransitionExecutor<'m> {
             opener, to, slot, ..
         } = *state.get();
         self.record_event(ExploredNetworkEvent::Arrived(number, direction, carried[0]));
-        for what in carried {
-            if let InFlightPayload::End(_) = what {
+
+        for payload in carried {
+            // The receiving end no longer has the connection.
+            if let InFlightPayload::End(_) = payload {
                 self.state.wires[wire].has[1 - direction as usize] = false;
             }
+
             match (direction, opener) {
                 (ConnectionDirection::Forward, _) => {
-                    let input = match what {
+                    let input = match payload {
                         InFlightPayload::Message(Message::Request(request)) => {
                             Input::Request(slot, request)
                         }
@@ -417,14 +425,14 @@ impl<'m> TransitionExecutor<'m> {
                     self.server_mut(to).deliver(input);
                 }
                 (ConnectionDirection::Backward, ConnectionOpener::Node(node, link)) => {
-                    let input = match what {
+                    let input = match payload {
                         InFlightPayload::Message(message) => Input::LinkMessage(link, message),
                         InFlightPayload::End(_) => Input::LinkClosed(link),
                     };
                     self.server_mut(node).deliver(input);
                 }
                 (ConnectionDirection::Backward, ConnectionOpener::Client(client, slot)) => {
-                    let input = match what {
+                    let input = match payload {
                         InFlightPayload::Message(Message::Reply { tag, reply }) => {
                             let wire = &mut self.state.wires[wire];
                             wire.open_requests = wire.open_requests.saturating_sub(1);

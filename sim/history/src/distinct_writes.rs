@@ -19,17 +19,23 @@ pub(crate) fn to_operations(
     initial: ValueId,
     values: &EdnValueInterner,
 ) -> Option<Vec<Operation>> {
+    if initial != ValueId::NIL {
+        return None;
+    }
     let effects: Option<Vec<KeyEffect>> = calls.iter().map(one_effect).collect();
     let effects = effects?;
-    let counter = |effect: &KeyEffect| matches!(effect, KeyEffect::Increment(_));
-    let counter = effects.iter().any(counter);
+
+    // Each value must identify its write, so a counter's key must not be set to a number either.
+    let is_counter = effects
+        .iter()
+        .any(|effect| matches!(effect, KeyEffect::Increment(_)));
     let mut written = BTreeSet::new();
     for effect in &effects {
         let fits = match effect {
             KeyEffect::Write(ValueId::NIL) | KeyEffect::Read(_) | KeyEffect::Increment(_) => true,
             KeyEffect::Write(value) => {
-                let number = matches!(values.get(*value), Edn::Int(_));
-                written.insert(*value) && !(counter && number)
+                let is_number = matches!(values.get(*value), Edn::Int(_));
+                written.insert(*value) && !(is_counter && is_number)
             }
             KeyEffect::Swap(..) | KeyEffect::Append(_) => false,
         };
@@ -37,10 +43,11 @@ pub(crate) fn to_operations(
             return None;
         }
     }
+
     let read = |value: ValueId| match number_of(values.get(value)) {
         _ if value == ValueId::NIL => Value::Absent,
         _ if written.contains(&value) => Value::Text(value.number()),
-        Some(number) if counter => Value::Number(number),
+        Some(number) if is_counter => Value::Number(number),
         Some(_) | None => Value::Foreign,
     };
     let operation = |(call, effect): (&KeyedOperation, &KeyEffect)| {
@@ -60,9 +67,6 @@ pub(crate) fn to_operations(
             action,
         })
     };
-    if initial != ValueId::NIL {
-        return None;
-    }
     calls.iter().zip(&effects).map(operation).collect()
 }
 
@@ -122,14 +126,24 @@ fn explain_violation(all: &[Operation], values: &EdnValueInterner) -> Unlineariz
 /// Returns the values that operation `last` might have seen: all except those that were certainly
 /// overwritten before its invocation.
 fn candidate_values(all: &[Operation], last: usize) -> BTreeSet<Value> {
-    let (begins, ends) = (all[last].invoked, all[last].returned);
-    let over = |one: &&Operation| one.returned < begins && !matches!(one.action, Action::Read(_));
-    let newest = all.iter().filter(over).map(|one| one.invoked).max();
+    let Operation {
+        invoked, returned, ..
+    } = all[last];
+    // A write that returned before this time was overwritten before `last` began.
+    let latest_overwrite = all
+        .iter()
+        .filter(|operation| {
+            operation.returned < invoked && !matches!(operation.action, Action::Read(_))
+        })
+        .map(|operation| operation.invoked)
+        .max();
+
     let mut values = BTreeSet::from([Value::Absent]);
     let mut increments = 0;
-    for one in all.iter().filter(|one| one.invoked < ends) {
-        let overwritten = newest.is_some_and(|newest| one.returned < newest);
-        match one.action {
+    for operation in all.iter().filter(|operation| operation.invoked < returned) {
+        let overwritten =
+            latest_overwrite.is_some_and(|latest_overwrite| operation.returned < latest_overwrite);
+        match operation.action {
             Action::Write(value) if !overwritten => {
                 values.insert(Value::Text(value));
             }

@@ -97,6 +97,7 @@ impl<'a> EdnReader<'a> {
         Ok(true)
     }
 
+    /// Reads the next value, which is nested `depth` levels deep.
     fn read_value(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
         self.values += 1;
         if depth > MAX_DEPTH {
@@ -106,6 +107,7 @@ impl<'a> EdnReader<'a> {
         if self.values > MAX_VALUES {
             return Err(self.error(format!("a record has more than {MAX_VALUES} values")));
         }
+
         while self.skip_ignored(depth)? {}
         match self.rest().as_bytes() {
             [] => Err(self.error("unexpected end of input")),

@@ -31,31 +31,39 @@ pub struct LabelledRegisterOperation {
 /// Processes do not correspond to clients, because a Jepsen process has one open operation at a
 /// time and stops after an unknown outcome.
 pub fn to_edn(operations: &[LabelledRegisterOperation]) -> String {
-    let spans = operations.iter().map(|one| &one.operation);
-    let boundaries = boundary_events(spans.map(|one| (one.invoked, one.returned)));
+    let spans = operations.iter().map(|operation| &operation.operation);
+    let boundaries =
+        boundary_events(spans.map(|operation| (operation.invoked, operation.returned)));
+
+    // An operation that never returns is completed as `:info`, after everything else.
+    let records = boundaries.iter().map(|boundary| {
+        let InvokeOrReturnEvent {
+            at,
+            is_return,
+            index,
+        } = *boundary;
+        let kind = if is_return {
+            HistoryRecordType::Ok
+        } else {
+            HistoryRecordType::Invoke
+        };
+        (at, kind, index)
+    });
+    let end = boundaries.last().map_or(Time::ZERO, |boundary| boundary.at);
+    let unknown = (0..operations.len())
+        .filter(|index| operations[*index].operation.returned == Time::NEVER)
+        .map(|index| (end, HistoryRecordType::Info, index));
+
+    // Each invocation takes the lowest process that is free, or else a new one.
     let mut text = String::new();
     let mut free = BTreeSet::new();
     let mut processes = vec![0; operations.len()];
-    let mut begun = 0;
-    let last = boundaries.last().map_or(Time::ZERO, |boundary| boundary.at);
-    let lost = (0..operations.len()).filter(|index| {
-        let returned = operations[*index].operation.returned;
-        returned == Time::NEVER
-    });
-    let records = boundaries.iter().map(|boundary| match *boundary {
-        InvokeOrReturnEvent {
-            at,
-            is_return: ends,
-            index,
-        } if ends => (at, HistoryRecordType::Ok, index),
-        InvokeOrReturnEvent { at, index, .. } => (at, HistoryRecordType::Invoke, index),
-    });
-    let records = records.chain(lost.map(|index| (last, HistoryRecordType::Info, index)));
-    for (number, (at, kind, index)) in records.enumerate() {
+    let mut process_count = 0;
+    for (number, (at, kind, index)) in records.chain(unknown).enumerate() {
         match kind {
             HistoryRecordType::Invoke => {
-                processes[index] = free.pop_first().unwrap_or(begun);
-                begun = begun.max(processes[index] + 1);
+                processes[index] = free.pop_first().unwrap_or(process_count);
+                process_count = process_count.max(processes[index] + 1);
             }
             HistoryRecordType::Ok => {
                 free.insert(processes[index]);
@@ -72,25 +80,26 @@ fn format_record(
     at: Time,
     process: u32,
     kind: HistoryRecordType,
-    one: &LabelledRegisterOperation,
+    labelled: &LabelledRegisterOperation,
 ) -> String {
     let completed = kind == HistoryRecordType::Ok;
-    let step = match one.operation.action {
-        Action::Read(value) => format!(":r {} {}", one.key, format_read(value, completed)),
-        Action::Write(value) => format!(":w {} \"{value}\"", one.key),
-        Action::Remove => format!(":w {} nil", one.key),
-        Action::Increment(Some(value)) if completed => format!(":incr {} {value}", one.key),
-        Action::Increment(_) => format!(":incr {} nil", one.key),
+    let step = match labelled.operation.action {
+        Action::Read(value) => format!(":r {} {}", labelled.key, format_read(value, completed)),
+        Action::Write(value) => format!(":w {} \"{value}\"", labelled.key),
+        Action::Remove => format!(":w {} nil", labelled.key),
+        Action::Increment(Some(value)) if completed => format!(":incr {} {value}", labelled.key),
+        Action::Increment(_) => format!(":incr {} nil", labelled.key),
     };
+
     let text = |text: &str| Edn::string(text.to_owned());
     let mut line = format!(
         "{{:index {number}, :time {}, :process {process}, :type :{kind}, :f :txn, \
          :value [[{step}]], :client {}, :command {}",
         at.nanos(),
-        text(&one.client),
-        text(&one.command)
+        text(&labelled.client),
+        text(&labelled.command)
     );
-    if let (Some(node), true) = (&one.node, completed) {
+    if completed && let Some(node) = &labelled.node {
         line.push_str(&format!(", :node {}", text(node)));
     }
     line.push_str("}\n");

@@ -77,6 +77,7 @@ impl History {
             Some(object) => object,
             None => HistoryDataType::infer(&records)?,
         };
+
         let mut values = EdnValueInterner::new();
         let initial = match &options.initial {
             Some(_) if object == HistoryDataType::Mutex => {
@@ -93,6 +94,7 @@ impl History {
             None if object == HistoryDataType::Kv => values.id(Edn::string("")),
             None => ValueId::NIL,
         };
+
         let mut builder = HistoryBuilder {
             history: History {
                 object,
@@ -123,7 +125,7 @@ impl HistoryBuilder {
     /// Matches each invocation with its completion, and adds the operations.
     fn add_all(&mut self, records: &[HistoryRecord]) -> Result<(), ParseError> {
         let mut open: BTreeMap<i64, usize> = BTreeMap::new();
-        let mut ends: BTreeMap<usize, usize> = BTreeMap::new();
+        let mut completions: BTreeMap<usize, usize> = BTreeMap::new();
         for (at, record) in records.iter().enumerate() {
             let process = record.process;
             if record.kind == HistoryRecordType::Invoke {
@@ -139,29 +141,33 @@ impl HistoryBuilder {
                 }
                 continue;
             }
-            let begun = open.remove(&process).ok_or_else(|| {
+
+            let invocation = open.remove(&process).ok_or_else(|| {
                 let what =
                     format!("process {process} completes an operation that it did not invoke");
                 ParseError::new(record.line, what)
             })?;
-            if records[begun].function != record.function {
+            if records[invocation].function != record.function {
                 let [found, expected] =
-                    [record, &records[begun]].map(|one| truncate(&one.function));
+                    [record, &records[invocation]].map(|record| truncate(&record.function));
                 let what =
                     format!("process {process} completes :{found}, but it invoked :{expected}");
                 return Err(ParseError::new(record.line, what));
             }
-            ends.insert(begun, at);
+            completions.insert(invocation, at);
         }
+
+        // Operations are added in the order of their invocations.
         for (at, record) in records.iter().enumerate() {
             if record.kind == HistoryRecordType::Invoke {
-                let end = ends.get(&at).map(|end| (*end, &records[*end]));
+                let end = completions.get(&at).map(|end| (*end, &records[*end]));
                 self.add(at, record, end)?;
             }
         }
         Ok(())
     }
 
+    /// Counts the operation that record number `at` invokes, and adds it if it can matter.
     fn add(
         &mut self,
         at: usize,
@@ -175,6 +181,7 @@ impl HistoryBuilder {
         {
             return Err(self.unsupported_error(begin));
         }
+
         let kind = end.map_or(HistoryRecordType::Info, |(_, end)| end.kind);
         let counts = &mut self.history.counts;
         match kind {
@@ -185,25 +192,34 @@ impl HistoryBuilder {
             HistoryRecordType::Ok => counts.ok += 1,
             HistoryRecordType::Info | HistoryRecordType::Invoke => counts.unknown += 1,
         }
-        let known = end.filter(|_| kind == HistoryRecordType::Ok);
-        let action = self.operation_effects(begin, known.map(|(_, end)| end))?;
+
+        let success = if kind == HistoryRecordType::Ok {
+            end
+        } else {
+            None
+        };
+        let action = self.operation_effects(begin, success.map(|(_, end)| end))?;
+        // A read of unknown outcome has neither changed nor shown anything.
         let read_only = action.iter().all(|(_, effect)| effect.is_read_only());
-        if action.is_empty() || (read_only && known.is_none()) {
+        if action.is_empty() || (read_only && success.is_none()) {
             return Ok(());
         }
-        let reads = ["read", "get", "txn"].contains(&begin.function.as_str());
-        let what = match (reads && begin.function != "txn", &begin.value) {
-            (false, value) if *value != Edn::Nil => {
-                format!("{} {}", begin.function, abbreviate(value))
-            }
-            _ => begin.function.clone(),
+
+        let is_read = matches!(begin.function.as_str(), "read" | "get");
+        let what = if is_read || begin.value == Edn::Nil {
+            begin.function.clone()
+        } else {
+            format!("{} {}", begin.function, abbreviate(&begin.value))
         };
-        let returned = known
-            .filter(|_| reads)
-            .map(|(_, end)| abbreviate(&end.value));
+        let returned = if is_read || begin.function == "txn" {
+            success.map(|(_, end)| abbreviate(&end.value))
+        } else {
+            None
+        };
+
         self.history.calls.push(KeyedOperation {
             invoked_at: Time(at as u64),
-            returned_at: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
+            returned_at: success.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
             action,
         });
         self.history.summaries.push(OperationSourceText {
@@ -231,12 +247,14 @@ impl HistoryBuilder {
         begin: &HistoryRecord,
         end: Option<&HistoryRecord>,
     ) -> Result<KeyEffects, ParseError> {
-        let observed = end.map(|end| (end.line, end.value.clone()));
+        let mut observed = end.map(|end| (end.line, end.value.clone()));
         if begin.function == "txn" {
             let (line, steps) = observed.unwrap_or((begin.line, begin.value.clone()));
             return self.transaction_effects(line, steps, end.is_some());
         }
-        let (mut value, mut observed) = (begin.value.clone(), observed);
+
+        // In a keyed history, each value is a pair of the key and the value proper.
+        let mut value = begin.value.clone();
         let key = if self.keyed {
             let expected = "a pair of a key and a value";
             let [key, inner] = split_pair(begin.line, &value, expected)?;
@@ -250,14 +268,18 @@ impl HistoryBuilder {
             begin.key.clone().unwrap_or(Edn::Nil)
         };
         let key = self.intern_key(key);
+
         let values = &mut self.history.values;
         let effect = match begin.function.as_str() {
             "read" | "get" => observed.and_then(|(_, observed)| self.read_effect(observed)),
             "write" | "put" => Some(KeyEffect::Write(values.id(value))),
             "append" if matches!(value, Edn::Str(_)) => Some(KeyEffect::Append(values.id(value))),
             "append" => {
-                let (expected, found) = ("a string to append", abbreviate(&value));
-                return Err(ParseError::expected(begin.line, expected, &found));
+                return Err(ParseError::expected(
+                    begin.line,
+                    "a string to append",
+                    &abbreviate(&value),
+                ));
             }
             "cas" => {
                 let [from, to] =
@@ -282,37 +304,39 @@ impl HistoryBuilder {
         nothing.then_some(KeyEffect::Read(self.history.initial))
     }
 
-    /// Returns the effects of a `:txn`, which apply atomically.
+    /// Returns the effects of a `:txn`, which apply atomically. Reads count only on success.
     fn transaction_effects(
         &mut self,
         line: usize,
         steps: Edn<'static>,
-        known: bool,
+        has_succeeded: bool,
     ) -> Result<KeyEffects, ParseError> {
         let expected = "steps such as [:r key value] and [:w key value]";
-        let wrong = |found: &Edn<'_>| ParseError::expected(line, expected, &abbreviate(found));
+        let malformed = |found: &Edn<'_>| ParseError::expected(line, expected, &abbreviate(found));
         let Edn::Vector(list) = &steps else {
-            return Err(wrong(&steps));
+            return Err(malformed(&steps));
         };
+
         let mut action = KeyEffects::new();
         for step in list {
             let step = strip_tags(step.clone());
             let Edn::Vector(parts) = &step else {
-                return Err(wrong(&step));
+                return Err(malformed(&step));
             };
             let [Edn::Key(function), key, value] = &parts[..] else {
-                return Err(wrong(&step));
+                return Err(malformed(&step));
             };
+
             let value = value.clone();
             let effect = match &**function {
-                "r" | "read" if known => self.read_effect(value),
+                "r" | "read" if has_succeeded => self.read_effect(value),
                 "r" | "read" => None,
                 "w" | "write" => Some(KeyEffect::Write(self.history.values.id(value))),
                 "incr" => {
-                    let observed = known.then(|| self.history.values.id(value));
+                    let observed = has_succeeded.then(|| self.history.values.id(value));
                     Some(KeyEffect::Increment(observed))
                 }
-                _ => return Err(wrong(&step)),
+                _ => return Err(malformed(&step)),
             };
             if let Some(effect) = effect {
                 action.push((self.intern_key(key.clone()), effect));

@@ -29,8 +29,10 @@ impl<T: Ord + Clone> ListInterner<T> {
         if let Some(id) = self.ids.get(list) {
             return *id;
         }
+
         self.bytes += Self::OVERHEAD + size_of_val(list);
-        let (id, list) = (self.lists.len() as u32, Rc::from(list));
+        let id = self.lists.len() as u32;
+        let list = Rc::from(list);
         self.lists.push(Rc::clone(&list));
         self.ids.insert(list, id);
         id

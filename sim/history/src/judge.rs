@@ -104,13 +104,13 @@ impl History {
         keys: usize,
         values: &mut EdnValueInterner,
     ) -> Result<Option<UnlinearizableOperation>, SearchLimitReached> {
-        let before = values.len();
+        let interned_before = values.len();
         let mut run_search = |exact: bool, max_steps| {
-            let first = vec![self.initial; keys];
-            let store = KeyValueStoreSpec::new(calls, first, values, exact);
+            let initial = vec![self.initial; keys];
+            let store = KeyValueStoreSpec::new(calls, initial, values, exact);
             let spans = calls.iter().map(|call| (call.invoked_at, call.returned_at));
             let mut search = LinearizationSearch::new(store, max_steps);
-            let decided = search.run(&boundary_events(spans)).map(|last| {
+            let outcome = search.run(&boundary_events(spans)).map(|last| {
                 last.map(|last| {
                     let reported = reported_keys(keys, &calls[last]);
                     let held = search.holds().into_iter();
@@ -121,13 +121,17 @@ impl History {
                     }
                 })
             });
+
+            // The values that the search has interned are not needed after it.
             drop(search);
-            values.truncate(before);
-            decided
+            values.truncate(interned_before);
+            outcome
         };
+
         let Some(found) = run_search(false, MAX_STEPS)? else {
             return Ok(None);
         };
+
         // Search again without merging unobserved values, so that the report can list them.
         let exact = run_search(true, MAX_STEPS_TO_EXPLAIN).ok().flatten();
         Ok(Some(exact.unwrap_or(UnlinearizableOperation {
@@ -136,6 +140,7 @@ impl History {
         })))
     }
 
+    /// Describes the operation that cannot be linearized, and the states that it could have seen.
     fn build_violation(
         &self,
         part: &HistoryPartition,
@@ -149,7 +154,9 @@ impl History {
             [Edn::Nil] => Vec::new(),
             _ => names.map(abbreviate).collect(),
         };
-        let written = |observed: ValueId| {
+
+        // A read of a value that nothing can have written is the plainest explanation.
+        let may_be_written = |observed: ValueId| {
             let begun = calls
                 .iter()
                 .filter(|call| call.invoked_at < last.returned_at);
@@ -164,8 +171,9 @@ impl History {
             let KeyEffect::Read(observed) = effect else {
                 return None;
             };
-            (*observed != self.initial && !written(*observed)).then_some(*observed)
+            (*observed != self.initial && !may_be_written(*observed)).then_some(*observed)
         });
+
         let describe = |held: &Vec<Edn<'static>>| self.describe_state(held, &names);
         let possible: BTreeSet<String> = found.possible.iter().map(describe).collect();
         let more = possible.len().saturating_sub(MAX_LISTED_STATES);

@@ -70,27 +70,33 @@ fn is_edn(text: &str) -> bool {
 /// each record has a line number, and the fields that do not matter are never held together.
 fn parse_edn(text: &str, records: &mut BoundedRecordList) -> Result<(), ParseError> {
     let mut reader = EdnReader::new(text, 0, 1);
-    let closes = match reader.peek()? {
+    let closing_bracket = match reader.peek()? {
         Some('[') => Some(']'),
         Some('(') => Some(')'),
         Some(_) | None => None,
     };
-    let opened = reader.line();
-    reader.advance(closes.map_or(0, char::len_utf8));
+    let opening_line = reader.line();
+    reader.advance(closing_bracket.map_or(0, char::len_utf8));
+
     loop {
-        let (next, line) = (reader.peek()?, reader.line());
-        if next == closes {
+        let next = reader.peek()?;
+        let line = reader.line();
+        if next == closing_bracket {
             break;
         }
-        if let (None, Some(end)) = (next, closes) {
-            let what = format!("unexpected end of input: expected `{end}` to close line {opened}");
+        if next.is_none()
+            && let Some(end) = closing_bracket
+        {
+            let what =
+                format!("unexpected end of input: expected `{end}` to close line {opening_line}");
             return Err(ParseError::new(line, what));
         }
         if let Some(record) = HistoryRecord::of(line, reader.read()?)? {
             records.push(record)?;
         }
     }
-    reader.advance(closes.map_or(0, char::len_utf8));
+
+    reader.advance(closing_bracket.map_or(0, char::len_utf8));
     match reader.peek()? {
         None => Ok(()),
         Some(found) => Err(ParseError::new(
@@ -147,7 +153,8 @@ fn parse_log_line(number: usize, line: &str) -> Result<Option<HistoryRecord>, Pa
 /// Depending on Jepsen's version and log pattern, the message follows `jepsen.util -`,
 /// `jepsen.util:` or `jepsen.util`.
 fn find_record(line: &str) -> Option<(i64, HistoryRecordType, &str)> {
-    let (mut rest, mut may_begin) = (line.trim_start(), true);
+    let mut rest = line.trim_start();
+    let mut may_begin = true;
     while !rest.is_empty() {
         let (word, after) = split_word(rest);
         if may_begin

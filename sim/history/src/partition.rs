@@ -27,25 +27,28 @@ pub(crate) fn partition(keys: usize, calls: &[KeyedOperation]) -> Vec<HistoryPar
     };
     for call in calls {
         for pair in call.action.windows(2) {
-            let one = root(&mut parents, pair[0].0 as usize);
-            let other = root(&mut parents, pair[1].0 as usize);
-            parents[one.max(other)] = one.min(other);
+            let left = root(&mut parents, pair[0].0 as usize);
+            let right = root(&mut parents, pair[1].0 as usize);
+            parents[left.max(right)] = left.min(right);
         }
     }
+
+    // A root is the lowest key of its set, so its part exists before the other keys come.
     let mut parts: Vec<HistoryPartition> = Vec::new();
-    let mut places = vec![usize::MAX; keys];
+    let mut part_of_key = vec![usize::MAX; keys];
     for key in 0..keys {
         let root_key = root(&mut parents, key);
         if root_key == key {
-            places[key] = parts.len();
+            part_of_key[key] = parts.len();
             parts.push(HistoryPartition::default());
         }
-        places[key] = places[root_key];
-        parts[places[key]].keys.push(key as u32);
+        part_of_key[key] = part_of_key[root_key];
+        parts[part_of_key[key]].keys.push(key as u32);
     }
+
     for (index, call) in calls.iter().enumerate() {
         if let Some((key, _)) = call.action.first() {
-            parts[places[*key as usize]].calls.push(index);
+            parts[part_of_key[*key as usize]].calls.push(index);
         }
     }
     parts

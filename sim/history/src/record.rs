@@ -43,8 +43,9 @@ impl HistoryRecord {
             let expected = "a map with :process, :type and :f";
             return Err(ParseError::expected(line, expected, &abbreviate(&map)));
         };
+
         let field = |name: &'static str| map.get(&Edn::key(name));
-        let named = |name: &'static str| match field(name) {
+        let keyword = |name: &'static str| match field(name) {
             Some(Edn::Key(value) | Edn::Str(value)) => Ok(value.to_string()),
             Some(other) => {
                 let expected = format!("a keyword for :{name}");
@@ -52,22 +53,24 @@ impl HistoryRecord {
             }
             None => Err(ParseError::new(line, format!("the record has no :{name}"))),
         };
+
         let process = match field("process") {
             Some(Edn::Int(process)) => *process,
             Some(_) => return Ok(None),
             None => return Err(ParseError::new(line, "the record has no :process")),
         };
-        let kind = named("type")?;
+        let kind = keyword("type")?;
         let kind = kind.parse().map_err(|_| {
             let expected = ":invoke, :ok, :fail or :info for :type";
             ParseError::expected(line, expected, &format!(":{}", truncate(&kind)))
         })?;
+
         let value = |name| field(name).cloned().map(strip_tags);
         Ok(Some(HistoryRecord {
             line,
             process,
             kind,
-            function: named("f")?,
+            function: keyword("f")?,
             key: value("key"),
             value: value("value").unwrap_or(Edn::Nil),
         }))

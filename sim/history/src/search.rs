@@ -241,39 +241,42 @@ impl<O: SequentialSpecification> LinearizationSearch<O> {
         &mut self,
         bit: u128,
     ) -> Result<(SearchStateSet<O>, SearchStateSet<O>), SearchLimitReached> {
-        let (done, ahead): (Vec<SearchState<O>>, Vec<SearchState<O>>) =
+        let (done, pending): (Vec<SearchState<O>>, Vec<SearchState<O>>) =
             self.states.iter().partition(|state| state.done & bit != 0);
-        let mut kept = BTreeSet::from_iter(done);
-        let mut ahead = VecDeque::from(ahead);
+        let mut linearized: BTreeSet<_> = done.into_iter().collect();
+        let mut frontier = VecDeque::from(pending);
         let mut seen = BTreeSet::new();
         let mut steps = 0;
-        let mut after = Vec::new();
-        while let Some(state) = ahead.pop_front() {
+        let mut successors = Vec::new();
+
+        while let Some(state) = frontier.pop_front() {
+            // Any open operation may take effect next, including those of unknown outcome.
             self.object
-                .apply_indeterminate(&self.open, state, &mut after);
-            for (other, next) in self.open.pending(state.done) {
+                .apply_indeterminate(&self.open, state, &mut successors);
+            for (other_bit, next) in self.open.pending(state.done) {
                 if let Some(holds) = self.object.apply(&self.open, state, next) {
-                    after.push(LinearizationState {
+                    successors.push(LinearizationState {
                         holds,
-                        done: state.done | other,
+                        done: state.done | other_bit,
                         ..state
                     });
                 }
             }
-            for after in after.drain(..) {
+
+            for successor in successors.drain(..) {
                 steps += 1;
                 if steps > self.max_steps || self.object.is_full() {
                     return Err(SearchLimitReached::TooLong(self.open.count()));
                 }
-                let after = self.object.settle(&self.open, after);
-                if after.done & bit != 0 {
-                    kept.insert(after);
-                } else if !self.object.is_dominated(after, &seen) && seen.insert(after) {
-                    ahead.push_back(after);
+                let successor = self.object.settle(&self.open, successor);
+                if successor.done & bit != 0 {
+                    linearized.insert(successor);
+                } else if !self.object.is_dominated(successor, &seen) && seen.insert(successor) {
+                    frontier.push_back(successor);
                 }
             }
         }
-        Ok((kept, seen))
+        Ok((linearized, seen))
     }
 
     fn settle_all(&mut self) {

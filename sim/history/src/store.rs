@@ -121,21 +121,23 @@ fn apply_effect(
     values: &mut EdnValueInterner,
     observations: Option<&PendingReadsByKey>,
     key: u32,
-    now: ValueId,
+    current: ValueId,
     effect: KeyEffect,
 ) -> Option<ValueId> {
+    // Values that no read will observe are merged into one, which keeps the states few.
     let set = |value| match observations {
         Some(observations) if !observations.will_observe(key, value, values) => ValueId::UNSEEN,
         Some(_) | None => value,
     };
+
     match effect {
-        KeyEffect::Read(observed) => (observed == now).then_some(now),
+        KeyEffect::Read(observed) => (observed == current).then_some(current),
         KeyEffect::Write(value) => Some(set(value)),
-        KeyEffect::Swap(from, to) => (from == now).then(|| set(to)),
+        KeyEffect::Swap(from, to) => (from == current).then(|| set(to)),
         // No observed string starts with the current value, so none starts with an extension of it.
-        KeyEffect::Append(_) if now == ValueId::UNSEEN => Some(now),
+        KeyEffect::Append(_) if current == ValueId::UNSEEN => Some(current),
         KeyEffect::Append(end) => {
-            let whole = [text(values.get(now))?, text(values.get(end))?].concat();
+            let whole = [text(values.get(current))?, text(values.get(end))?].concat();
             let seen = observations.is_none_or(|observations| observations.has_text(key, &whole));
             Some(if seen {
                 values.id(Edn::string(whole))
@@ -144,7 +146,7 @@ fn apply_effect(
             })
         }
         KeyEffect::Increment(observed) => {
-            let number = incremented(values, now)?;
+            let number = incremented(values, current)?;
             observed
                 .is_none_or(|observed| observed == number)
                 .then_some(number)
@@ -232,17 +234,20 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
         to: &mut Vec<SearchState<Self>>,
     ) {
         for kind in 0..self.indeterminate.len() {
-            let (action, begun) = self.indeterminate[kind];
+            let (action, invoked_count) = self.indeterminate[kind];
+            // Use up one more operation of this kind, unless all that were invoked are spent.
             let mut spent = self.spent.get(state.spent.0).to_vec();
             let place = spent.binary_search_by_key(&(kind as u32), |(kind, _)| *kind);
             match place {
-                Ok(at) if spent[at].1 == begun => continue,
+                Ok(at) if spent[at].1 == invoked_count => continue,
                 Ok(at) => spent[at].1 += 1,
                 Err(at) => spent.insert(at, (kind as u32, 1)),
             }
+
             if self.has_earlier_equivalent(open, state.done, action, (Time::NEVER, usize::MAX)) {
                 continue;
             }
+
             // Do not use up an operation that changes nothing.
             let after = self.contents_after(state.holds, action);
             let Some(holds) = after.filter(|after| *after != state.holds) else {

@@ -258,6 +258,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
                 state.done |= bit;
             }
         }
+
         if !self.is_unread(state.holds) {
             return state;
         }
@@ -267,7 +268,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
             let Operation {
                 action, returned, ..
             } = self.history[index];
-            let unread = match action {
+            let applies_now = match action {
                 Action::Write(write) => self.is_unread(RegisterValue::Text(write)),
                 // All reads of this value are open, so they can directly follow its write.
                 Action::Read(Value::Text(write)) => {
@@ -277,7 +278,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
                 Action::Remove => self.absent_reads == 0 && returned < Time::NEVER,
                 Action::Read(_) | Action::Increment(_) => false,
             };
-            if unread {
+            if applies_now {
                 state.done |= bit;
             }
         }
@@ -293,16 +294,18 @@ impl SequentialSpecification for RegisterSpec<'_> {
         let Operation {
             action, returned, ..
         } = self.history[index];
+
         // Overwriting a value that has reads to come would make those reads impossible.
         let replaceable =
             self.counter || matches!(state.holds, RegisterValue::Unread | RegisterValue::Nothing);
         match action {
+            // `settle` applies the reads.
             Action::Read(_) => None,
             Action::Write(write) => replaceable.then_some(RegisterValue::Text(write)),
             Action::Remove => {
-                let useless = returned == Time::NEVER && self.absent_reads == 0;
-                let first = !self.has_earlier_equivalent(open, state.done, index);
-                (replaceable && first && !useless).then_some(RegisterValue::Nothing)
+                let is_useless = returned == Time::NEVER && self.absent_reads == 0;
+                let is_first = !self.has_earlier_equivalent(open, state.done, index);
+                (replaceable && is_first && !is_useless).then_some(RegisterValue::Nothing)
             }
             Action::Increment(observed) => {
                 let number = match state.holds {
