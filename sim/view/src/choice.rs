@@ -11,6 +11,7 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
         format!(" on their {} connection", ordinal(part))
     });
     let (from, to) = subject.split_once('>').unwrap_or((subject, "others"));
+
     match name.what.as_str() {
         "forward-delay" => format!("the {nth} segment from {from} to {to}{part} takes {answer}"),
         "backward-delay" => format!("the {nth} segment from {to} to {from}{part} takes {answer}"),

@@ -123,7 +123,9 @@ impl ClusterFocus {
 
     /// Describes the nodes outside the focus: `49 primaries, 96 replicas, 2 down`.
     pub fn describe_others(&self, run: &RunState) -> String {
-        let (mut primaries, mut replicas, mut down) = (0, 0, 0);
+        let mut primaries = 0;
+        let mut replicas = 0;
+        let mut down = 0;
         for (_, node) in run.nodes().filter(|(id, _)| !self.contains(*id)) {
             match node.is.role {
                 _ if !node.up => down += 1,
@@ -131,6 +133,7 @@ impl ClusterFocus {
                 Role::Replica => replicas += 1,
             }
         }
+
         let noun = if primaries == 1 {
             "primary"
         } else {
@@ -151,17 +154,24 @@ impl ClusterFocus {
 
     /// Adds the initial shard of `node` if it fits. The first shard is cut to fit.
     fn add_shard(&mut self, node: NodeId) {
-        let (plan, room) = (&self.plan, self.max_nodes.saturating_sub(self.nodes.len()));
+        let plan = &self.plan;
+        let room = self.max_nodes.saturating_sub(self.nodes.len());
         if room == 0 || self.contains(node) || usize::from(node.0) >= plan.nodes.len() {
             return;
         }
-        let (root, all) = (plan.root_of(node), (0..plan.nodes.len() as u16).map(NodeId));
+
+        let root = plan.root_of(node);
         let is_missing = |other: &NodeId| plan.root_of(*other) == root && !self.contains(*other);
-        let mut shard: Vec<NodeId> = all.filter(is_missing).collect();
+        let mut shard: Vec<NodeId> = (0..plan.nodes.len() as u16)
+            .map(NodeId)
+            .filter(is_missing)
+            .collect();
+
         if shard.len() > room {
             if !self.nodes.is_empty() {
                 return;
             }
+            // The node itself gets room first, and then its primary.
             shard.compact_sort_by_key(|other| (*other != node, *other != root));
             shard.truncate(room);
         }

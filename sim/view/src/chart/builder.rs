@@ -50,6 +50,7 @@ impl RunChartBuilder {
         outages: &[ExplainedOutage],
     ) -> RunChart {
         let end_ns = report.virtual_ns.max(1);
+        // The bins reach to the end of the run, and the lost writes are counted in the same ones.
         self.bin_at(Time(end_ns));
         self.lost.coarsen(self.exponent);
         for (bin, lost) in self.bins.iter_mut().zip(self.lost.sums()) {
@@ -58,20 +59,22 @@ impl RunChartBuilder {
         if report.commands.issued == 0 {
             self.bins.clear();
         }
+
         let plan = &self.deployment.plan;
-        let nodes = (0..)
-            .map(NodeId)
-            .zip(&self.roles)
-            .filter(|_| plan.names().has_servers());
-        let nodes = nodes.map(|(node, roles)| {
-            ChartLane::of_changes(plan.names().short_node(node).to_owned(), roles, end_ns)
-        });
+        let mut nodes = Vec::new();
+        if plan.names().has_servers() {
+            for (node, roles) in (0..).map(NodeId).zip(&self.roles) {
+                let name = plan.names().short_node(node).to_owned();
+                nodes.push(ChartLane::of_changes(name, roles, end_ns));
+            }
+        }
+
         RunChart {
             end_ns,
             bin_ns: 1 << self.exponent,
             bins: self.bins,
             events: events::collect(plan, report, &self.steps, faults),
-            nodes: nodes.collect(),
+            nodes,
             outages: outages.iter().map(outage_lane).collect(),
         }
     }
@@ -136,13 +139,16 @@ fn role_of(node: &TrackedNodeState) -> ChartBandKind {
 }
 
 fn outage_lane(outage: &ExplainedOutage) -> ChartLane {
-    let phases = outage.phases.iter();
-    let mut owners = Vec::from_iter(phases.map(|phase| {
-        (
-            phase.since_ns,
-            ChartBandKind::Outage(phase.owner.unwrap_or_default()),
-        )
-    }));
+    let mut owners: Vec<_> = outage
+        .phases
+        .iter()
+        .map(|phase| {
+            (
+                phase.since_ns,
+                ChartBandKind::Outage(phase.owner.unwrap_or_default()),
+            )
+        })
+        .collect();
     owners.dedup_by_key(|(_, owner)| *owner);
     ChartLane::of_changes(outage.group.clone(), &owners, outage.until_ns)
 }

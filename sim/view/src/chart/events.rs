@@ -10,7 +10,7 @@ use rebound_sim::world::SampledFault;
 
 use super::{ChartBand, ChartBandKind};
 
-/// `steps` has the time and the index of each step that was due.
+/// Returns the events in order of time. `steps` has the time and index of each step that was due.
 pub(super) fn collect(
     plan: &Plan,
     report: &RunReport,
@@ -18,20 +18,21 @@ pub(super) fn collect(
     faults: &[SampledFault],
 ) -> Vec<ChartBand> {
     let end = Time(report.virtual_ns);
-    let mut events = Vec::from_iter(steps.iter().filter_map(|(at, index)| {
-        let (action, step) = (
-            &plan.timeline.get(*index)?.action,
-            report.steps.get(*index)?,
-        );
+    let mut events = Vec::new();
+
+    for &(at, index) in steps {
+        let (Some(planned), Some(step)) = (plan.timeline.get(index), report.steps.get(index))
+        else {
+            continue;
+        };
         if matches!(step.outcome, StepOutcome::NoEffect | StepOutcome::Rejected) {
-            return Some(instant(
-                at.nanos(),
-                ChartBandKind::Step,
-                format!("no effect: {}", step.action),
-            ));
+            let label = format!("no effect: {}", step.action);
+            events.push(instant(at.nanos(), ChartBandKind::Step, label));
+        } else if planned.action.kind() != ActionKind::Wait {
+            events.push(action_band(plan, &planned.action, at, end));
         }
-        (action.kind() != ActionKind::Wait).then(|| action_band(plan, action, *at, end))
-    }));
+    }
+
     for (spec, fault) in plan.faults.specs.iter().zip(faults) {
         if fault.happens && fault.begins < end.min(plan.limits.heal_at) {
             let mut action = spec.action.clone();
@@ -39,13 +40,12 @@ pub(super) fn collect(
             events.push(action_band(plan, &action, fault.begins, end));
         }
     }
-    events.extend(crate::main_finding(report).map(|finding| {
-        instant(
-            finding.shows_at(),
-            ChartBandKind::Finding,
-            format!("finding: {}", finding.check.name()),
-        )
-    }));
+
+    if let Some(finding) = crate::main_finding(report) {
+        let label = format!("finding: {}", finding.check.name());
+        events.push(instant(finding.shows_at(), ChartBandKind::Finding, label));
+    }
+
     events.compact_sort_by_key(|event| event.from_ns);
     events
 }

@@ -142,6 +142,31 @@ pub struct ChartSeries {
 }
 
 impl ChartSeries {
+    /// Returns a series with a scale that fits its values, or `None` if none is above zero.
+    fn of_values(
+        name: &'static str,
+        title: &'static str,
+        is_latency: bool,
+        values: Vec<Option<f64>>,
+    ) -> Option<ChartSeries> {
+        let known = || values.iter().flatten().copied();
+        let max = known().reduce(f64::max).filter(|max| *max > 0.0)?;
+        // The scale spans at least a factor of ten, so that jitter does not look like a spike.
+        let min = if is_latency {
+            known().fold(max / 10.0, f64::min).max(1.0)
+        } else {
+            0.0
+        };
+
+        Some(ChartSeries {
+            name,
+            title,
+            is_latency,
+            values,
+            range: (min, max),
+        })
+    }
+
     /// Returns the position of `value` on the scale, from 0 to 1.
     pub fn height(&self, value: f64) -> f64 {
         let (min, max) = self.range;
@@ -164,76 +189,38 @@ impl RunChart {
     /// Returns the measures, with one value for every `merged` bins. A measure that never occurred
     /// is left out instead of being drawn as zero, because not every run can observe it.
     pub fn series(&self, merged: usize) -> Vec<ChartSeries> {
-        let bins = Vec::from_iter(self.bins.chunks(merged).map(CommandBin::merge));
+        let bins: Vec<_> = self.bins.chunks(merged).map(CommandBin::merge).collect();
         let width = self.bin_ns * merged as u64;
-        let rates = |count: fn(&CommandBin) -> u64| {
-            Vec::from_iter((0..).zip(&bins).map(|(index, bin)| {
+
+        let rate = |name, title, count: fn(&CommandBin) -> u64| {
+            let values = (0..).zip(&bins).map(|(index, bin)| {
                 // The last bin may cover only an instant, which would exaggerate its rate.
                 let covered = (self.end_ns - index * width).clamp(width / 2, width);
                 Some(count(bin) as f64 * 1e9 / covered as f64)
-            }))
-        };
-        let latencies = bins.iter().map(|bin| Some(bin.max_latency_ns? as f64));
-        let all = [
-            (
-                "served",
-                "Commands served per second",
-                false,
-                rates(|bin| bin.served),
-            ),
-            (
-                "failed",
-                "Commands failed per second",
-                false,
-                rates(|bin| bin.failed),
-            ),
-            (
-                "lost",
-                "Writes per second, lost later",
-                false,
-                rates(|bin| bin.lost),
-            ),
-            (
-                "redirects",
-                "Redirects per second",
-                false,
-                rates(|bin| bin.redirects),
-            ),
-            (
-                "latency",
-                "Maximum latency (log scale)",
-                true,
-                latencies.collect(),
-            ),
-        ];
-        let all = all
-            .into_iter()
-            .filter_map(|(name, title, is_latency, values)| {
-                let known = || values.iter().flatten().copied();
-                let max = known().reduce(f64::max).filter(|max| *max > 0.0)?;
-                // The scale spans at least a factor of ten, so that jitter does not look like a spike.
-                let min = if is_latency {
-                    known().fold(max / 10.0, f64::min).max(1.0)
-                } else {
-                    0.0
-                };
-                Some(ChartSeries {
-                    name,
-                    title,
-                    is_latency,
-                    values,
-                    range: (min, max),
-                })
             });
-        all.collect()
+            ChartSeries::of_values(name, title, false, values.collect())
+        };
+        let latencies = bins
+            .iter()
+            .map(|bin| Some(bin.max_latency_ns? as f64))
+            .collect();
+
+        let series = [
+            rate("served", "Commands served per second", |bin| bin.served),
+            rate("failed", "Commands failed per second", |bin| bin.failed),
+            rate("lost", "Writes per second, lost later", |bin| bin.lost),
+            rate("redirects", "Redirects per second", |bin| bin.redirects),
+            ChartSeries::of_values("latency", "Maximum latency (log scale)", true, latencies),
+        ];
+        series.into_iter().flatten().collect()
     }
 
     /// Returns at most `limit` nodes in their own order. Those that became or ceased to be a primary
     /// get room first, and then those with the most changes.
     pub fn main_nodes(&self, limit: usize) -> Vec<&ChartLane> {
-        let mut ranked = Vec::from_iter(self.nodes.iter().enumerate());
+        let mut ranked: Vec<_> = self.nodes.iter().enumerate().collect();
         ranked.compact_sort_by_key(|(_, node)| {
-            let roles = Vec::from_iter(node.bands.iter().map(|band| band.kind));
+            let roles: Vec<_> = node.bands.iter().map(|band| band.kind).collect();
             // A replica's first connection is no change.
             let has_changed =
                 roles.len() > 1 && roles != [ChartBandKind::Unlinked, ChartBandKind::Replica];

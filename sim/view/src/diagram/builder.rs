@@ -17,6 +17,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::{Event, FaultKind, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{
     Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Reply, Role, ServerEvent,
@@ -138,11 +139,14 @@ impl DiagramBuilder {
         focus: Option<&ClusterFocus>,
     ) -> DiagramBuilder {
         let focus = ClusterFocus::for_view(plan, filter.nodes.as_deref(), focus);
-        let summaries = focus
-            .filter(|_| filter.condensed)
-            .map(DiagramEventGroups::new);
+        let summaries = if filter.condensed {
+            focus.map(DiagramEventGroups::new)
+        } else {
+            None
+        };
         let run = RunState::new(plan, behaviour);
         let is_detail = |kind: &StoryKind| *kind != StoryKind::Message;
+
         DiagramBuilder {
             detail_filter: StoryFilter {
                 from: Time::ZERO,
@@ -213,15 +217,18 @@ impl DiagramBuilder {
             .findings
             .iter()
             .filter(|finding| window.contains(&Time(finding.at_ns)));
-        let mut kinds: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+
+        // Findings are alike if they have the same check, cause and client.
+        let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for (index, finding) in findings.clone().enumerate() {
-            kinds
+            groups
                 .entry((finding.check, &finding.cause, &finding.client))
                 .or_default()
                 .push(index);
         }
+
         for (index, finding) in findings.enumerate() {
-            let alike = &kinds[&(finding.check, &finding.cause, &finding.client)];
+            let alike = &groups[&(finding.check, &finding.cause, &finding.client)];
             let is_folded = self.filter.condensed && finding.client.is_some() && alike.len() > 1;
             if is_folded && alike[0] != index {
                 continue;
@@ -230,10 +237,12 @@ impl DiagramBuilder {
             if client.is_some_and(|client| !self.shows_client(client)) {
                 continue;
             }
+
             let at = Time(finding.at_ns);
             let of = client.map(DiagramEntryClient::client);
             // The operator has no column, so the note spans the diagram.
             let host = client.map_or(HostRole::Operator, HostRole::Client);
+
             let mut label = format!("FINDING: {}", finding.check.name());
             if let Some(command) = &finding.command {
                 label.push_str(&format!(", {command}"));
@@ -247,6 +256,7 @@ impl DiagramBuilder {
                     crate::format::grouped(total)
                 ));
             }
+
             self.entries.push(CandidateDiagramRow {
                 order: u64::MAX,
                 client: of,
@@ -275,19 +285,21 @@ impl DiagramBuilder {
             return None;
         }
         let host = self.column_of(host);
+
         // A fault hits both a node and its cluster bus endpoint, but should be shown once.
-        let again = self.entries.last().is_some_and(|last| match &last.content {
+        let is_repeat = self.entries.last().is_some_and(|last| match &last.content {
             DiagramEntryContent::Note {
                 at,
-                host: w,
-                label: l,
+                host: last_host,
+                label: last_label,
                 ..
-            } => (*at, *w, l) == (self.run.at(), host, &label),
+            } => *at == self.run.at() && *last_host == host && *last_label == label,
             DiagramEntryContent::Arrow(_) => false,
         });
-        if again {
+        if is_repeat {
             return None;
         }
+
         self.entries.push(CandidateDiagramRow {
             order: self.order,
             client: of,
@@ -367,10 +379,10 @@ impl DiagramBuilder {
     }
 
     fn mark_arrived(&mut self, index: usize) {
-        let (at, order) = (self.run.at(), self.order);
+        let at = self.run.at();
         if let Some(arrow) = self.arrow_mut(index) {
             arrow.fate = ArrowOutcome::Arrived(at);
-            self.entries[index].order = order;
+            self.entries[index].order = self.order;
         }
     }
 
@@ -424,7 +436,7 @@ impl Sink for DiagramBuilder {
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {
-        let (from, to) = (sending.from, sending.to);
+        let OutgoingMessage { from, to, .. } = *sending;
         let Some((flight, can_arrive)) = self.run.on_sent(sending) else {
             return;
         };
@@ -433,6 +445,7 @@ impl Sink for DiagramBuilder {
         {
             return;
         }
+
         let (kind, routine) = kinds::classify_message(&self.run, (from, to), sending.message);
         let client = self.run.client_at(from).or(self.run.client_at(to));
         let attempt =
@@ -444,6 +457,7 @@ impl Sink for DiagramBuilder {
         {
             return;
         }
+
         self.order += 1;
         let between_nodes = client.is_none() && kind == StoryKind::Handshake;
         let number = attempt.map(|(number, _)| number);
@@ -456,6 +470,7 @@ impl Sink for DiagramBuilder {
         let detail = labels::describe_message(self.run.names().shortened(), sending.message);
         let of = client.map(|client| DiagramEntryClient { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
+
         let index = self.push_arrow(
             (from, to),
             sending.at,
@@ -463,6 +478,8 @@ impl Sink for DiagramBuilder {
             hops_before,
             (label, detail, look),
         );
+
+        // A client's message that belongs to no command, such as one of its handshake, is routine.
         self.entries[index].routine = routine || (client.is_some() && number.is_none());
         if can_arrive {
             self.sent.insert(flight, index);
@@ -480,6 +497,8 @@ impl Sink for DiagramBuilder {
         if self.summarize(record) {
             return;
         }
+
+        // The story's line for the record serves as the detail of its note or arrow.
         let line = self
             .story
             .render(&self.run, record, &self.detail_filter)
@@ -488,6 +507,7 @@ impl Sink for DiagramBuilder {
             number: line.command,
             words: format!("{} {}", line.who, line.words),
         });
+
         match record.event {
             Event::Net(ref event) => self.add_net_event(event, text),
             Event::Node(node, event) => self.on_node(node, event, linked, text),
@@ -496,37 +516,14 @@ impl Sink for DiagramBuilder {
                 by, what, about, ..
             } => {
                 if let Some(line) = text {
-                    let label = format!(
-                        "{} {}",
-                        what.name(),
-                        self.run.names().shortened().party(about)
-                    );
-                    let (kind, label, look) = if what.is_process_event() {
-                        (StoryKind::Fault, what.name().to_owned(), NoteStyle::Fault)
-                    } else {
-                        (StoryKind::Operator, label, NoteStyle::Operator)
-                    };
-                    let host = (HostRole::Sentinel(by), look);
-                    self.push_note(kind, None, host, (label, line.words));
+                    self.add_sentinel_note(by, what, about, line.words);
                 }
             }
             Event::Fault { kind, of, from, to } => {
                 if let Some(line) = text
                     && !self.merge_path_fault((kind, of), (from, to))
                 {
-                    let names = self.run.names().shortened();
-                    let other = (from != to).then(|| names.host(to));
-                    let (label, look) = labels::fault_label(kind, of, other.as_deref());
-                    let owner = self.run.client_at(from).map(DiagramEntryClient::client);
-                    let host = (names.role(from), look);
-                    let entry = self.push_note(StoryKind::Fault, owner, host, (label, line.words));
-                    self.path_faults.extend(entry.map(|entry| PathFaultNote {
-                        entry,
-                        at: record.at,
-                        host: host.0,
-                        kinds: (kind, of),
-                        to: vec![to],
-                    }));
+                    self.add_fault_note((kind, of), (from, to), line.words);
                 }
             }
         }
@@ -552,11 +549,56 @@ struct EventDescription {
 }
 
 impl DiagramBuilder {
+    fn add_sentinel_note(
+        &mut self,
+        by: SentinelId,
+        what: SentinelEvent,
+        about: InstanceId,
+        detail: String,
+    ) {
+        let (kind, label, look) = if what.is_process_event() {
+            (StoryKind::Fault, what.name().to_owned(), NoteStyle::Fault)
+        } else {
+            let instance = self.run.names().shortened().party(about);
+            (
+                StoryKind::Operator,
+                format!("{} {instance}", what.name()),
+                NoteStyle::Operator,
+            )
+        };
+        self.push_note(kind, None, (HostRole::Sentinel(by), look), (label, detail));
+    }
+
+    /// Adds a note for a fault, and remembers it so that faults of further paths can join it.
+    fn add_fault_note(
+        &mut self,
+        (kind, of): (FaultKind, FaultKind),
+        (from, to): (HostId, HostId),
+        detail: String,
+    ) {
+        let names = self.run.names().shortened();
+        let far_end = (from != to).then(|| names.host(to));
+        let (label, look) = labels::fault_label(kind, of, far_end.as_deref());
+        let client = self.run.client_at(from).map(DiagramEntryClient::client);
+        let host = names.role(from);
+
+        if let Some(entry) = self.push_note(StoryKind::Fault, client, (host, look), (label, detail))
+        {
+            self.path_faults.push(PathFaultNote {
+                entry,
+                at: self.run.at(),
+                host,
+                kinds: (kind, of),
+                to: vec![to],
+            });
+        }
+    }
+
     /// Merges a path fault into an existing note of the same host, kind and time. Returns `true` if
     /// the fault needs no note of its own.
     fn merge_path_fault(
         &mut self,
-        what: (FaultKind, FaultKind),
+        (kind, of): (FaultKind, FaultKind),
         (from, to): (HostId, HostId),
     ) -> bool {
         let names = self.run.names().shortened();
@@ -569,15 +611,17 @@ impl DiagramBuilder {
             // The path from a node to its own cluster bus endpoint.
             return true;
         }
+
         self.path_faults.retain(|note| note.at == now);
-        let same = |note: &&mut PathFaultNote| (note.kinds, note.host) == (what, host);
-        let Some(note) = self.path_faults.iter_mut().find(same) else {
+        let is_same = |note: &&mut PathFaultNote| note.kinds == (kind, of) && note.host == host;
+        let Some(note) = self.path_faults.iter_mut().find(is_same) else {
             return false;
         };
         let DiagramEntryContent::Note { label, detail, .. } = &mut self.entries[note.entry].content
         else {
             return false;
         };
+
         note.to.push(to);
         let mut ends: Vec<String> = Vec::new();
         for end in &note.to {
@@ -586,15 +630,16 @@ impl DiagramBuilder {
                 ends.push(name);
             }
         }
-        (*label, _) = labels::fault_label(what.0, what.1, Some(&format::join_names(&ends)));
+        (*label, _) = labels::fault_label(kind, of, Some(&format::join_names(&ends)));
         *detail = format!(
             "{} FAULT: {}",
             names.host(from),
-            format::describe_fault(what.0, Some(&format::describe_far_ends(names, &note.to)))
+            format::describe_fault(kind, Some(&format::describe_far_ends(names, &note.to)))
         );
         true
     }
 
+    /// Adds the arrow of a connection attempt or the note of a close, or completes an arrow.
     fn add_net_event(&mut self, event: &TcpEvent<Message>, text: Option<EventDescription>) {
         match *event {
             TcpEvent::Dialled { from, to, .. } => {
@@ -602,7 +647,8 @@ impl DiagramBuilder {
                 let is_noise = self.filter.condensed
                     && matches!(self.run.names().role(from), HostRole::Sentinel(_));
                 let shown = !is_noise && self.filter.kinds.contains(&StoryKind::Connection);
-                if let Some(line) = text.filter(|_| shown)
+                if shown
+                    && let Some(line) = text
                     && let Some(dial) = self.run.links.dial
                 {
                     let of = self.run.client_at(from).map(DiagramEntryClient::client);
@@ -630,7 +676,7 @@ impl DiagramBuilder {
             }
             TcpEvent::Closed { from, to, how, .. } => {
                 let shown = how != CloseReason::Fin || !self.filter.condensed;
-                if let Some(line) = text.filter(|_| shown) {
+                if shown && let Some(line) = text {
                     let names = self.run.names().shortened();
                     let of = self.run.client_at(to).map(DiagramEntryClient::client);
                     let label = labels::closed_label(&names.host(from), how);
@@ -662,7 +708,8 @@ impl DiagramBuilder {
         }
     }
 
-    /// `linked` is the node's [`linked`](crate::run::TrackedNodeState::linked) flag before this record.
+    /// Adds a note for a node's event. `linked` is the node's
+    /// [`linked`](crate::run::TrackedNodeState::linked) flag before this record.
     fn on_node(
         &mut self,
         node: NodeId,
@@ -673,6 +720,7 @@ impl DiagramBuilder {
         let Some(line) = text else {
             return;
         };
+
         let names = self.run.names().shortened();
         let mut routine = false;
         let (kind, of, look, label) = match event {
@@ -703,8 +751,9 @@ impl DiagramBuilder {
                 link,
                 ..
             } => {
-                let first = self.order == 1 || self.run.at() == Time::ZERO;
-                routine = first || (!linked && link == LinkState::Up);
+                // Every run starts with each node's role, and with each replica's link coming up.
+                let is_initial = self.order == 1 || self.run.at() == Time::ZERO;
+                routine = is_initial || (!linked && link == LinkState::Up);
                 let label = labels::role(names, role, primary, link);
                 (StoryKind::Node, None, NoteStyle::State, label)
             }
@@ -734,6 +783,7 @@ impl DiagramBuilder {
                 (StoryKind::Operator, None, NoteStyle::Operator, label)
             }
         };
+
         let host = HostRole::Node(node);
         if let Some(index) = self.push_note(kind, of, (host, look), (label, line.words)) {
             self.entries[index].routine = routine;
@@ -743,6 +793,7 @@ impl DiagramBuilder {
         }
     }
 
+    /// Adds a note for a client's event. A hop instead relabels the arrow of the redirect.
     fn on_client(&mut self, client: ClientId, event: ClientEvent, text: Option<EventDescription>) {
         match event {
             ClientEvent::Hop {
@@ -812,32 +863,35 @@ impl DiagramBuilder {
             .and_then(|dial| self.pending_dials.remove(&dial))
     }
 
+    /// Records how a command ended, and adds a note unless it was served without delay.
     fn add_command_end(
         &mut self,
-        of: (ClientId, u32),
+        (client, number): (ClientId, u32),
         outcome: CommandOutcome,
         (hops, took): (u32, Duration),
         detail: String,
     ) {
-        let Some(command) = self.run.client(of.0).command(of.1) else {
+        let Some(command) = self.run.client(client).command(number) else {
             return;
         };
+
         let summary = CommandFoldingFacts {
             hops,
             was_postponed: command.postponed,
             outcome: Some(outcome),
         };
-        let name = labels::command_label(command.kind, Some(of.1));
-        self.commands.insert(of, summary);
+        let name = labels::command_label(command.kind, Some(number));
+        self.commands.insert((client, number), summary);
         if outcome == CommandOutcome::Served && hops == 0 && !summary.was_postponed {
             return;
         }
+
         let (end, look) = labels::outcome_label(outcome, took);
         let label = format!("{name} {end}");
-        let host = (HostRole::Client(of.0), look);
+        let host = (HostRole::Client(client), look);
         self.push_note(
             StoryKind::Command,
-            Some(DiagramEntryClient::command(of.0, of.1)),
+            Some(DiagramEntryClient::command(client, number)),
             host,
             (label, detail),
         );

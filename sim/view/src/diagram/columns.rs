@@ -21,7 +21,6 @@ pub(super) fn select_columns(
     builder: &DiagramBuilder,
     items: &[CondensedDiagramItem],
 ) -> Vec<ColumnSubject> {
-    let names = builder.run.names();
     let mut shown: Vec<ColumnSubject> = Vec::new();
     let mut show = |subject: ColumnSubject| {
         if !shown.contains(&subject) {
@@ -40,22 +39,23 @@ pub(super) fn select_columns(
             CondensedDiagramItem::Fold(fold) => fold.hosts.iter().for_each(|host| show(*host)),
         }
     }
+
+    // One or two nodes have their columns even if nothing happens in them.
+    let names = builder.run.names();
     let wanted = builder.filter.nodes.as_ref();
-    let every = (0..names.nodes() as u16).map(NodeId);
-    let few = names.nodes() <= 2 && names.has_servers();
-    let nodes: Vec<_> = every
-        .filter(|node| {
-            shown.contains(&ColumnSubject::Host(HostRole::Node(*node)))
-                || (few && wanted.is_none_or(|wanted| wanted.contains(node)))
-        })
-        .map(|node| ColumnSubject::Host(HostRole::Node(node)))
-        .chain(
-            shown
-                .iter()
-                .copied()
-                .find(|it| *it == ColumnSubject::OtherNodes),
-        )
-        .collect();
+    let has_few_nodes = names.nodes() <= 2 && names.has_servers();
+    let mut nodes = Vec::new();
+    for node in (0..names.nodes() as u16).map(NodeId) {
+        let column = ColumnSubject::Host(HostRole::Node(node));
+        let is_always_shown = has_few_nodes && wanted.is_none_or(|wanted| wanted.contains(&node));
+        if is_always_shown || shown.contains(&column) {
+            nodes.push(column);
+        }
+    }
+    if shown.contains(&ColumnSubject::OtherNodes) {
+        nodes.push(ColumnSubject::OtherNodes);
+    }
+
     let mut clients: Vec<ClientId> = Vec::new();
     let mut sentinels: Vec<SentinelId> = Vec::new();
     for subject in shown {
@@ -70,8 +70,9 @@ pub(super) fn select_columns(
     sentinels.sort_unstable();
     let clients = clients.into_iter().map(HostRole::Client);
     let sentinels = sentinels.into_iter().map(HostRole::Sentinel);
-    let before = if nodes.len() == 2 { 1 } else { 0 };
-    let (left, right) = nodes.split_at(before);
+
+    let nodes_on_left = if nodes.len() == 2 { 1 } else { 0 };
+    let (left, right) = nodes.split_at(nodes_on_left);
     let mut columns = left.to_vec();
     columns.extend(clients.map(ColumnSubject::Host));
     columns.extend(right);

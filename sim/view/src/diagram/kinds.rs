@@ -35,6 +35,8 @@ pub(super) fn is_reconfiguration(command: Command) -> bool {
     )
 }
 
+/// Like [`classify_message`], for a message between two nodes. A node is unlinked until it has
+/// been a primary or had its link up.
 fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (StoryKind, bool) {
     match message {
         Message::Request(request) => {

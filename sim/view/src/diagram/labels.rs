@@ -2,7 +2,7 @@
 
 use super::kinds::is_reconfiguration;
 use super::{Arrow, ArrowStyle, NoteStyle};
-use crate::format::{self, Describe, RoleText};
+use crate::format::{self, Describe};
 use rebound_engine::Duration;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
@@ -35,46 +35,34 @@ pub(super) fn message_label(
     number: Option<u32>,
     between_nodes: bool,
 ) -> (String, ArrowStyle) {
-    let look = |look| {
-        if between_nodes {
-            ArrowStyle::Handshake
-        } else {
-            look
-        }
-    };
-    let (label, look) = match message {
+    let (label, style) = match message {
         Message::Request(request) => {
-            let given = request.command;
-            let label = if matches!(given, Command::Psync { failover: true, .. }) {
+            let command = request.command;
+            let label = if matches!(command, Command::Psync { failover: true, .. }) {
                 "PSYNC … FAILOVER".to_owned()
             } else if between_nodes {
-                given.kind().name().to_owned()
-            } else if is_reconfiguration(given) {
-                given.describe(names)
+                command.kind().name().to_owned()
+            } else if is_reconfiguration(command) {
+                command.describe(names)
             } else {
-                command_label(given.kind(), number)
+                command_label(command.kind(), number)
             };
-            (label, look(ArrowStyle::Request))
+            (label, ArrowStyle::Request)
         }
-        Message::Reply { reply: given, .. } => {
-            let (label, meant) = reply(names, given);
-            (label, look(meant))
-        }
-        Message::Stream(entry) => (
-            stream_op_label(entry.op).to_owned(),
-            look(ArrowStyle::Reply),
-        ),
-        Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowStyle::Reply)),
-        Message::Snapshot(id) if id.is_part() => {
-            ("snapshot part".to_owned(), look(ArrowStyle::Reply))
-        }
-        Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowStyle::Reply)),
-        Message::Bus(bus) => (
-            self::bus_packet_label(bus.kind).to_owned(),
-            ArrowStyle::Handshake,
-        ),
+        Message::Reply { reply, .. } => reply_label(names, reply),
+        Message::Stream(entry) => (stream_op_label(entry.op).to_owned(), ArrowStyle::Reply),
+        Message::Bytes { len, .. } => (format!("{len} bytes"), ArrowStyle::Reply),
+        Message::Snapshot(id) if id.is_part() => ("snapshot part".to_owned(), ArrowStyle::Reply),
+        Message::Snapshot(_) => ("a snapshot".to_owned(), ArrowStyle::Reply),
+        Message::Bus(bus) => (bus_packet_label(bus.kind).to_owned(), ArrowStyle::Handshake),
     };
-    (truncate_label(label), look)
+
+    let style = if between_nodes {
+        ArrowStyle::Handshake
+    } else {
+        style
+    };
+    (truncate_label(label), style)
 }
 
 fn bus_packet_label(kind: BusKind) -> &'static str {
@@ -105,7 +93,7 @@ fn stream_op_label(op: ReplOp) -> &'static str {
     }
 }
 
-fn reply(names: DisplayNames<'_>, reply: Reply) -> (String, ArrowStyle) {
+fn reply_label(names: DisplayNames<'_>, reply: Reply) -> (String, ArrowStyle) {
     let label = match reply {
         Reply::Error(kind) => return (format!("-{}", kind.code()), ArrowStyle::Error),
         Reply::Redirect(Redirect { to, .. }) => {
@@ -181,10 +169,15 @@ pub(super) fn role(
     primary: Option<Addr>,
     link: LinkState,
 ) -> String {
-    let is = RoleText(role, primary).describe(names);
-    let is = is.strip_prefix("a ").unwrap_or(&is);
-    link.name()
-        .map_or(is.to_owned(), |link| format!("{is}, link {link}"))
+    let role = match (role, primary) {
+        (Role::Primary, _) => "primary".to_owned(),
+        (Role::Replica, Some(primary)) => format!("replica of {}", names.listener(primary)),
+        (Role::Replica, None) => "replica".to_owned(),
+    };
+    match link.name() {
+        Some(link) => format!("{role}, link {link}"),
+        None => role,
+    }
 }
 
 pub(super) fn failover_label(state: FailoverState, how: FailoverEnd) -> (&'static str, NoteStyle) {
@@ -280,6 +273,7 @@ pub(super) fn fault_label(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (
     if of == FaultKind::Shutdown {
         return ("process ends".to_owned(), NoteStyle::State);
     }
+
     let text = match kind {
         FaultKind::Cut => format!("{path} cut"),
         FaultKind::Clog => format!("{path} clogged"),

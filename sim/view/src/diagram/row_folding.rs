@@ -104,6 +104,7 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
             .map(CondensedDiagramItem::Entry)
             .collect();
     }
+
     let mut notable = slow_commands(entries);
     if builder.run.plan().programs().is_some() {
         notable.extend(commands_at_faults(entries));
@@ -232,6 +233,7 @@ impl DiagramCondenser<'_> {
         });
     }
 
+    /// Adds an entry to the open fold of `kind`, or opens one. `number` is that of its command.
     fn grow(&mut self, kind: DiagramFoldReason, index: usize, number: u32) {
         let entry = &self.builder.entries[index];
         let at = shown_at(entry);
@@ -240,6 +242,7 @@ impl DiagramCondenser<'_> {
             self.open_folds.remove(&DiagramFoldReason::Served(client));
             self.last_shown = None;
         }
+
         let items = &mut self.items;
         let item = *self.open_folds.entry(kind).or_insert_with(|| {
             items.push(CondensedDiagramItem::Fold(FoldedEntryGroup {
@@ -259,6 +262,7 @@ impl DiagramCondenser<'_> {
         let CondensedDiagramItem::Fold(fold) = &mut self.items[item] else {
             return;
         };
+
         fold.until = fold.until.max(at);
         if fold.members.len() <= 2 * REDIRECTS_SHOWN as usize {
             fold.members.push(index);
@@ -271,6 +275,7 @@ impl DiagramCondenser<'_> {
                 fold.hosts.push(host);
             }
         }
+
         match kind {
             DiagramFoldReason::Chain(..) => {
                 if matches!(arrow.style, ArrowStyle::Redirect | ArrowStyle::Bounce) {
@@ -290,16 +295,19 @@ impl DiagramCondenser<'_> {
         }
     }
 
+    /// Labels the folds, now that their counts are known, and returns all items.
     fn finish(self) -> Vec<CondensedDiagramItem> {
-        let mut done = Vec::new();
+        let mut items = Vec::new();
         for item in self.items {
             match item {
-                CondensedDiagramItem::Entry(index) => done.push(CondensedDiagramItem::Entry(index)),
+                CondensedDiagramItem::Entry(index) => {
+                    items.push(CondensedDiagramItem::Entry(index))
+                }
                 // A fold of one would hide an entry without saving a row.
                 CondensedDiagramItem::Fold(fold)
                     if fold.count <= 1 && !matches!(fold.kind, DiagramFoldReason::Served(_)) =>
                 {
-                    done.extend(fold.members.into_iter().map(CondensedDiagramItem::Entry));
+                    items.extend(fold.members.into_iter().map(CondensedDiagramItem::Entry));
                 }
                 CondensedDiagramItem::Fold(mut fold) => {
                     fold.label = match fold.kind {
@@ -318,10 +326,10 @@ impl DiagramCondenser<'_> {
                             format!("… {}, {times}", fold.label)
                         }
                     };
-                    done.push(CondensedDiagramItem::Fold(fold));
+                    items.push(CondensedDiagramItem::Fold(fold));
                 }
             }
         }
-        done
+        items
     }
 }

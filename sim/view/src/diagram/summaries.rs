@@ -67,6 +67,7 @@ impl DiagramBuilder {
         let Some(DiagramEventGroups { grouper, notes }) = &mut self.summaries else {
             return;
         };
+
         let note = |at, order, label: String, look| CandidateDiagramRow {
             order,
             client: None,
@@ -80,11 +81,13 @@ impl DiagramBuilder {
                 look,
             },
         };
+
         if self.filter.nodes.is_none() {
             let others = grouper.focus.name_others();
             let hint = format!("{others} are summarized: replay --node NAME shows one");
             (self.entries).push(note(self.filter.from, 0, hint, NoteStyle::State));
         }
+
         for (id, order, look) in notes.drain(..) {
             if let Some(group) = grouper.take(id) {
                 let line = group.into_line(&self.run);

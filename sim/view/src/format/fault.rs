@@ -1,7 +1,5 @@
 //! Formats injected faults as readable text.
 
-use std::collections::BTreeSet;
-
 use super::join_names;
 use rebound_net::HostId;
 use rebound_sim::scenario::DisplayNames;
@@ -10,25 +8,21 @@ use rebound_sim::trace::FaultKind;
 /// Lists the far ends of several faulty paths, telling cluster bus endpoints from client ports.
 pub(crate) fn describe_far_ends(names: DisplayNames<'_>, to: &[HostId]) -> String {
     let on_bus = |host: &HostId| names.end(*host) != names.host(*host);
-    let (bus, own): (Vec<HostId>, Vec<HostId>) = to.iter().partition(|host| on_bus(host));
-    let named = |hosts: &[HostId]| {
-        hosts
-            .iter()
-            .map(|host| names.host(*host))
-            .collect::<Vec<_>>()
-    };
-    let (on_the_bus, all) = (named(&bus), named(&own));
-    match (&bus[..], &own[..]) {
-        ([], _) => join_names(&all),
-        ([one], []) => names.end(*one),
-        (_, []) => format!("{} on the cluster bus", join_names(&on_the_bus)),
-        (_, _) if BTreeSet::from_iter(&on_the_bus).is_subset(&all.iter().collect()) => {
-            format!("{} (cluster bus, too)", join_names(&all))
+    let (bus, ports): (Vec<HostId>, Vec<HostId>) = to.iter().partition(|host| on_bus(host));
+    let bus_names: Vec<_> = bus.iter().map(|host| names.host(*host)).collect();
+    let port_names: Vec<_> = ports.iter().map(|host| names.host(*host)).collect();
+
+    match (&bus[..], &ports[..]) {
+        ([], _) => join_names(&port_names),
+        ([host], []) => names.end(*host),
+        (_, []) => format!("{} on the cluster bus", join_names(&bus_names)),
+        (_, _) if bus_names.iter().all(|name| port_names.contains(name)) => {
+            format!("{} (cluster bus, too)", join_names(&port_names))
         }
         (_, _) => format!(
             "{}, and on the cluster bus to {}",
-            join_names(&all),
-            join_names(&on_the_bus)
+            join_names(&port_names),
+            join_names(&bus_names)
         ),
     }
 }

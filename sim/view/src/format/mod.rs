@@ -233,6 +233,7 @@ pub(super) fn describe_failover(
     };
     let target = target.map_or("the target".to_owned(), |target| names.listener(target));
     let phase = state.name();
+
     match how {
         FailoverEnd::Underway => match state {
             FailoverState::NoFailover => format!("is no longer failing over ({phase})"),
@@ -274,7 +275,8 @@ pub(super) fn format_sentinel_event(
     about: sentinel::InstanceId,
     epoch: u32,
 ) -> String {
-    let (name, instance) = (what.name(), names.party(about));
+    let name = what.name();
+    let instance = names.party(about);
     if what.is_process_event() {
         return name.to_owned();
     }

@@ -31,22 +31,25 @@ pub struct ClusterStateReport {
 }
 
 impl ClusterStateReport {
+    /// Returns `None` outside cluster mode.
     pub(super) fn of(
-        own: &TrackedClusterState,
+        state: &TrackedClusterState,
         names: DisplayNames<'_>,
     ) -> Option<ClusterStateReport> {
-        let claim = own.claim?;
-        let by = |wanted| {
-            let those = own.flagged_by.iter();
-            let those = those.filter(|(_, flag)| *flag == wanted);
-            those
+        let claim = state.claim?;
+        let flagged_by = |wanted| {
+            state
+                .flagged_by
+                .iter()
+                .filter(|(_, flag)| *flag == wanted)
                 .map(|(node, _)| names.node(*node).to_owned())
                 .collect()
         };
+
         Some(ClusterStateReport {
             slots: claim.slots,
             epoch: claim.epoch,
-            down: match own.health {
+            down: match state.health {
                 ClusterHealth::Ok => None,
                 ClusterHealth::Starting => Some("it had just started".to_owned()),
                 ClusterHealth::NotCovered => Some("not every slot was served".to_owned()),
@@ -54,7 +57,7 @@ impl ClusterStateReport {
                     Some("it could not reach a majority of the primaries".to_owned())
                 }
             },
-            election: match own.election {
+            election: match state.election {
                 ElectionState::Planned => Some("waits to ask for votes".to_owned()),
                 ElectionState::Asks { epoch, votes: 0 } => {
                     Some(format!("asks for votes in epoch {epoch}"))
@@ -64,8 +67,8 @@ impl ClusterStateReport {
                 }
                 ElectionState::Idle | ElectionState::Lost | ElectionState::Barred(_) => None,
             },
-            possibly_failing_for: by(FailureFlag::PossiblyFailing),
-            failed_for: by(FailureFlag::Failed),
+            possibly_failing_for: flagged_by(FailureFlag::PossiblyFailing),
+            failed_for: flagged_by(FailureFlag::Failed),
         })
     }
 

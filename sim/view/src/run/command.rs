@@ -115,7 +115,7 @@ impl TrackedCommand {
         verdict: GateVerdict,
     ) -> CommandAttemptKind {
         let resumed = matches!(self.now, CommandStatus::Postponed(by, _) if by == node);
-        let ask = if resumed {
+        let attempt = if resumed {
             CommandAttemptKind::Resumed
         } else if self.kind != kind {
             CommandAttemptKind::Part
@@ -124,9 +124,13 @@ impl TrackedCommand {
         } else {
             CommandAttemptKind::First
         };
-        if matches!(ask, CommandAttemptKind::First | CommandAttemptKind::Again) {
+        if matches!(
+            attempt,
+            CommandAttemptKind::First | CommandAttemptKind::Again
+        ) {
             self.attempts = self.hops + 1;
         }
+
         self.progressed_at = at;
         self.now = match verdict {
             GateVerdict::Passed => CommandStatus::Passed(node),
@@ -134,13 +138,14 @@ impl TrackedCommand {
             GateVerdict::Redirected(gate, to) => CommandStatus::Redirected(node, gate, to),
             GateVerdict::Rejected(gate, _) => CommandStatus::Rejected(node, gate),
         };
+
         match verdict {
             GateVerdict::Postponed(_) => self.postponed = true,
             GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {
                 self.decisions.push_back((node, record));
             }
         }
-        ask
+        attempt
     }
 
     /// Matches a reply from `node` to its gate decision, and returns that record's number.

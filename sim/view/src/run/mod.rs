@@ -146,11 +146,12 @@ impl RunState {
     }
 
     fn host_spellings(&self, host: HostId) -> [&str; 2] {
-        let name = |host| [self.names(), self.names().quoted()].map(|it| it.host(HostId(host)));
+        let name =
+            |host| [self.names(), self.names().quoted()].map(|names| names.host(HostId(host)));
         let all = || (0..self.plan.hosts()).map(name).collect();
         let name = self.host_names.get_or_init(all).get(host.0 as usize);
-        name.map_or([DisplayNames::OPERATOR; 2], |it| {
-            it.each_ref().map(String::as_str)
+        name.map_or([DisplayNames::OPERATOR; 2], |spellings| {
+            spellings.each_ref().map(String::as_str)
         })
     }
 
@@ -211,6 +212,8 @@ impl RunState {
         self.at = record.at;
         self.records += 1;
         self.changed.clear();
+
+        // A command is kept for the record that ends it, and forgotten with the next one.
         let before = std::mem::take(&mut self.links);
         if let Some((client, number)) = before.ended_command {
             self.clients[client.0 as usize].forget(number);
@@ -218,6 +221,7 @@ impl RunState {
         if is_routine_bus_event(&self.plan, &record.event) {
             return;
         }
+
         self.deployment.observe(record);
         match record.event {
             Event::Net(ref event) => self.on_net_event(event),
@@ -235,6 +239,7 @@ impl RunState {
             Event::Fault { kind, from, to, .. } => self.on_fault(kind, (from, to)),
             Event::Node(..) | Event::Sentinel { .. } => {}
         }
+
         for index in 0..self.deployment.changed.len() {
             self.mark_changed(ChangedHost::Node(self.deployment.changed[index]));
         }
@@ -296,6 +301,7 @@ impl RunState {
         }
     }
 
+    /// Takes a message out of flight, and links a reply to the command that it answers.
     fn on_delivered(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) {
         let flight = self.network.take_oldest_in_flight(conn, from);
         debug_assert!(
@@ -303,6 +309,7 @@ impl RunState {
             "messages of one sender arrive in the order of sending"
         );
         self.links.arrived_message = flight.map(|flight| flight.id);
+
         let Message::Reply { reply, .. } = message else {
             return;
         };
@@ -310,8 +317,9 @@ impl RunState {
             record: self.records,
             flight: self.links.arrived_message,
         };
-        let (node, number) = (self.plan.node_at(from), message.number());
-        if let (Some(node), Some(number)) = (node, number)
+
+        if let Some(node) = self.plan.node_at(from)
+            && let Some(number) = message.number()
             && let Some(client) = self.client_mut_at(to)
             && let Some(command) = client.command_mut(number)
         {
@@ -348,9 +356,9 @@ impl RunState {
 
     fn on_client(&mut self, client: ClientId, event: ClientEvent) {
         let at = self.at;
-        let own = &mut self.clients[client.0 as usize];
+        let tracked = &mut self.clients[client.0 as usize];
         match event {
-            ClientEvent::Issued { command, kind, .. } => own.on_issue(command, kind, at),
+            ClientEvent::Issued { command, kind, .. } => tracked.on_issue(command, kind, at),
             ClientEvent::Hop {
                 command,
                 from,
@@ -359,20 +367,20 @@ impl RunState {
                 bounce,
                 ..
             } => {
-                own.on_hop(bounce);
-                let command = own.command_mut(command);
+                tracked.on_hop(bounce);
+                let command = tracked.command_mut(command);
                 self.links.redirect =
                     command.and_then(|command| command.on_hop(at, (from, to), hops, bounce));
             }
             ClientEvent::Ignored { command, from, .. } => {
-                if let Some(command) = own.command_mut(command) {
+                if let Some(command) = tracked.command_mut(command) {
                     command.on_ignored_redirect(at, from);
                 }
             }
             ClientEvent::Ended {
                 command, outcome, ..
             } => {
-                own.on_end(command, outcome);
+                tracked.on_end(command, outcome);
                 self.links.ended_command = Some((client, command));
             }
             ClientEvent::Element { .. }

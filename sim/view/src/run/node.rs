@@ -7,28 +7,28 @@ use super::{ActiveFaultReport, ClusterStateReport, NodeStateReport, TrackedNodeS
 use crate::format;
 
 pub(super) fn report(
-    own: &TrackedNodeState,
+    state: &TrackedNodeState,
     names: DisplayNames<'_>,
     node: NodeId,
 ) -> NodeStateReport {
-    let link = own.is.link.name();
+    let link = state.is.link.name();
     NodeStateReport {
         node: names.node(node).to_owned(),
-        up: own.up,
-        role: own.is.role.name().to_owned(),
-        replica_of: own.is.primary.map(|primary| names.listener(primary)),
+        up: state.up,
+        role: state.is.role.name().to_owned(),
+        replica_of: state.is.primary.map(|primary| names.listener(primary)),
         link: link.map(str::to_owned),
-        replid: own
+        replid: state
             .replication
             .map(|(replid, _)| format::format_replid(replid)),
-        offset: own.replication.map_or(0, |(_, offset)| offset),
-        failover: own.failover.name().to_owned(),
-        target: own.target.map(|target| names.listener(target)),
-        manual_failover: own.manual_failover(),
-        cluster: ClusterStateReport::of(&own.membership, names),
-        postponed: own.held.len() as u64,
-        loading: own.loading,
-        faults: own
+        offset: state.replication.map_or(0, |(_, offset)| offset),
+        failover: state.failover.name().to_owned(),
+        target: state.target.map(|target| names.listener(target)),
+        manual_failover: state.manual_failover(),
+        cluster: ClusterStateReport::of(&state.membership, names),
+        postponed: state.held.len() as u64,
+        loading: state.loading,
+        faults: state
             .faults
             .iter()
             .map(|(kind, since)| ActiveFaultReport {

@@ -196,6 +196,7 @@ impl fmt::Display for NodeStateReport {
             Some(primary) => write!(f, "{} of {primary}", self.role)?,
             None => f.write_str(&self.role)?,
         }
+
         if self.failover != "no-failover" {
             write!(f, ", {}", self.failover)?;
             if let Some(target) = &self.target {
@@ -205,6 +206,7 @@ impl fmt::Display for NodeStateReport {
         if self.manual_failover {
             f.write_str(", manual failover")?;
         }
+
         if let Some(link) = &self.link {
             write!(f, ", link {link}")?;
         }
@@ -213,6 +215,7 @@ impl fmt::Display for NodeStateReport {
         {
             write!(f, ", {cluster}")?;
         }
+
         if self.postponed > 0 {
             write!(f, ", {} postponed", self.postponed)?;
         }
@@ -271,6 +274,7 @@ impl fmt::Display for ClientStateSummary<'_> {
         if parts.is_empty() {
             parts.push("not connected".to_owned());
         }
+
         match self.oldest_open {
             None => parts.push("idle".to_owned()),
             Some(first) => {

@@ -116,18 +116,23 @@ impl EventGrouper {
         if is_routine_bus_event(run.plan(), &record.event) {
             return EventGroupingDecision::Hidden;
         }
+
+        // Events share a group if they have the same phrase, and the same hosts on each side.
         let (subject, object) = subject_and_object(run, &record.event);
-        let group_of = |host| match host {
-            _ if self.is_outside(run, host) => EventGroupHosts::Others,
-            host => EventGroupHosts::One(host),
+        let side_of = |host| {
+            if self.is_outside(run, host) {
+                EventGroupHosts::Others
+            } else {
+                EventGroupHosts::One(host)
+            }
         };
-        let mut sides = (
-            group_of(subject),
-            object.map_or(EventGroupHosts::Any, group_of),
-        );
-        let has_outsider = sides.0 == EventGroupHosts::Others || sides.1 == EventGroupHosts::Others;
-        let mut both = [Some(subject), object].into_iter().flatten();
-        let has_client = both.any(|host| run.client_at(host).is_some());
+        let subjects = side_of(subject);
+        let mut objects = object.map_or(EventGroupHosts::Any, side_of);
+
+        let has_outsider =
+            subjects == EventGroupHosts::Others || objects == EventGroupHosts::Others;
+        let is_client = |host| run.client_at(host).is_some();
+        let has_client = is_client(subject) || object.is_some_and(is_client);
         let (is_grouped, quiet) = match record.event {
             Event::Net(TcpEvent::Delivered {
                 from, to, message, ..
@@ -140,14 +145,14 @@ impl EventGrouper {
                     | ClusterEvent::Failed { .. }
                     | ClusterEvent::Reachable { .. },
                 ),
-            ) if sides.0 != EventGroupHosts::Others => {
+            ) if subjects != EventGroupHosts::Others => {
                 // In a partition, every node in focus flags most of the others in focus.
-                sides.1 = EventGroupHosts::Any;
+                objects = EventGroupHosts::Any;
                 (true, QUIET)
             }
             Event::Node(..) => (has_outsider && !has_client, QUIET),
             Event::Fault { .. } => {
-                sides.1 = EventGroupHosts::Any;
+                objects = EventGroupHosts::Any;
                 (has_outsider || object.is_some(), Duration::ZERO)
             }
             Event::Client(..) | Event::Sentinel { .. } => (false, QUIET),
@@ -155,17 +160,24 @@ impl EventGrouper {
         if !is_grouped {
             return EventGroupingDecision::Alone;
         }
+
         // A fault also hits the path from a node to its own bus port.
-        let phrase = SummaryPhrase::of(run, &record.event);
-        let Some(phrase) = phrase.filter(|_| is_selected && object != Some(subject)) else {
+        if !is_selected || object == Some(subject) {
+            return EventGroupingDecision::Hidden;
+        }
+        let Some(phrase) = SummaryPhrase::of(run, &record.event) else {
             return EventGroupingDecision::Hidden;
         };
-        let (id, placement) = self.group_for((sides.0, phrase, sides.1), run, record);
+
+        let (id, placement) = self.group_for((subjects, phrase, objects), run, record);
         if let Some(group) = self.groups.get_mut(&id) {
-            (group.last_at, group.open_until) = (record.at, record.at + quiet);
+            group.last_at = record.at;
+            group.open_until = record.at + quiet;
             group.events += 1;
             group.subjects.insert(subject);
-            group.objects.extend(object);
+            if let Some(object) = object {
+                group.objects.insert(object);
+            }
         }
         placement
     }
@@ -248,28 +260,43 @@ impl EventGroup {
             ..self.first_line.clone()
         }
     }
+
+    /// Returns the number of subjects, if the summary counts them as "other nodes".
+    pub(crate) fn other_node_count(&self, run: &RunState) -> Option<usize> {
+        let (side, ..) = self.key;
+        let count = self.subjects.len();
+        (count > NAMED_HOSTS && are_other_nodes(run, side, count)).then_some(count)
+    }
 }
 
+/// Returns whether `count` nodes on a `side` are called "other nodes". All of a cluster's are not.
+fn are_other_nodes(run: &RunState, side: EventGroupHosts, count: usize) -> bool {
+    side == EventGroupHosts::Others && count < run.plan().nodes.len()
+}
+
+/// Names a few hosts, or counts many: `3 other nodes and 2 clients`.
 fn name_hosts(
     run: &RunState,
     names: DisplayNames<'_>,
     hosts: &BTreeSet<HostId>,
-    group: EventGroupHosts,
+    side: EventGroupHosts,
 ) -> String {
     if hosts.len() <= NAMED_HOSTS {
-        return Vec::from_iter(hosts.iter().map(|host| names.host(*host))).join(" and ");
+        let named: Vec<_> = hosts.iter().map(|host| names.host(*host)).collect();
+        return named.join(" and ");
     }
+
     let is_node = |host: &&HostId| run.plan().node_at(**host).is_some();
     let nodes = hosts.iter().filter(is_node).count();
-    let noun = if group == EventGroupHosts::Others && nodes < run.plan().nodes.len() {
+    let noun = if are_other_nodes(run, side, nodes) {
         "other node"
     } else {
         "node"
     };
-    let counts = [(nodes, noun), (hosts.len() - nodes, "client")].into_iter();
-    let counts = counts.filter(|(count, _)| *count > 0);
-    let counts: Vec<String> = counts
-        .map(|(n, noun)| format::count(n as u64, noun))
+    let counts: Vec<String> = [(nodes, noun), (hosts.len() - nodes, "client")]
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, noun)| format::count(count as u64, noun))
         .collect();
     counts.join(" and ")
 }

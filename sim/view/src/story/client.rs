@@ -48,7 +48,8 @@ impl Describe for ClientEvent {
                 bounce,
                 ..
             } => {
-                let (from, to) = (names.quoted_node(from), &*names.listener(to));
+                let from = names.quoted_node(from);
+                let to = &*names.listener(to);
                 append!(text, "follows ");
                 if via.slot().is_some() {
                     append!(text, via, ", ");
@@ -71,7 +72,8 @@ impl Describe for ClientEvent {
                 ..
             } => {
                 let what = kind.name();
-                let (from, to) = (names.quoted_node(from), names.listener(to));
+                let from = names.quoted_node(from);
+                let to = names.listener(to);
                 let why = if said < known {
                     "is older than"
                 } else {

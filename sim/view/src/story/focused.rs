@@ -38,7 +38,7 @@ impl<T: Copy> FocusedNarrator<T> {
     /// one, shards come into focus as the run involves them.
     pub fn new(plan: &Arc<Plan>, filter: StoryFilter, ranked: Option<&ClusterFocus>) -> Self {
         let focus = ClusterFocus::for_view(plan, filter.nodes.as_deref(), ranked);
-        let focus = focus.filter(|_| filter.condensed);
+        let focus = if filter.condensed { focus } else { None };
         FocusedNarrator {
             story: Story::default(),
             filter,

@@ -322,6 +322,8 @@ impl Story {
         }
     }
 
+    /// Returns the lines that a condensed story shows for a record: none if it is folded, and
+    /// otherwise what was folded before it, followed by its own.
     fn condensed_lines(
         &mut self,
         run: &RunState,
@@ -332,10 +334,12 @@ impl Story {
         let action = self.condenser.fold_decision(record, run);
         // Folded events are summarized in a `Command` line. If the filter hides those, show the
         // events instead.
-        let counts = filter.kinds.contains(&StoryKind::Command);
+        let shows_summaries = filter.kinds.contains(&StoryKind::Command);
         match action {
-            StoryFoldDecision::Omit if counts || !concerns_client(run, scope) => return Vec::new(),
-            StoryFoldDecision::Defer(client, command) if counts => {
+            StoryFoldDecision::Omit if shows_summaries || !concerns_client(run, scope) => {
+                return Vec::new();
+            }
+            StoryFoldDecision::Defer(client, command) if shows_summaries => {
                 let line = new_line(run, record, scope, true);
                 self.condenser.defer(client, command, line);
                 return Vec::new();
@@ -346,13 +350,18 @@ impl Story {
             }
             StoryFoldDecision::CountRedirect(client, command, from, to) => {
                 let line = || new_line(run, record, scope, true);
-                let (whose, hop) = ((client, command), (from, to));
-                self.condenser
-                    .count_redirect(whose, hop, record.at, run.names(), line);
+                self.condenser.count_redirect(
+                    (client, command),
+                    (from, to),
+                    record.at,
+                    run.names(),
+                    line,
+                );
                 return Vec::new();
             }
             StoryFoldDecision::Omit | StoryFoldDecision::Defer(..) | StoryFoldDecision::Show => {}
         }
+
         let mut lines = self.finish(run);
         lines.push(new_line(run, record, scope, true));
         if let Event::Client(client, ClientEvent::Hop { command, hops, .. }) = record.event {
@@ -368,6 +377,7 @@ fn concerns_client(run: &RunState, scope: &EventFilterKey) -> bool {
     hosts.any(|host| run.client_at(host).is_some())
 }
 
+/// Returns the kind of an event and the hosts that it involves, by which a filter selects it.
 fn filter_key(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
     let is_node = |host: HostId| matches!(names.role(host), HostRole::Node(_));
     let node_host = |node: NodeId| HostId(u32::from(node.0));
@@ -377,6 +387,7 @@ fn filter_key(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
         subject,
         other_host: other,
     };
+
     match *event {
         Event::Net(
             TcpEvent::Dialled { from, to, .. }
@@ -466,7 +477,7 @@ fn new_line(run: &RunState, record: &Record, scope: &EventFilterKey, condensed: 
     line_buffer.line
 }
 
-/// Overwrites `buffer` with the line for `record`.
+/// Overwrites `line_buffer` with the line for `record`, reusing its strings.
 fn write_line(
     run: &RunState,
     record: &Record,
@@ -475,9 +486,12 @@ fn write_line(
     line_buffer: &mut StoryLineBuffer,
 ) {
     let StoryLineBuffer { line, spare } = line_buffer;
-    (line.at_ns, line.kind) = (record.at.nanos(), scope.kind);
+    line.at_ns = record.at.nanos();
+    line.kind = scope.kind;
     line.who.clear();
     line.who.push_str(run.host_name(scope.subject));
+
+    // A line without another host keeps that string's allocation in `spare`.
     if let Some(host) = scope.other_host {
         let other = line.other.get_or_insert_with(|| std::mem::take(spare));
         other.clear();
@@ -485,6 +499,7 @@ fn write_line(
     } else if let Some(other) = line.other.take() {
         *spare = other;
     }
+
     (line.command, line.bounce) = match record.event {
         Event::Client(
             _,
@@ -508,6 +523,7 @@ fn write_line(
         | Event::Sentinel { .. }
         | Event::Fault { .. } => (None, false),
     };
+
     let names = run.names().quoted();
     let writer = EventSentenceWriter {
         names,

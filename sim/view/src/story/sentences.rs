@@ -87,7 +87,8 @@ impl EventSentenceWriter<'_> {
     }
 
     fn append_node(&self, node: NodeId, event: &ServerEvent, text: &mut DescriptionBuffer<'_>) {
-        let (names, host) = (self.names, |host| self.run.quoted_host(host));
+        let names = self.names;
+        let host = |host| self.run.quoted_host(host);
         match *event {
             ServerEvent::Gate {
                 peer,
@@ -187,12 +188,13 @@ impl EventSentenceWriter<'_> {
         if before.is_none() || before == node.reported().map(role) {
             return String::new();
         }
-        let mut primaries = Vec::new();
-        let mut replicas = Vec::new();
+
+        // In a large cluster, only the node's own shard is of interest.
         let plan = self.run.plan();
         let shard = is_large_cluster(plan).then(|| plan.shard_of(changed));
         let is_compared = |id: NodeId| shard.is_none_or(|shard| plan.shard_of(id) == shard);
-        let no_node = shard.map_or("no node", |_| "no node of its shard");
+        let mut primaries = Vec::new();
+        let mut replicas = Vec::new();
         for (id, node) in self.run.nodes().filter(|(id, _)| is_compared(*id)) {
             let Some(status) = node.reported() else {
                 continue;
@@ -204,6 +206,12 @@ impl EventSentenceWriter<'_> {
                 replicas.push(format!("{} is {is}", self.names.quoted_node(id)));
             }
         }
+
+        let no_node = if shard.is_some() {
+            "no node of its shard"
+        } else {
+            "no node"
+        };
         match primaries[..] {
             [] if replicas.is_empty() => format!("; {no_node} is a primary"),
             [] => format!("; {no_node} is a primary, since {}", replicas.join(" and ")),
@@ -242,7 +250,8 @@ impl EventSentenceWriter<'_> {
         status: ReplicationStatus,
         text: &mut DescriptionBuffer<'_>,
     ) {
-        let (node, name) = (self.run.node(id), self.names.quoted_node(id));
+        let node = self.run.node(id);
+        let name = self.names.quoted_node(id);
         let is = ReplicationStatusText(status, node.is.primary);
         match verdict {
             GateVerdict::Passed => append!(text, ": it passes all gates"),

@@ -73,6 +73,7 @@ pub(super) struct RepeatedEventCondenser {
 }
 
 impl RepeatedEventCondenser {
+    /// Decides whether a record is shown, deferred, only counted or omitted.
     pub(super) fn fold_decision(&mut self, record: &Record, run: &RunState) -> StoryFoldDecision {
         match record.event {
             Event::Client(client, ClientEvent::Issued { command, .. }) => {
@@ -164,6 +165,7 @@ impl RepeatedEventCondenser {
         }
     }
 
+    /// Like [`fold_decision`](Self::fold_decision), for a gate's verdict on a client's command.
     fn client_gate(
         &mut self,
         client: ClientId,
@@ -281,19 +283,25 @@ impl RepeatedEventCondenser {
     pub(super) fn flush(&mut self, run: &RunState) -> Vec<StoryLine> {
         let names = run.names();
         let mut lines: Vec<StoryLine> = Vec::new();
+
         for ((client, command), skipped) in &mut self.chains {
             let Some(line) = skipped.line.take() else {
                 continue;
             };
             let count = std::mem::replace(&mut skipped.count, 0);
+            // A summary of one redirect would be no shorter than its own line.
             if count == 1 {
                 lines.push(line);
                 continue;
             }
+
             let name = run.client(*client).command(*command);
             let name = name.map_or("command", |command| command.kind.name());
-            let between =
-                Vec::from_iter(skipped.between.iter().map(|it| QuotedName(it).to_string()));
+            let between: Vec<_> = skipped
+                .between
+                .iter()
+                .map(|node| QuotedName(node).to_string())
+                .collect();
             let words = format!(
                 "… {} of {name} #{command} between {} until {}, each a BOUNCE",
                 format::count(count, "more redirect"),
@@ -306,6 +314,7 @@ impl RepeatedEventCondenser {
                 ..line
             });
         }
+
         for (client, served) in std::mem::take(&mut self.served) {
             lines.push(StoryLine {
                 at_ns: served.first_at.nanos(),
@@ -326,6 +335,7 @@ impl RepeatedEventCondenser {
                 ),
             });
         }
+
         lines.extend(std::mem::take(&mut self.held).into_values().flatten());
         lines.compact_sort_by_key(|line| line.at_ns);
         lines

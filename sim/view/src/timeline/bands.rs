@@ -71,6 +71,7 @@ impl StateBandTracker {
         postponed: u64,
         at: Time,
     ) {
+        // A band that ends at the instant at which it began is dropped.
         let mut kept = Vec::new();
         for mut open in std::mem::take(&mut self.open[lane as usize]) {
             if wanted
@@ -83,6 +84,7 @@ impl StateBandTracker {
                 self.closed.push((lane, open, at));
             }
         }
+
         for (kind, words) in wanted {
             if !kept.iter().any(|open| open.matches(kind, &words)) {
                 kept.push(OpenStateBand {
@@ -145,6 +147,7 @@ impl StateBandTracker {
         }
     }
 
+    /// Closes all open bands at `end`, and returns the bands in order of lane and time.
     pub(super) fn finish(
         mut self,
         end: Time,
@@ -154,11 +157,12 @@ impl StateBandTracker {
         for (_, writers, since) in std::mem::take(&mut self.writers) {
             self.close_overlap(&writers, since, end, names);
         }
-        for (index, open) in std::mem::take(&mut self.open).into_iter().enumerate() {
-            let open = open.into_iter();
-            self.closed
-                .extend(open.map(|open| (index as u32, open, end)));
+        for (lane, bands) in std::mem::take(&mut self.open).into_iter().enumerate() {
+            for open in bands {
+                self.closed.push((lane as u32, open, end));
+            }
         }
+
         let mut bands: Vec<_> = self
             .closed
             .into_iter()
@@ -207,6 +211,7 @@ fn node_bands(node: &TrackedNodeState, state: &NodeStateReport) -> Vec<(StateBan
     } else {
         (StateBandKind::Absent, "down".to_owned())
     });
+
     let towards = match &state.target {
         Some(target) => format!("{} to {target}", state.failover),
         None => state.failover.clone(),
@@ -216,6 +221,7 @@ fn node_bands(node: &TrackedNodeState, state: &NodeStateReport) -> Vec<(StateBan
         FailoverState::WaitForSync => bands.push((StateBandKind::WaitingForSync, towards)),
         FailoverState::InProgress => bands.push((StateBandKind::InProgress, towards)),
     }
+
     if node.manual_failover() {
         bands.push((
             StateBandKind::ManualFailover,
@@ -223,15 +229,16 @@ fn node_bands(node: &TrackedNodeState, state: &NodeStateReport) -> Vec<(StateBan
         ));
     }
     if let Some(cluster) = &state.cluster {
-        let election = cluster.election.clone();
-        bands.extend(election.map(|words| (StateBandKind::Election, words)));
-        bands.extend(
-            cluster
-                .describe_flags()
-                .map(|words| (StateBandKind::Doubted, words)),
-        );
+        if let Some(words) = &cluster.election {
+            bands.push((StateBandKind::Election, words.clone()));
+        }
+        if let Some(words) = cluster.describe_flags() {
+            bands.push((StateBandKind::Doubted, words));
+        }
     }
+
     if state.postponed > 0 {
+        // `finish` words this band, once its peak is known.
         bands.push((StateBandKind::Holding, String::new()));
     }
     for fault in &state.faults {

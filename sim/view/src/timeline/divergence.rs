@@ -28,9 +28,11 @@ pub struct TimelineEventText {
 impl RunDivergence {
     /// Compares the events of two timelines. Returns `None` if they are equal.
     pub fn find(one: &Timeline, other: &Timeline) -> Option<RunDivergence> {
-        let (mut one, mut other) = (one.event_summaries(), other.event_summaries());
+        let mut events = one.event_summaries();
+        let mut other_events = other.event_summaries();
         loop {
-            let (one, other) = (one.next(), other.next());
+            let one = events.next();
+            let other = other_events.next();
             if one != other {
                 let times = [&one, &other].into_iter().flatten().map(|event| event.at);
                 return Some(RunDivergence {
@@ -39,6 +41,7 @@ impl RunDivergence {
                     other,
                 });
             }
+            // Equal and absent means that both timelines have ended.
             one.as_ref()?;
         }
     }

@@ -26,7 +26,7 @@ use crate::focus::ClusterFocus;
 use crate::format::Describe;
 use crate::run::{ChangedHost, RunState};
 use crate::story::{
-    self, EventGroupId, EventGrouper, EventGroupingDecision, StoryKind, StoryLine, is_handshake,
+    self, EventGroupId, EventGrouper, EventGroupingDecision, StoryKind, is_handshake,
 };
 use bands::StateBandTracker;
 use lanes::TimelineLaneLayout;
@@ -106,6 +106,7 @@ impl TimelineBuilder {
                 .collect(),
             lanes,
         };
+
         builder.update_stale_lanes(true);
         for client in 0..plan.clients() {
             builder.update_client(ClientId(client));
@@ -117,12 +118,15 @@ impl TimelineBuilder {
     pub fn finish(mut self, report: &RunReport) -> Timeline {
         let end = Time(report.virtual_ns).max(self.run.at());
         let window = self.window;
+        // Changes of the last instant and the summaries of groups are still to be written.
         self.update_stale_lanes(self.keeps_states(self.run.at()));
         self.write_summaries();
+
         let mut undelivered = self.run.undelivered_messages();
         if let Some(grouper) = &self.grouper {
-            undelivered
-                .retain(|(it, _)| !grouper.hides_message(&self.run, [it.from, it.to], &it.message));
+            undelivered.retain(|(sending, _)| {
+                !grouper.hides_message(&self.run, [sending.from, sending.to], &sending.message)
+            });
         }
         let undelivered = undelivered
             .into_iter()
@@ -141,6 +145,7 @@ impl TimelineBuilder {
                 }
             })
             .collect();
+
         let findings = report.worst_first().into_iter().map(|finding| {
             let client = finding.client_id();
             TimelineFindingMarker {
@@ -149,6 +154,7 @@ impl TimelineBuilder {
             }
         });
         let findings: Vec<TimelineFindingMarker> = findings.collect();
+
         let lanes = self.lanes.describe(self.run.plan(), &findings);
         let bands = self.bands.finish(end, self.run.names(), &mut self.texts);
         Timeline {
@@ -206,7 +212,8 @@ impl TimelineBuilder {
                 (self.bands).update_node(node, self.run.node(node), &state, at);
                 kept.then(|| state.to_string())
             } else {
-                self.update_other_nodes(lane).filter(|_| kept)
+                let state = self.update_other_nodes(lane);
+                if kept { state } else { None }
             };
             if let Some(state) = state {
                 self.record_state(lane, &state);
@@ -231,22 +238,32 @@ impl TimelineBuilder {
         !self.window.is_over(at) && (self.events.len() as usize) < TimelineBuilder::MOST_EVENTS
     }
 
-    /// Returns a line's words. In the shared lane they begin with the node or the number of nodes.
-    fn words_in_lane(&self, line: StoryLine, lane: u32) -> String {
-        if self.lanes.other_nodes != Some(lane) {
-            return line.words;
+    /// Returns the words of a row. In the shared lane they begin with `who`: the node, or the
+    /// number of nodes.
+    fn words_in_lane(&self, who: &str, words: String, lane: u32) -> String {
+        if self.lanes.other_nodes == Some(lane) {
+            format!("({who}) {words}")
+        } else {
+            words
         }
-        let who = line.who.strip_suffix(" other nodes").unwrap_or(&line.who);
-        format!("({who}) {}", line.words)
     }
 
     /// Gives the first row of each group the summary of all its events.
     fn write_summaries(&mut self) {
         for (id, row) in std::mem::take(&mut self.summaries) {
-            if let Some(group) = self.grouper.as_mut().and_then(|grouper| grouper.take(id)) {
-                let words = self.words_in_lane(group.into_line(&self.run), self.events.lane[row]);
-                self.events.sentence[row] = self.texts.intern(&words);
-            }
+            let Some(group) = self.grouper.as_mut().and_then(|grouper| grouper.take(id)) else {
+                continue;
+            };
+
+            // The shared lane is that of the other nodes, so their number is enough.
+            let other_nodes = group.other_node_count(&self.run);
+            let line = group.into_line(&self.run);
+            let who = match other_nodes {
+                Some(count) => crate::format::grouped(count as u64),
+                None => line.who,
+            };
+            let words = self.words_in_lane(&who, line.words, self.events.lane[row]);
+            self.events.sentence[row] = self.texts.intern(&words);
         }
     }
 
@@ -273,11 +290,33 @@ impl TimelineBuilder {
         Some(row as u32)
     }
 
+    /// Marks the lanes of the nodes that `event` has changed as stale. If `updates_clients`, also
+    /// records the states of the clients that it has changed.
+    fn note_changed_hosts(&mut self, event: &Event, updates_clients: bool) {
+        let changes_role = matches!(event, Event::Node(_, ServerEvent::Role { .. }))
+            || matches!(event, Event::Fault { from, to, .. } if from == to);
+        for index in 0..self.run.changed().len() {
+            match self.run.changed()[index] {
+                ChangedHost::Node(node) => {
+                    let lane = self.lanes.lane_of(HostRole::Node(node));
+                    // The shared lane shows only how many nodes have each role or are down.
+                    let is_stale = changes_role || self.lanes.other_nodes != Some(lane);
+                    if is_stale && !self.stale_lanes.contains(&lane) {
+                        self.stale_lanes.push(lane);
+                    }
+                }
+                ChangedHost::Client(client) if updates_clients => self.update_client(client),
+                ChangedHost::Client(_) => {}
+            }
+        }
+    }
+
     /// Adds a row for a record in the window.
     fn add(&mut self, record: &Record, placement: EventGroupingDecision) {
         let line = story::render_line(&self.run, record);
         self.records.push(self.run.records());
         let row = self.events.len();
+
         let mut class = TimelineEventClass::Point;
         let mut took = 0;
         let mut progress = CommandEventKind::Other;
@@ -298,6 +337,7 @@ impl TimelineBuilder {
                 took = record.at.since(sent_at).as_nanos();
             }
             Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) => {
+                // Only now is it known which hop the redirect's arrow was, and whether a bounce.
                 let redirect = self.run.links.redirect;
                 if let Some(arrow) = redirect.and_then(|redirect| self.row_of(redirect.record)) {
                     self.events.mark_hop(arrow, hops, bounce);
@@ -310,11 +350,11 @@ impl TimelineBuilder {
                 ClientEvent::Ended {
                     kind,
                     outcome,
-                    took: whole,
+                    took: latency,
                     ..
                 },
             ) => {
-                took = whole.as_nanos();
+                took = latency.as_nanos();
                 progress = if outcome != CommandOutcome::Served {
                     CommandEventKind::Failed
                 } else if kind.flags().any(Flags::WRITE) {
@@ -329,26 +369,29 @@ impl TimelineBuilder {
             | Event::Client(..)
             | Event::Fault { .. } => {}
         }
+
         let (subject, other) = story::hosts_involved(&self.run, &record.event);
         let subject = self.lane_of(subject);
         let other = other.map(|host| self.lane_of(host));
-        let (kind, command) = (line.kind, line.command);
+
+        // The words of a group's first row are filled in at the end, by `write_summaries`.
         let words = if let EventGroupingDecision::Opens(id) = placement {
             self.summaries.push((id, row as usize));
             String::new()
         } else {
-            self.words_in_lane(line, subject)
+            self.words_in_lane(&line.who, line.words, subject)
         };
+
         self.events.push(data::TimelineEventRow {
             at: record.at.nanos(),
             number: self.run.records(),
-            kind,
+            kind: line.kind,
             class,
             lane: subject,
             other,
             took,
             progress,
-            command,
+            command: line.command,
             decided_by,
             text: self.texts.intern_template(&words),
         });
@@ -364,10 +407,12 @@ impl Sink for TimelineBuilder {
     }
 
     fn record(&mut self, record: &Record) {
+        // The previous instant is over, so the changes that waited for its end are applied.
         if record.at > self.run.at() {
             self.update_stale_lanes(self.keeps_states(self.run.at()));
         }
         self.run.observe(record);
+
         if matches!(record.event, Event::Node(..) | Event::Fault { .. }) {
             self.primaries.observe(record.at, &record.event);
             if let Some((shard, accepting)) = self.primaries.changed() {
@@ -375,6 +420,7 @@ impl Sink for TimelineBuilder {
                 self.bands.set_writers(shard, accepting, record.at, names);
             }
         }
+
         let kept = self.keeps_states(record.at);
         let is_in_window = self.window.contains(record.at);
         let placement = self
@@ -390,6 +436,7 @@ impl Sink for TimelineBuilder {
                 self.left_out += 1;
             }
         }
+
         if let Event::Sentinel {
             by,
             what,
@@ -404,25 +451,12 @@ impl Sink for TimelineBuilder {
             self.bands
                 .set_bands(lane, sentinel.current_bands(names), 0, record.at);
         }
-        let changes_role = matches!(record.event, Event::Node(_, ServerEvent::Role { .. }))
-            || matches!(record.event, Event::Fault { from, to, .. } if from == to);
-        for index in 0..self.run.changed().len() {
-            match self.run.changed()[index] {
-                ChangedHost::Node(node) => {
-                    let lane = self.lanes.lane_of(HostRole::Node(node));
-                    let is_stale = changes_role || self.lanes.other_nodes != Some(lane);
-                    if is_stale && !self.stale_lanes.contains(&lane) {
-                        self.stale_lanes.push(lane);
-                    }
-                }
-                ChangedHost::Client(client)
-                    if kept && placement != EventGroupingDecision::Hidden =>
-                {
-                    self.update_client(client);
-                }
-                ChangedHost::Client(_) => {}
-            }
-        }
+
+        self.note_changed_hosts(
+            &record.event,
+            kept && placement != EventGroupingDecision::Hidden,
+        );
+
         // One fault can change thousands of paths, so hidden records wait for the end of the instant.
         if placement != EventGroupingDecision::Hidden {
             self.update_stale_lanes(kept);

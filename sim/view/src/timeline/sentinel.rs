@@ -30,11 +30,11 @@ impl TrackedSentinelState {
             SentinelEvent::Down => self.down_instances.push((about, false)),
             SentinelEvent::Up => self.down_instances.retain(|(other, _)| *other != about),
             SentinelEvent::ObjectivelyDown | SentinelEvent::ObjectivelyUp => {
-                let here = self
+                let entry = self
                     .down_instances
                     .iter_mut()
                     .find(|(other, _)| *other == about);
-                if let Some((_, agreed)) = here {
+                if let Some((_, agreed)) = entry {
                     *agreed = what == SentinelEvent::ObjectivelyDown;
                 }
             }
@@ -106,39 +106,38 @@ impl TrackedSentinelState {
 
     /// Returns the kind and label of each current band.
     pub(super) fn current_bands(&self, names: DisplayNames<'_>) -> Vec<(StateBandKind, String)> {
-        let agreed = |wanted| {
-            let those = self
-                .down_instances
+        let down_names = |is_agreed| {
+            self.down_instances
                 .iter()
-                .filter(|(_, agreed)| *agreed == wanted);
-            those
+                .filter(|(_, agreed)| *agreed == is_agreed)
                 .map(|(instance, _)| names.party(*instance))
                 .collect::<Vec<_>>()
         };
-        let (alone, with_others) = (agreed(false), agreed(true));
+        let subjectively_down = down_names(false);
+        let objectively_down = down_names(true);
         let mut down = Vec::new();
-        if !with_others.is_empty() {
-            let instances = crate::format::join_names(&with_others);
+        if !objectively_down.is_empty() {
+            let instances = crate::format::join_names(&objectively_down);
             down.push(format!("sees {instances} down (odown)"));
         }
-        if !alone.is_empty() {
-            let instances = crate::format::join_names(&alone);
+        if !subjectively_down.is_empty() {
+            let instances = crate::format::join_names(&subjectively_down);
             down.push(format!("sees {instances} down (sdown)"));
         }
-        let fault = self.fault.map(|(kind, words)| (kind, words.to_owned()));
-        let tilt = self
-            .tilt
-            .then(|| (StateBandKind::Fault, "in TILT mode".to_owned()));
-        let failover = self
-            .failover
-            .clone()
-            .map(|words| (StateBandKind::Election, words));
-        let down = (!down.is_empty()).then(|| (StateBandKind::SeesDown, down.join("; ")));
-        fault
-            .into_iter()
-            .chain(tilt)
-            .chain(failover)
-            .chain(down)
-            .collect()
+
+        let mut bands = Vec::new();
+        if let Some((kind, words)) = self.fault {
+            bands.push((kind, words.to_owned()));
+        }
+        if self.tilt {
+            bands.push((StateBandKind::Fault, "in TILT mode".to_owned()));
+        }
+        if let Some(words) = &self.failover {
+            bands.push((StateBandKind::Election, words.clone()));
+        }
+        if !down.is_empty() {
+            bands.push((StateBandKind::SeesDown, down.join("; ")));
+        }
+        bands
     }
 }
