@@ -35,6 +35,7 @@ impl Sentinel {
         } else {
             Reply::Error(ErrorKind::UnknownCommand)
         };
+
         ctx.effects.push(Effect::Answer(peer, request.tag, reply));
     }
 
@@ -46,11 +47,11 @@ impl Sentinel {
                 epoch,
                 candidate,
             } => {
-                let known = self.monitors && asked == self.primary;
-                let down = known && primary.is_sdown && self.tilt.is_none();
-                let vote = match candidate.filter(|_| known) {
-                    Some(candidate) => self.vote_for(epoch, candidate, ctx),
-                    None => None,
+                let is_monitored = self.monitors && asked == self.primary;
+                let down = is_monitored && primary.is_sdown && self.tilt.is_none();
+                let vote = match candidate {
+                    Some(candidate) if is_monitored => self.vote_for(epoch, candidate, ctx),
+                    _ => None,
                 };
                 SentinelReply::PrimaryDown { down, vote }
             }

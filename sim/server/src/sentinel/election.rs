@@ -58,6 +58,7 @@ impl Sentinel {
         if !down && self.keeps_stale_down_reports {
             return;
         }
+
         let query = SentinelQuery::IsPrimaryDown {
             primary: self.primary,
             epoch: self.epoch,
@@ -68,13 +69,15 @@ impl Sentinel {
             if !instance.is_sentinel() {
                 continue;
             }
+
             let answered_at = instance.vote_state.answered_at;
             if elapsed_exceeds(ctx.now, answered_at, self.config.timers.ask_period.times(5)) {
                 instance.vote_state.primary_down = false;
                 instance.vote_state.leader = None;
             }
-            let recent = ctx.now.since(answered_at) < self.config.timers.ask_period;
-            if down && instance.is_connected() && (forced || !recent) {
+
+            let answered_recently = ctx.now.since(answered_at) < self.config.timers.ask_period;
+            if down && instance.is_connected() && (forced || !answered_recently) {
                 self.send(
                     index,
                     SentinelRequestKind::Ask,
@@ -146,9 +149,9 @@ impl Sentinel {
         let voters = 1 + self.peers().count();
         let front_runner = self.front_runner();
         let candidate = front_runner.map_or(self.id, |(candidate, _)| candidate);
-        let own = self.vote_for(epoch, candidate, ctx);
-        let own = own.filter(|vote| vote.epoch == epoch);
-        let (winner, votes) = match (front_runner, own) {
+        let my_vote = self.vote_for(epoch, candidate, ctx);
+        let my_vote = my_vote.filter(|vote| vote.epoch == epoch);
+        let (winner, votes) = match (front_runner, my_vote) {
             (None, None) => return None,
             (Some(front_runner), None) => front_runner,
             (front_runner, Some(Vote { leader, .. })) => {

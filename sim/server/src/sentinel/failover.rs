@@ -93,8 +93,11 @@ impl SentinelFailoverProgress {
 
     /// Returns the promoted replica, once it has reported that it is a primary.
     pub(super) fn confirmed_primary(&self) -> Option<NodeId> {
-        self.promoted_replica
-            .filter(|_| self.stage >= SentinelFailoverStage::ReconfReplicas)
+        if self.stage >= SentinelFailoverStage::ReconfReplicas {
+            self.promoted_replica
+        } else {
+            None
+        }
     }
 
     /// Records that the promoted replica has reported that it is a primary.
@@ -263,23 +266,29 @@ impl Sentinel {
     /// A Sentinel that starts long after the primary died finds every link down for too long.
     fn select_replica(&self, now: Time) -> Option<NodeId> {
         let primary = &self.instances[self.primary_index()];
-        let down_since = primary.down_at.filter(|_| primary.is_sdown);
-        let info_age = match down_since {
+        let down_since = if primary.is_sdown {
+            primary.down_at
+        } else {
+            None
+        };
+        let max_info_age = match down_since {
             Some(_) => self.config.timers.ping_period.times(5),
             None => self.config.timers.info_period.times(3),
         };
         let down_for = down_since.map_or(Duration::ZERO, |at| now.since(at));
-        let link_down = self.config.down_after.times(10) + down_for;
-        let good = self.replicas().filter(|replica| {
+        let max_link_down = self.config.down_after.times(10) + down_for;
+
+        let eligible = self.replicas().filter(|replica| {
             let seconds = replica.link_down_seconds.max(0) as u64;
             !replica.is_sdown
                 && replica.is_connected()
                 && now.since(replica.available_at) <= self.config.timers.ping_period.times(5)
                 && replica.priority != 0
-                && (replica.info_at).is_some_and(|at| now.since(at) <= info_age)
-                && Duration::secs(seconds) <= link_down
+                && (replica.info_at).is_some_and(|at| now.since(at) <= max_info_age)
+                && Duration::secs(seconds) <= max_link_down
         });
-        let best = good.min_by_key(|replica| {
+
+        let best = eligible.min_by_key(|replica| {
             let run_id = replica.run_id.unwrap_or(u32::MAX);
             (replica.priority, Reverse(replica.offset), run_id)
         });
@@ -302,24 +311,32 @@ impl Sentinel {
         let Some(promoted) = self.failover.promoted_replica else {
             return;
         };
-        let busy = |reconf| {
+
+        let is_syncing = |reconf| {
             matches!(
                 reconf,
                 ReplicaReconfState::Sent(_) | ReplicaReconfState::InProgress
             )
         };
-        let in_progress = self.instances.iter().filter(|each| busy(each.reconf));
-        let mut in_progress = in_progress.count() as u32;
+        let syncing = self
+            .instances
+            .iter()
+            .filter(|instance| is_syncing(instance.reconf));
+        let mut in_progress = syncing.count() as u32;
+
         for position in 0..self.order.len() {
             if in_progress >= self.config.parallel_syncs {
                 break;
             }
+
             let index = self.order[position];
             let instance = &self.instances[index];
-            let (id, reconf) = (instance.id, instance.reconf);
+            let id = instance.id;
+            let reconf = instance.reconf;
             if !self.needs_reconf(instance) || instance.is_reconf_done() {
                 continue;
             }
+
             if let ReplicaReconfState::Sent(at) = reconf
                 && elapsed_exceeds(ctx.now, at, self.config.timers.replica_reconf_timeout)
             {
@@ -327,14 +344,16 @@ impl Sentinel {
                 self.instances[index].reconf_timed_out = true;
                 self.emit(SentinelEvent::ReconfSentTimeout, id, ctx);
             }
+
             let instance = &self.instances[index];
-            let due = !busy(instance.reconf) && instance.is_connected();
+            let due = !is_syncing(instance.reconf) && instance.is_connected();
             if due && self.send_replica_of(index, Some(promoted), ctx) {
                 self.instances[index].reconf = ReplicaReconfState::Sent(ctx.now);
                 self.emit(SentinelEvent::ReconfSent, id, ctx);
                 in_progress += 1;
             }
         }
+
         self.detect_end(promoted, ctx);
     }
 
@@ -342,23 +361,30 @@ impl Sentinel {
     /// or after `failover-timeout`. The remaining replicas are then sent a best-effort `REPLICAOF`,
     /// which the switch in the same tick discards.
     fn detect_end(&mut self, promoted: NodeId, ctx: &mut Context<'_>) {
-        let promoted_down = self.index_of(InstanceId::Node(promoted));
-        if promoted_down.is_some_and(|index| self.instances[index].is_sdown) {
+        let promoted_index = self.index_of(InstanceId::Node(promoted));
+        if promoted_index.is_some_and(|index| self.instances[index].is_sdown) {
             return;
         }
-        let mut others = self.instances.iter().filter(|each| self.needs_reconf(each));
-        let missing = others.any(|each| !each.is_sdown && !each.is_reconf_done());
-        let late = elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout);
+
+        let mut others = self
+            .instances
+            .iter()
+            .filter(|replica| self.needs_reconf(replica));
+        let has_pending_replica =
+            others.any(|replica| !replica.is_sdown && !replica.is_reconf_done());
+        let timed_out = elapsed_exceeds(ctx.now, self.failover.since, self.config.failover_timeout);
         let primary = InstanceId::Node(self.primary);
-        if late {
+
+        if timed_out {
             self.emit(SentinelEvent::FailoverEndTimeout, primary, ctx);
         }
-        if late || !missing {
+        if timed_out || !has_pending_replica {
             self.emit(SentinelEvent::FailoverEnd, primary, ctx);
             self.failover
                 .enter(SentinelFailoverStage::UpdateConfig, ctx.now);
         }
-        if late {
+
+        if timed_out {
             for index in 0..self.instances.len() {
                 let instance = &self.instances[index];
                 let id = instance.id;

@@ -38,9 +38,12 @@ impl Sentinel {
         else {
             return;
         };
+
         let now = ctx.now;
         let particulars = ctx.particulars.get(particulars);
         self.detect_reboot(index, particulars.run_id, ctx);
+
+        // Sentinel discovers replicas from the primary's INFO.
         if self.is_primary(index) {
             for node in particulars.replicas.iter() {
                 let replica =
@@ -50,6 +53,7 @@ impl Sentinel {
                 }
             }
         }
+
         let instance = &mut self.instances[index];
         instance.link_down_seconds = link_down_seconds;
         if status.role == Role::Replica {
@@ -60,11 +64,13 @@ impl Sentinel {
             instance.offset = offset.bytes();
             instance.priority = particulars.priority;
         }
+
         let failing_over = status.failover != FailoverState::NoFailover;
         if failing_over != instance.failing_over {
             instance.failing_over = failing_over;
             instance.failing_over_since = now;
         }
+
         instance.info_at = Some(now);
         // Only a reply advances `info_refresh` (`sentinelRefreshInstanceInfo`, 8.0.1), so the INFO
         // of the first phase stays due until it is answered.
@@ -72,6 +78,7 @@ impl Sentinel {
         // A link that was never up (-1) does not count, because every run starts with one.
         instance.phases.info_superseded |=
             self.objectively_down || self.failover.is_in_progress() || link_down_seconds > 0;
+
         if status.role != instance.role {
             instance.role = status.role;
             instance.role_since = now;
@@ -79,6 +86,7 @@ impl Sentinel {
                 instance.follows_since = now;
             }
         }
+
         if self.tilt.is_some() || self.is_primary(index) {
             // `check_subjectively_down` handles a primary that keeps reporting the replica role.
             return;

@@ -221,6 +221,7 @@ impl Sentinel {
             ticked_at,
             subscribers,
         } = self;
+
         order.clear();
         *objectively_down = false;
         *failover = SentinelFailoverProgress::default();
@@ -232,23 +233,7 @@ impl Sentinel {
     /// Handles an input and appends the resulting effects to `ctx`.
     pub fn handle(&mut self, input: Input, ctx: &mut Context<'_>) {
         match input {
-            Input::Start => {
-                for instance in &mut self.instances {
-                    instance.reinit(role_of(instance.id, self.primary), ctx.now);
-                }
-                self.reshuffle(ctx);
-                if ctx.now == Time::ZERO && !self.known_instances.is_empty() {
-                    self.randomize_phases(ctx);
-                    for instance in &mut self.instances {
-                        instance.was_connected = true;
-                    }
-                }
-                self.ticked_at = ctx.now;
-                let tick = 1_000_000_000 / HZ;
-                let default = DefaultChoice::Always(self.phase_offset(tick));
-                let first = (ctx.chooser).one_of(ctx.tick_stream, "tick", tick, default);
-                ctx.effects.push(Effect::WakeAt(ctx.now + Duration(first)));
-            }
+            Input::Start => self.start(ctx),
             Input::Wake => self.tick(ctx),
             Input::Command(command) => self.handle_operator_command(command, ctx),
             Input::Connected(slot) => self.handle_connected(slot, ctx),
@@ -261,6 +246,29 @@ impl Sentinel {
             Input::Request(peer, request) => self.handle_request(peer, request, ctx),
             Input::Left(peer) => self.set_subscriber(peer, false),
         }
+    }
+
+    /// Reinitializes the instances of a process that has just started, and schedules its first
+    /// tick.
+    fn start(&mut self, ctx: &mut Context<'_>) {
+        for instance in &mut self.instances {
+            instance.reinit(role_of(instance.id, self.primary), ctx.now);
+        }
+        self.reshuffle(ctx);
+
+        // A Sentinel that knows its instances when the run begins is treated as already running.
+        if ctx.now == Time::ZERO && !self.known_instances.is_empty() {
+            self.randomize_phases(ctx);
+            for instance in &mut self.instances {
+                instance.was_connected = true;
+            }
+        }
+
+        self.ticked_at = ctx.now;
+        let tick_nanos = 1_000_000_000 / HZ;
+        let default = DefaultChoice::Always(self.phase_offset(tick_nanos));
+        let delay = (ctx.chooser).one_of(ctx.tick_stream, "tick", tick_nanos, default);
+        ctx.effects.push(Effect::WakeAt(ctx.now + Duration(delay)));
     }
 
     /// Gives the periodic commands random phases, for a Sentinel that was running before time zero.

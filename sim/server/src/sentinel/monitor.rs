@@ -147,13 +147,14 @@ impl Sentinel {
         }
     }
 
-    /// `sentinelSendPeriodicCommands`
+    /// `sentinelSendPeriodicCommands`: sends INFO, PING and the hello message when they are due.
     fn send_periodic_commands(&mut self, index: usize, ctx: &mut Context<'_>) {
         let now = ctx.now;
         let instance = &self.instances[index];
         if !instance.is_connected() || instance.pending_commands >= MAX_PENDING {
             return;
         }
+
         let needs_frequent_info = self.objectively_down
             || self.failover.is_in_progress()
             || instance.link_down_seconds != 0;
@@ -164,22 +165,27 @@ impl Sentinel {
         };
         let ping_period = self.ping_period();
         let postponed = self.would_be_postponed(index);
+
+        // A command is due when its period has passed, or at its first send time (`phases`).
+        // `take_if_due` clears that time, so that it fires once.
         let instance = &mut self.instances[index];
-        let due = |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));
-        let reached = |phase: &mut Option<Time>| phase.take_if(|at| *at <= now).is_some();
+        let period_passed =
+            |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));
+        let take_if_due = |phase: &mut Option<Time>| phase.take_if(|at| *at <= now).is_some();
         let first_info_due = if instance.phases.info_superseded {
-            reached(&mut instance.phases.info)
+            take_if_due(&mut instance.phases.info)
         } else {
             instance.phases.info.is_some_and(|at| at <= now)
         };
-        let info_due =
-            !instance.is_sentinel() && (first_info_due || due(instance.info_at, info_period));
-        let ping_due = reached(&mut instance.phases.ping)
+        let info_due = !instance.is_sentinel()
+            && (first_info_due || period_passed(instance.info_at, info_period));
+        let ping_due = take_if_due(&mut instance.phases.ping)
             || (elapsed_exceeds(now, instance.pong_at, ping_period)
                 && (instance.pinged_at).is_none_or(|at| now.since(at).times(2) > ping_period));
         let hello_due = !postponed
-            && (reached(&mut instance.phases.hello)
-                || due(instance.published_at, self.config.timers.publish_period));
+            && (take_if_due(&mut instance.phases.hello)
+                || period_passed(instance.published_at, self.config.timers.publish_period));
+
         if info_due {
             self.send(index, SentinelRequestKind::Info, Command::Info, ctx);
         }
@@ -211,6 +217,7 @@ impl Sentinel {
             return;
         };
         let instance = &mut self.instances[index];
+
         if slot.is_subscription() {
             instance.heard_at = Some(ctx.now);
             if let Reply::Published(message) = reply
@@ -220,6 +227,7 @@ impl Sentinel {
             }
             return;
         }
+
         instance.pending_commands = instance.pending_commands.saturating_sub(1);
         if tag == SentinelRequestKind::Ping.tag() {
             // `sentinelPingReplyCallback`
@@ -227,8 +235,9 @@ impl Sentinel {
             if pong {
                 instance.rebooted_at = None;
             }
-            let passes = |error: ErrorKind| error.is_loading() || error == ErrorKind::MasterDown;
-            if pong || matches!(reply, Reply::Error(error) if passes(error)) {
+            let shows_availability =
+                |error: ErrorKind| error.is_loading() || error == ErrorKind::MasterDown;
+            if pong || matches!(reply, Reply::Error(error) if shows_availability(error)) {
                 instance.available_at = ctx.now;
                 instance.ping_since = None;
             }
@@ -252,37 +261,45 @@ impl Sentinel {
         let is_primary = self.is_primary(index);
         let down_after = self.config.down_after;
         let instance = &mut self.instances[index];
-        let silent = match (instance.ping_since, instance.is_connected()) {
+
+        let silent_for = match (instance.ping_since, instance.is_connected()) {
             (Some(since), _) => now.since(since),
             (None, false) => now.since(instance.available_at),
             (None, true) => Duration::ZERO,
         };
-        let old = |link: InstanceLinkState| {
+
+        // Close a silent connection so that it is dialled again, unless it was opened recently.
+        let is_old_enough = |link: InstanceLinkState| {
             link.dialled_at().is_some_and(|at| {
                 elapsed_exceeds(now, at, self.config.timers.min_link_reconnect_period)
             })
         };
-        let half = |since| now.since(since).times(2) > down_after;
-        if old(instance.commands) && instance.ping_since.is_some_and(half) && half(instance.pong_at)
+        let exceeds_half_timeout = |since| now.since(since).times(2) > down_after;
+        if is_old_enough(instance.commands)
+            && instance.ping_since.is_some_and(exceeds_half_timeout)
+            && exceeds_half_timeout(instance.pong_at)
         {
             let slot = ConnSlot::commands(instance.id);
             instance.disconnect(slot);
             ctx.effects.push(Effect::Close(slot));
         }
-        let unheard = (instance.heard_at)
+
+        let subscription_is_silent = (instance.heard_at)
             .is_none_or(|at| elapsed_exceeds(now, at, self.config.timers.publish_period.times(3)));
-        if old(instance.subscription) && unheard {
+        if is_old_enough(instance.subscription) && subscription_is_silent {
             let slot = ConnSlot::subscription(instance.id);
             instance.disconnect(slot);
             ctx.effects.push(Effect::Close(slot));
         }
+
         let grace = || down_after + self.config.timers.info_period.times(2);
         let demoted = is_primary
             && instance.role == Role::Replica
             && elapsed_exceeds(now, instance.role_since, grace());
-        let loads = (instance.rebooted_at.zip(self.config.reboot_down_after))
+        let is_stuck_loading = (instance.rebooted_at.zip(self.config.reboot_down_after))
             .is_some_and(|(at, allowed)| elapsed_exceeds(now, at, allowed));
-        let down = silent > down_after || demoted || loads;
+        let down = silent_for > down_after || demoted || is_stuck_loading;
+
         if down != instance.is_sdown {
             instance.is_sdown = down;
             let id = instance.id;

@@ -119,6 +119,7 @@ impl Sentinel {
         if self.arity_error(command).is_some() {
             return;
         }
+
         let myself = InstanceId::Sentinel(self.id);
         let primary = InstanceId::Node(self.primary);
         match (command, self.monitors) {

@@ -69,27 +69,29 @@ impl Sentinel {
     }
 
     fn instance_info(&self, instance: &MonitoredInstance, now: Time) -> MonitoredInstanceInfo {
-        let primary = instance.id == InstanceId::Node(self.primary);
-        let (reconf, failing_over) = (instance.reconf, self.failover.is_in_progress());
+        let is_primary = instance.id == InstanceId::Node(self.primary);
+        let reconf = instance.reconf;
+        let failing_over = self.failover.is_in_progress();
         let flags = [
             ("s_down", instance.is_sdown),
-            ("o_down", primary && self.objectively_down),
-            ("master", primary),
-            ("slave", !primary && !instance.is_sentinel()),
+            ("o_down", is_primary && self.objectively_down),
+            ("master", is_primary),
+            ("slave", !is_primary && !instance.is_sentinel()),
             ("sentinel", instance.is_sentinel()),
             ("disconnected", !instance.is_connected()),
             ("master_down", instance.vote_state.primary_down),
-            ("failover_in_progress", primary && failing_over),
+            ("failover_in_progress", is_primary && failing_over),
             ("promoted", self.failover.has_selected(instance.id)),
             ("reconf_sent", matches!(reconf, ReplicaReconfState::Sent(_))),
             ("reconf_inprog", reconf == ReplicaReconfState::InProgress),
             ("reconf_done", instance.is_reconf_done()),
         ];
-        let set = flags.into_iter().filter(|(_, set)| *set);
+        let set_flags = flags.into_iter().filter(|(_, is_set)| *is_set);
+
         MonitoredInstanceInfo {
             who: instance.id,
             run_id: instance.run_id,
-            flags: set.map(|(flag, _)| flag).collect(),
+            flags: set_flags.map(|(flag, _)| flag).collect(),
             pending: instance.pending_commands,
             silent_for: now.since(instance.available_at),
             role: instance.role,

@@ -19,26 +19,34 @@ impl Sentinel {
     /// last INFO, hello and connection attempt.
     pub(super) fn switch_to(&mut self, primary: NodeId, ctx: &mut Context<'_>) {
         let entry = &self.instances[self.primary_index()];
-        let times = (entry.info_at, entry.published_at, entry.dialled_at);
+        let kept_times = (entry.info_at, entry.published_at, entry.dialled_at);
         let phases = entry.phases;
+
         if self.index_of(InstanceId::Node(primary)).is_none() {
             // After `SENTINEL RESET`, a peer's hello can name a node that is not in the table.
             self.instances
                 .push(MonitoredInstance::new(InstanceId::Node(primary)));
         }
-        let old = std::mem::replace(&mut self.primary, primary);
+        let old_primary = std::mem::replace(&mut self.primary, primary);
         self.log(SentinelEvent::SwitchPrimary, InstanceId::Node(primary), ctx);
-        self.publish(SentinelEvent::SwitchPrimary, InstanceId::Node(old), ctx);
+        self.publish(
+            SentinelEvent::SwitchPrimary,
+            InstanceId::Node(old_primary),
+            ctx,
+        );
+
         self.reset_failover();
         for index in 0..self.instances.len() {
             if !self.instances[index].is_sentinel() {
                 self.reset_instance(index, ctx);
             }
         }
+
         let index = self.primary_index();
         let entry = &mut self.instances[index];
-        (entry.info_at, entry.published_at, entry.dialled_at) = times;
+        (entry.info_at, entry.published_at, entry.dialled_at) = kept_times;
         entry.phases = phases;
+
         for index in 0..self.instances.len() {
             let instance = &self.instances[index];
             if !instance.is_sentinel() && !self.is_primary(index) {

@@ -49,11 +49,17 @@ pub fn split_host_and_port(name: &str) -> Option<(&str, Option<u16>)> {
     if is_ipv6(name) {
         return Some((name, None));
     }
-    let (host, port) = match name.rsplit_once(':').filter(|_| !name.ends_with(']')) {
-        Some((host, port)) => (host, Some(port.parse().ok().filter(|port| *port > 0)?)),
-        None => (name, None),
+
+    let (host, port) = match name.rsplit_once(':') {
+        Some((host, port)) if !name.ends_with(']') => {
+            (host, Some(port.parse().ok().filter(|port| *port > 0)?))
+        }
+        _ => (name, None),
     };
-    let bare = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+
+    let bare = host
+        .strip_prefix('[')
+        .and_then(|rest| rest.strip_suffix(']'));
     // `CLUSTER NODES` prints an IPv6 address and its port without brackets.
     let is_plain = bare.is_none() && !host.is_empty() && !host.contains([':', '[', ']']);
     let host = bare.unwrap_or(host);

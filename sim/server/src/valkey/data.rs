@@ -270,13 +270,16 @@ impl Dataset {
         if write == WriteId::NONE {
             return false;
         }
-        let (word, bit) = ((write.0 / 64) as usize, 1 << (write.0 % 64));
+
+        let word = (write.0 / 64) as usize;
+        let bit = 1 << (write.0 % 64);
         if word >= self.applied_writes.len() {
             self.applied_writes.resize(word + 1, 0);
         }
-        let before = self.applied_writes[word] & bit != 0;
+
+        let was_applied = self.applied_writes[word] & bit != 0;
         self.applied_writes[word] |= bit;
-        before
+        was_applied
     }
 
     #[inline]

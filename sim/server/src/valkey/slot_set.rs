@@ -41,12 +41,14 @@ impl SlotSet {
     }
 
     pub(super) fn insert_all(&mut self, slots: SlotRange) {
-        let (first, last) = (slots.first.0, slots.last.0);
-        let words = usize::from(first / 64)..=usize::from(last / 64);
-        let (begins, ends) = (*words.start(), *words.end());
-        for index in words {
-            let from = if index == begins { first % 64 } else { 0 };
-            let until = if index == ends { last % 64 } else { 63 };
+        let first = slots.first.0;
+        let last = slots.last.0;
+        let first_word = usize::from(first / 64);
+        let last_word = usize::from(last / 64);
+
+        for index in first_word..=last_word {
+            let from = if index == first_word { first % 64 } else { 0 };
+            let until = if index == last_word { last % 64 } else { 63 };
             self.0[index] |= (u64::MAX << from) & (u64::MAX >> (63 - until));
         }
     }

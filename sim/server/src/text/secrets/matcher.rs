@@ -58,6 +58,7 @@ impl SecretMatcher {
         if self.spellings.is_empty() {
             return text.into();
         }
+
         let mut matches = self.find_all(text);
         for layer in unescaped_layers(text) {
             let found = self.find_all(&layer.bytes).into_iter();
@@ -66,22 +67,27 @@ impl SecretMatcher {
         if matches.is_empty() {
             return text.into();
         }
+
+        // Of overlapping matches, only the first gets a placeholder, but all of them are removed.
         matches.sort_by_key(|(range, _)| (range.start, Reverse(range.end)));
-        let (mut masked, mut done) = (Vec::new(), 0);
+        let mut masked = Vec::new();
+        let mut consumed = 0;
         for (range, placeholder) in matches {
-            if range.start >= done {
-                masked.extend(&text[done..range.start]);
+            if range.start >= consumed {
+                masked.extend(&text[consumed..range.start]);
                 masked.extend(placeholder.as_bytes());
             }
-            done = done.max(range.end);
+            consumed = consumed.max(range.end);
         }
-        masked.extend(&text[done..]);
+
+        masked.extend(&text[consumed..]);
         masked.into()
     }
 
     /// Returns the literal matches, which may overlap.
     fn find_all(&self, text: &[u8]) -> Vec<SecretMatch<'_>> {
-        let (mut matches, mut at) = (Vec::new(), 0);
+        let mut matches = Vec::new();
+        let mut at = 0;
         while at < text.len() {
             if let Some(length) = self.leading_placeholder(&text[at..]) {
                 // Text can be masked twice, and a name can contain a secret.

@@ -53,7 +53,8 @@ fn password_of_url(value: &[u8]) -> Option<&[u8]> {
 fn base64_spellings(secret: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     (0..3).flat_map(move |shift: usize| {
         let data = [&[0; 2][..shift], secret].concat();
-        let own = (shift * 8).div_ceil(6)..data.len() * 8 / 6;
-        [STANDARD_NO_PAD, URL_SAFE_NO_PAD].map(|engine| engine.encode(&data)[own.clone()].into())
+        let secret_digits = (shift * 8).div_ceil(6)..data.len() * 8 / 6;
+        [STANDARD_NO_PAD, URL_SAFE_NO_PAD]
+            .map(|engine| engine.encode(&data)[secret_digits.clone()].into())
     })
 }

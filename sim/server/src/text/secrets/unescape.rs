@@ -40,8 +40,12 @@ pub(super) fn unescaped_layers(text: &[u8]) -> impl Iterator<Item = UnescapedTex
 }
 
 fn unescape(text: &[u8], origin_of: impl Fn(usize) -> usize) -> Option<UnescapedText> {
+    // Text without an escape needs no decoded copy.
     (0..text.len()).find_map(|at| leading_escape(&text[at..]))?;
-    let (mut bytes, mut origins, mut rest) = (Vec::new(), Vec::new(), text);
+
+    let mut bytes = Vec::new();
+    let mut origins = Vec::new();
+    let mut rest = text;
     while let [first, others @ ..] = rest {
         let origin = origin_of(text.len() - rest.len());
         if let Some((decoded, after)) = leading_escape(rest) {
@@ -53,6 +57,7 @@ fn unescape(text: &[u8], origin_of: impl Fn(usize) -> usize) -> Option<Unescaped
         }
         origins.resize(bytes.len(), origin);
     }
+
     origins.push(origin_of(text.len()));
     Some(UnescapedText { bytes, origins })
 }

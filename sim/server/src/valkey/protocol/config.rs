@@ -520,9 +520,12 @@ impl ConfigSetting {
             within(text.parse().ok(), min, u32::MAX).ok_or(format!("{what}, at least {min}"))
         };
         let keyword = |words: &[&str]| {
-            let index = words.iter().position(|it| it.eq_ignore_ascii_case(text));
+            let index = words
+                .iter()
+                .position(|word| word.eq_ignore_ascii_case(text));
             index.map(|index| index as u128)
         };
+
         let bits = match parameter.syntax() {
             ConfigValueSyntax::YesNo if parameter == Parameter::ClusterReplicaNoFailover => {
                 keyword(&["no", "yes", IF_EMPTY.0]).ok_or("yes, no or if-empty")?
@@ -544,12 +547,13 @@ impl ConfigSetting {
                 .ok_or("at most three pairs of numbers below 65536")?,
             ConfigValueSyntax::ShutdownOptions => text.parse::<ShutdownOnSignal>()?.pack(),
             ConfigValueSyntax::BufferLimit => match ClientClassBufferLimit::parse_all(text)?[..] {
-                [one] => one
+                [limit] => limit
                     .pack()
                     .ok_or("limits below 256gb, and at most three days")?,
                 _ => return Err("one class in each command".to_owned()),
             },
         };
+
         Ok(ConfigSetting {
             parameter,
             value: bits as u32,

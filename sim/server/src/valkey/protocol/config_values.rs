@@ -164,7 +164,7 @@ impl ClientClassBufferLimit {
     pub(super) fn parse_all(text: &str) -> Result<Vec<ClientClassBufferLimit>, &'static str> {
         let text = text.to_ascii_lowercase().replace("slave", "replica");
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
-        let one = |words: &[&str]| {
+        let parse_class = |words: &[&str]| {
             let [class, hard, soft, seconds] = words else {
                 return None;
             };
@@ -176,7 +176,7 @@ impl ClientClassBufferLimit {
             let class = CLASSES.iter().position(|known| known == class)?;
             Some(ClientClassBufferLimit(class, limit))
         };
-        let all: Option<Vec<_>> = words.chunks(4).map(one).collect();
+        let all: Option<Vec<_>> = words.chunks(4).map(parse_class).collect();
         all.filter(|all| !all.is_empty()).ok_or(
             "a class (normal, replica or pubsub), a hard limit, a soft limit and seconds, such as \
              \"replica 256mb 64mb 60\"",
@@ -216,7 +216,8 @@ impl ClientClassBufferLimit {
 impl fmt::Display for ClientClassBufferLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ClientClassBufferLimit(class, limit) = *self;
-        let (hard, soft) = (format_bytes(limit.hard), format_bytes(limit.soft));
+        let hard = format_bytes(limit.hard);
+        let soft = format_bytes(limit.soft);
         write!(f, "{} {hard} {soft} {}", CLASSES[class], limit.soft_seconds)
     }
 }

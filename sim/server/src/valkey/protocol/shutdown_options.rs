@@ -84,7 +84,11 @@ impl ShutdownOnSignal {
 
     /// Returns the value of its line in `valkey.conf`. The default has none, since 6.2 would reject it.
     pub(super) fn config_lines(self) -> Vec<String> {
-        Vec::from_iter((self != ShutdownOnSignal::default()).then(|| self.to_string()))
+        if self == ShutdownOnSignal::default() {
+            Vec::new()
+        } else {
+            vec![self.to_string()]
+        }
     }
 }
 

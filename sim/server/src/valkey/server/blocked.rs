@@ -202,14 +202,17 @@ impl Server {
                 }
             }));
         }
+
         let client = &self.clients[slot.0 as usize];
         let offset = client.write_offset;
         let acknowledged = self.count_acknowledged(offset);
-        let enough = acknowledged >= u32::from(replicas)
+        let is_satisfied = acknowledged >= u32::from(replicas)
             || turn.has_defect(InjectedDefect::WaitReturnsAtOnce);
-        if enough || client.in_multi {
+        // A transaction cannot block, so it gets the current count.
+        if is_satisfied || client.in_multi {
             return Some(Reply::Int(acknowledged));
         }
+
         let until = blocking_deadline(turn, timeout_ms);
         let blocked = BlockingOperation::Wait {
             tag,
@@ -255,6 +258,7 @@ impl Server {
                 | BlockingOperation::Postponed(_)
                 | BlockingOperation::Released(_) => continue,
             };
+
             if self.cluster.is_some()
                 && turn.behaviour.blocked_clients == RoleChangeUnblockRule::RedirectAtCompletion
             {
@@ -262,6 +266,7 @@ impl Server {
                 self.redirect_blocked_client_if_needed(slot, turn);
                 continue;
             }
+
             match self.unblock_action(slot, kind, turn) {
                 UnblockAction::Stay => {}
                 UnblockAction::Redirect(to) => {
@@ -296,10 +301,12 @@ impl Server {
                 if client.readonly && !kind.flags().any(Flags::WRITE) {
                     return UnblockAction::Stay;
                 }
-                let redirect = self
-                    .primary
-                    .filter(|_| client.capa && kind != CommandKind::Wait);
-                redirect.map_or(UnblockAction::Disconnect, UnblockAction::Redirect)
+                match self.primary {
+                    Some(primary) if client.capa && kind != CommandKind::Wait => {
+                        UnblockAction::Redirect(primary)
+                    }
+                    _ => UnblockAction::Disconnect,
+                }
             }
         }
     }
@@ -348,8 +355,9 @@ impl Server {
         if !client.is_open() || client.closing {
             return Some(Reply::Int(0));
         }
-        let (tag, timed_out) = if let Some(timed_out) = self.timeout_reply(client.blocked) {
-            timed_out
+
+        let (tag, timeout_reply) = if let Some(tagged_reply) = self.timeout_reply(client.blocked) {
+            tagged_reply
         } else if let BlockingOperation::Postponed(request) = client.blocked
             && turn.behaviour.postponed_unblock == PostponedUnblockRule::Panics
         {
@@ -361,8 +369,9 @@ impl Server {
         } else {
             return Some(Reply::Int(0));
         };
+
         let reply = match reason {
-            ClientUnblockMode::Timeout => timed_out,
+            ClientUnblockMode::Timeout => timeout_reply,
             ClientUnblockMode::Error => Reply::Error(ErrorKind::UnblockedByClient),
         };
         self.unblock(target, tag, reply, turn);

@@ -11,7 +11,7 @@ use crate::valkey::{
     Addr, AddressBook, BaseVersion, Config, DatasetOrigin, DroppedWrites, Epoch, InjectedDefect,
     NodeId, Persistence, ReplId, WriteLossCause,
 };
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 
 /// The delay from process start to the first `serverCron` (8.0.1, server.c:2732).
@@ -68,7 +68,8 @@ impl Server {
     pub fn reset(&mut self, root: NodeId) {
         self.data.clear();
         self.disk.rdb.data.clear();
-        (self.disk.rdb.version, self.disk.aof.base_version) = (None, None);
+        self.disk.rdb.version = None;
+        self.disk.aof.base_version = None;
         self.disk.rdb.replid = ReplId::new(root, 0);
         self.disk.rdb.offset = INITIAL_OFFSET;
         self.disk.rdb.redirect_epoch = Epoch::FIRST;
@@ -143,6 +144,7 @@ impl Server {
             fan_out_limit: _,
             dropped: _,
         } = self;
+
         link.forget();
         if let Some(cluster) = cluster {
             cluster.clear_volatile_state();
@@ -217,6 +219,7 @@ impl Server {
             }
             ServerStartMode::Now => turn.config.clone_from(&self.disk.config),
         }
+
         self.clear_volatile_state();
         if turn.config.appendonly {
             self.disk
@@ -228,42 +231,33 @@ impl Server {
         self.saves = PersistenceState::new(turn.now);
         self.value_size = turn.config.value_size;
         self.new_run_id(turn);
+
         let primary = match (&mut self.cluster, self.disk.file) {
             (Some(cluster), _) => cluster.boot(start, turn).map(AddressBook::of),
             (None, ReplicaOfLine::Initial) => primary,
             (None, ReplicaOfLine::Rewritten(primary)) => primary,
         };
+
         // `loadDataFromDisk` (8.0.1, server.c:6463) ignores the RDB file if `appendonly` is on, even
         // after a `SHUTDOWN` that saved one. `loadSingleAppendOnlyFile` (aof.c:1447) takes no
         // replication ID from an RDB preamble. Both hold from 7.2.7 to 9.1.2.
         let from_aof = restarted && turn.config.appendonly;
         let without_file = restarted && turn.config.persistence == Persistence::None;
-        let loses_history = from_aof
-            || without_file
-            || (primary.is_none() && restarted && !turn.behaviour.redis.history_is_loaded);
+        let is_restarted_primary = primary.is_none() && restarted;
+        let ignores_saved_history = is_restarted_primary && !turn.behaviour.redis.history_is_loaded;
+        let loses_history = from_aof || without_file || ignores_saved_history;
         let offset = if loses_history {
             0
         } else {
             self.disk.rdb.offset
         };
-        let data = if from_aof {
-            &self.disk.aof.written
-        } else {
-            &self.disk.rdb.data
-        };
-        self.dropped.extend(DroppedWrites::between(
-            turn.now,
-            WriteLossCause::ByRestart,
-            (self.offset, &self.data),
-            (offset, data),
-        ));
-        self.data.copy_from(data);
-        self.offset = offset;
-        self.redirect_epoch = self.disk.rdb.redirect_epoch;
+        self.restore_dataset(from_aof, offset, turn.now);
+
         self.primary = primary;
         self.open_slot(HostId(u32::MAX));
         self.start_crons(start, turn);
-        if (primary.is_none() && restarted) || from_aof {
+
+        if is_restarted_primary || from_aof {
             self.replid = self.new_replid();
             if !loses_history {
                 self.replid2 = Some(self.disk.rdb.replid);
@@ -272,18 +266,21 @@ impl Server {
         } else {
             self.replid = self.disk.rdb.replid;
         }
+
         self.backlog.start_at(self.offset);
         if loses_history || (restarted && primary.is_some()) {
             // `loadDataFromDisk` (8.0.1, server.c) creates a backlog only for a primary that has
             // found its replication ID.
             self.backlog.forget();
         }
+
         // `loadDataFromDisk` caches a primary only from an RDB file. Otherwise `PSYNC ? -1`
         // follows, except in a cluster: `clusterCron` (8.0.1, cluster_legacy.c:5079) sets the primary
         // as for a demotion, which caches the node's own replication ID.
         if primary.is_some() && (!loses_history || self.cluster.is_some()) {
             self.cached_primary = Some((self.replid, self.offset));
         }
+
         match start {
             ServerStartMode::Earlier { .. } => {
                 self.trace_role(turn);
@@ -296,13 +293,33 @@ impl Server {
                 if primary.is_some() {
                     self.link.repl_state = ReplState::Connect;
                 }
-                let takes = match turn.config.persistence {
+                let load_time = match turn.config.persistence {
                     Persistence::None => Duration::ZERO,
                     Persistence::LastSync | Persistence::Everything => turn.config.dataset_load,
                 };
-                self.start_loading(DatasetOrigin::Disk, takes, turn);
+                self.start_loading(DatasetOrigin::Disk, load_time, turn);
             }
         }
+    }
+
+    /// Replaces the dataset with that of the AOF or the RDB file, at replication offset `offset`,
+    /// and records the writes that are lost as a result.
+    fn restore_dataset(&mut self, from_aof: bool, offset: u64, now: Time) {
+        let data = if from_aof {
+            &self.disk.aof.written
+        } else {
+            &self.disk.rdb.data
+        };
+        self.dropped.extend(DroppedWrites::between(
+            now,
+            WriteLossCause::ByRestart,
+            (self.offset, &self.data),
+            (offset, data),
+        ));
+
+        self.data.copy_from(data);
+        self.offset = offset;
+        self.redirect_epoch = self.disk.rdb.redirect_epoch;
     }
 
     fn start_crons(&mut self, start: ServerStartMode, turn: &EventLoopTurn<'_>) {
@@ -311,7 +328,9 @@ impl Server {
                 self.clock = clock;
                 let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
                 let second = Duration::secs(1);
-                let (runs, phase) = (phase.0 / second.0, Duration(phase.0 % second.0));
+                let runs = phase.0 / second.0;
+                let phase = Duration(phase.0 % second.0);
+
                 self.cron_loops = phase.0 / period.0;
                 self.next_cron = turn.now + Duration(phase.0 % period.0) + Duration(1);
                 self.replication_cron_loops = 1 + runs;

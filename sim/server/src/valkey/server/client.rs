@@ -95,12 +95,12 @@ impl ServerClient {
     }
 
     pub(super) fn close(&mut self) {
-        let (mut queue, mut input) = (
-            std::mem::take(&mut self.queue),
-            std::mem::take(&mut self.input),
-        );
+        // The buffers are kept, so that the next connection in this slot reuses their memory.
+        let mut queue = std::mem::take(&mut self.queue);
+        let mut input = std::mem::take(&mut self.input);
         queue.clear();
         input.clear();
+
         *self = ServerClient {
             queue,
             input,
@@ -153,7 +153,7 @@ impl Server {
     /// `REPLICAOF` in the same transaction. The model still sends other replies of this turn.
     pub(super) fn client_kill(
         &mut self,
-        me: ConnSlot,
+        caller: ConnSlot,
         kind: ClientType,
         turn: &mut EventLoopTurn<'_>,
     ) -> u32 {
@@ -161,10 +161,11 @@ impl Server {
         for index in 0..self.clients.len() as u32 {
             let slot = ConnSlot(index);
             let client = &mut self.clients[index as usize];
-            let spared = slot == me || slot == ConnSlot::OPERATOR;
+            let spared = slot == caller || slot == ConnSlot::OPERATOR;
             if spared || !client.is_open() || client.kind() != kind {
                 continue;
             }
+
             if std::mem::take(&mut client.has_unsent_unblock) {
                 let is_reply =
                     |effect: &Effect| matches!(effect, Effect::Send(to, _) if *to == slot);
@@ -174,14 +175,15 @@ impl Server {
             } else if client.closing {
                 continue;
             }
+
             killed += 1;
             client.input.clear();
             client.discard();
-            let replica = client.replica;
+            let is_replica = client.replica;
             self.stop_waiting(slot);
             self.subscribers.remove(slot);
             self.close_asap(slot);
-            if replica {
+            if is_replica {
                 self.replica_lost(slot);
             }
         }

@@ -18,20 +18,23 @@ impl Server {
         if self.shutdown_cron(turn) {
             return;
         }
+
         self.update_paused_actions(turn);
         self.save_cron(turn);
         self.link.header_wait.expire(turn.now);
-        let every = match self.failover.state {
+
+        let replication_period = match self.failover.state {
             FailoverState::NoFailover => Duration::secs(1),
             FailoverState::WaitForSync | FailoverState::InProgress => Duration::millis(100),
         };
-        // `run_with_period`
-        if period >= every || self.cron_loops.is_multiple_of(every.0 / period.0) {
+        if self.is_cron_task_due(replication_period, period) {
             self.replication_cron(turn);
         }
+
         if self.cluster.is_some() || turn.config.timeout.0 > 0 {
             self.clients_cron(turn);
         }
+
         // `clientsCron` (8.0.1, server.c:1047) lets a soft limit expire while the stream is idle.
         if !self
             .replicas
@@ -40,19 +43,33 @@ impl Server {
         {
             self.limit_replica_buffers(turn);
         }
+
         self.active_expire(turn);
         if self.cluster.is_some() {
-            let every = Duration::millis(100);
-            if period >= every || self.cron_loops.is_multiple_of(every.0 / period.0) {
+            let cluster_period = Duration::millis(100);
+            if self.is_cron_task_due(cluster_period, period) {
                 self.cluster_cron(turn);
             }
         }
+
         self.cron_loops += 1;
     }
 
-    /// `replicationCron` (8.0.1, replication.c:4496)
+    /// `run_with_period`: returns whether a task that runs every `task_period` is due in this run
+    /// of `serverCron`, which itself runs every `cron_period`.
+    #[inline]
+    fn is_cron_task_due(&self, task_period: Duration, cron_period: Duration) -> bool {
+        cron_period >= task_period
+            || self
+                .cron_loops
+                .is_multiple_of(task_period.0 / cron_period.0)
+    }
+
+    /// `replicationCron` (8.0.1, replication.c:4496): times out and restores the link to the
+    /// primary, acknowledges the stream, and then attends to this node's replicas.
     fn replication_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.update_failover_status(turn);
+
         let timeout = turn.config.repl_timeout;
         let silent = self.clock.longer_than(timeout, self.link.last_io, turn.now);
         if silent || self.link.download_has_failed() {
@@ -75,12 +92,14 @@ impl Server {
                 LinkState::None | LinkState::Down => {}
             }
         }
+
         if self.link.repl_state == ReplState::Connect {
             self.connect_with_primary(turn);
         }
         if self.link.repl_state == ReplState::Connected {
             self.send_ack(turn);
         }
+
         self.replicas_cron(turn);
         if matches!(self.link.repl_state, ReplState::Received { .. }) {
             // `handleBioThreadFinishedRDBDownload` (9.x)

@@ -38,12 +38,12 @@ impl Server {
                 return self.block_client(slot, BlockingOperation::Stream { tag, key, until });
             }
             // There is no reply if the process panics.
-            Command::ClientUnblock(id, why) => self.client_unblock(ConnSlot(id), why, turn),
+            Command::ClientUnblock(id, mode) => self.client_unblock(ConnSlot(id), mode, turn),
             Command::Wait {
                 replicas,
                 timeout_ms,
             } => self.wait(slot, tag, replicas, timeout_ms, turn),
-            Command::Shutdown(how) => self.shutdown_command(slot, tag, how, turn),
+            Command::Shutdown(options) => self.shutdown_command(slot, tag, options, turn),
             Command::ReplConfAck(offset) => {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
@@ -120,6 +120,7 @@ impl Server {
             | Command::Auth
             | Command::ReplConfCapaDualChannel => Some(self.call(slot, command, turn)),
         };
+
         let Some(reply) = reply else { return };
         self.reply(slot, tag, reply, turn);
         if !self.ready_keys.is_empty() {
@@ -292,12 +293,16 @@ impl Server {
             Command::ClusterSlots | Command::ClusterNodes | Command::ClusterShards => {
                 self.cluster_slots_command(turn)
             }
-            Command::ClusterFailover(how) => self.cluster_failover_command(how, turn),
-            Command::ClusterSetSlot(of, what) => self.cluster_setslot_command(of, what, turn),
+            Command::ClusterFailover(mode) => self.cluster_failover_command(mode, turn),
+            Command::ClusterSetSlot(hash_slot, state) => {
+                self.cluster_setslot_command(hash_slot, state, turn)
+            }
             Command::ClusterMigrateSlots(slots, to) => self.migrate_slots_command(slots, to, turn),
             Command::ClusterCancelSlotMigrations => self.cancel_slot_migrations_command(turn),
             Command::ClusterBumpEpoch => self.cluster_bumpepoch_command(turn),
-            Command::ClusterPeer(how, peer) => self.cluster_peer_command(how, peer, turn),
+            Command::ClusterPeer(subcommand, peer) => {
+                self.cluster_peer_command(subcommand, peer, turn)
+            }
             // WAIT and XREAD do not block inside a transaction. `execute` handles the other cases.
             Command::Wait { .. } => Reply::Int(self.count_acknowledged(self.offset)),
             Command::XReadBlock { .. } => Reply::Nil,
@@ -356,6 +361,7 @@ impl Server {
         if let Some(key) = op.key() {
             self.expire_if_needed(key, turn);
         }
+
         match self.data.apply(op) {
             Err(WrongType) => return Reply::Error(ErrorKind::WrongType),
             Ok(WriteDuplicateStatus::Again { changed }) => {
@@ -363,6 +369,7 @@ impl Server {
             }
             Ok(WriteDuplicateStatus::First) => {}
         }
+
         self.touch_watched(op);
         if let ReplOp::FlushAll(_) = op {
             self.reset_rdb_file(turn);
@@ -371,6 +378,7 @@ impl Server {
             self.propagate(op);
         }
         self.clients[slot.0 as usize].write_offset = self.offset;
+
         match op {
             ReplOp::Set(..) => Reply::Ok,
             ReplOp::Incr(key, _) => match self.data.get(key) {
@@ -437,7 +445,9 @@ impl Server {
         changed: bool,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        if let (Some(peer), Some(write)) = (self.clients[slot.0 as usize].peer, write) {
+        if let Some(peer) = self.clients[slot.0 as usize].peer
+            && let Some(write) = write
+        {
             let event = ServerEvent::Repeated {
                 peer,
                 write,
@@ -495,7 +505,9 @@ impl Server {
         message: MessageId,
         turn: &mut EventLoopTurn<'_>,
     ) -> u32 {
-        let (mut receivers, first) = (0, turn.effects.len());
+        let mut receivers = 0;
+        let first_effect = turn.effects.len();
+
         // Patterns do not match shard channels.
         let by_pattern =
             (self.subscribers.clients_of(EVENTS)).filter(|_| shard_channel_key(channel).is_none());
@@ -509,8 +521,9 @@ impl Server {
             }
             receivers += 1;
         }
+
         if message.hello_id().is_none() {
-            for index in first..turn.effects.len() {
+            for index in first_effect..turn.effects.len() {
                 if let Effect::Send(slot, _) = turn.effects[index] {
                     self.limit_subscriber_buffer(slot, turn);
                 }
@@ -539,16 +552,19 @@ impl Server {
             self.discard_transaction(slot);
             return Some(Reply::Nil);
         }
+
         let mut queue = std::mem::take(&mut client.queue);
         self.discard_transaction(slot);
         let count = queue.len();
         for (_, command) in queue.drain(..) {
-            if let Command::Shutdown(how) = command {
-                self.shutdown_command(slot, tag, how, turn)?;
+            if let Command::Shutdown(options) = command {
+                self.shutdown_command(slot, tag, options, turn)?;
                 continue;
             }
             self.call(slot, command, turn);
         }
+
+        // The empty queue goes back, so that its memory is reused.
         self.clients[slot.0 as usize].queue = queue;
         Some(Reply::Array(count as u16))
     }

@@ -75,6 +75,7 @@ impl Server {
                 Some(_) => {}
             }
         }
+
         let to = match self.replicas.first() {
             Some(first) if turn.has_defect(InjectedDefect::TargetIgnored) => first.address,
             Some(_) | None => to,
@@ -88,6 +89,7 @@ impl Server {
             announced: false,
             psync_sent: false,
         };
+
         // Neither a timeout nor CLIENT UNPAUSE ends this pause, only `clearFailoverState`.
         self.pause_writes(PausePurpose::DuringFailover, Time::NEVER, turn);
         if let Some(target) = to {
@@ -117,9 +119,11 @@ impl Server {
         {
             self.abort_failover(FailoverEnd::TimedOut, turn);
         }
+
         if self.failover.state != FailoverState::WaitForSync {
             return;
         }
+
         // The timeout is checked first, so a replica that catches up in the same turn is too late.
         if self.failover.end.is_some_and(|end| end <= turn.now) {
             if self.failover.force {
@@ -129,6 +133,7 @@ impl Server {
             }
             return;
         }
+
         let Some(candidate) = self.failover.known_target() else {
             self.choose_target(turn);
             return;

@@ -27,6 +27,8 @@ impl Server {
         if !self.link.header_wait.receive(HeaderWait::Idle) {
             return;
         }
+
+        // A diskless load starts with the first part that arrives.
         if !self.loads_from_socket() && self.uses_diskless_load(turn) {
             let keeps_data = turn.config.repl_diskless_load == DisklessLoad::Swapdb;
             if self.abandon_if_unknown_format(snapshot, keeps_data, turn) {
@@ -41,6 +43,7 @@ impl Server {
             }
             self.start_socket_load(serves_old_data, turn);
         }
+
         if !snapshot.is_part() {
             self.link.repl_state = ReplState::Received {
                 replid,
@@ -49,6 +52,7 @@ impl Server {
                 closed: false,
             };
         }
+
         if self.loads_from_socket() {
             return self.continue_socket_load(snapshot.is_part(), turn);
         }
@@ -89,10 +93,12 @@ impl Server {
         keeps_data: bool,
         turn: &mut EventLoopTurn<'_>,
     ) -> bool {
-        let (base, rdb_version) = (turn.behaviour.base, turn.snapshots.rdb_version(snapshot));
+        let base = turn.behaviour.base;
+        let rdb_version = turn.snapshots.rdb_version(snapshot);
         if base.loads_rdb_version(rdb_version) {
             return false;
         }
+
         let event = ProcessEvent::SnapshotRejected { rdb_version };
         turn.effects.push(Effect::Note(ServerEvent::Process(event)));
         if !keeps_data {
@@ -103,6 +109,7 @@ impl Server {
                 self.flush_for_snapshot(turn);
             }
         }
+
         // `cancelReplicationHandshake(1)`
         self.close_link(turn);
         self.connect_with_primary(turn);

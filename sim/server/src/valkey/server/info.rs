@@ -46,8 +46,8 @@ impl Server {
     /// Generates the `run_id` of a new process.
     pub(super) fn new_run_id(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.cluster.is_none() {
-            let own = DefaultChoice::Always(u64::from(self.node.0));
-            let random = turn.chance.below("run-id", 1 << 16, own) as u32;
+            let default = DefaultChoice::Always(u64::from(self.node.0));
+            let random = turn.chance.below("run-id", 1 << 16, default) as u32;
             self.run_id = RunId(random << 16 | self.run_id.0.wrapping_add(1) & 0xffff);
         }
     }
@@ -69,7 +69,11 @@ impl Server {
     /// Without a backlog and without `appendonly`, writes do not advance a real server's offset
     /// (`shouldPropagate`, 8.0.1, server.c:3209). The model's does advance, to identify lost writes.
     fn reported_offset(&self, turn: &EventLoopTurn<'_>) -> u64 {
-        let frozen = (self.backlog.missing_from()).filter(|_| !turn.config.appendonly);
+        let frozen = if turn.config.appendonly {
+            None
+        } else {
+            self.backlog.missing_from()
+        };
         match (self.replication_status().link, self.cached_primary) {
             (LinkState::None | LinkState::Up, _) => frozen.unwrap_or(self.offset),
             (LinkState::Down | LinkState::Sync, Some((_, offset))) => frozen.unwrap_or(offset),
@@ -77,6 +81,7 @@ impl Server {
         }
     }
 
+    /// Returns the replication state that `INFO` and `ROLE` report.
     pub(super) fn replication_info(&self, turn: &EventLoopTurn<'_>) -> ReplicationInfo {
         let status = self.replication_status();
         let replicas = self.replicas.iter().filter_map(|replica| {
@@ -91,11 +96,14 @@ impl Server {
                     / 1_000_000_000,
             })
         });
-        let open = self
+
+        // The first slot is the operator's.
+        let open_clients = self
             .clients
             .iter()
             .skip(1)
             .filter(|client| client.is_open());
+
         ReplicationInfo {
             run_id: self.run_id.0,
             belief: status,
@@ -110,7 +118,7 @@ impl Server {
             },
             link_down_seconds: self.link_down_seconds(turn),
             loading: self.loading.is_some(),
-            clients: open.filter(|client| !client.replica).count(),
+            clients: open_clients.filter(|client| !client.replica).count(),
             replicas: replicas.collect(),
         }
     }

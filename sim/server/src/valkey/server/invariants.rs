@@ -41,11 +41,13 @@ impl Server {
             self.replid2.is_none() || self.second_replid_offset <= self.offset + 1,
             "the second replication id is valid beyond what there is"
         );
+
         assert!(self.next_cron > now, "the next cron is in the past");
         assert!(
             self.free.len() <= self.clients.len(),
             "more places of clients are free than there are"
         );
+
         if self.primary.is_none() {
             self.assert_primary();
         }

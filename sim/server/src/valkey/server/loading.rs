@@ -201,11 +201,13 @@ impl Server {
             }
             self.install_snapshot(false, turn);
         }
+
         if let Some(loading) = self.loading.take() {
             // `whileBlockedCron` (8.0.1, server.c:1519) counts the skipped ticks.
             let period = 1_000_000_000 / u64::from(turn.config.hz);
             self.cron_loops += turn.now.since(loading.since).0.div_ceil(period);
         }
+
         if let ReplState::Received { closed, .. } = self.link.repl_state {
             self.rewrite_after_resync(from_file, turn);
             self.link.repl_state = ReplState::Connected;
@@ -216,6 +218,7 @@ impl Server {
             }
             self.send_ack(turn);
         }
+
         self.trace_role(turn);
         while let Some(input) = self.deferred_bus_input.pop_front() {
             self.handle(input, turn);

@@ -189,8 +189,8 @@ impl EventLoopTurn<'_> {
             (Some(call), Some(module)) => module.keys(call),
             (None, _) | (_, None) => &[],
         };
-        let own = command.keys().into_iter().flatten();
-        own.chain(named.iter().copied())
+        let command_keys = command.keys().into_iter().flatten();
+        command_keys.chain(named.iter().copied())
     }
 }
 
@@ -226,12 +226,15 @@ impl Server {
     ) -> bool {
         let error = self.with_module(slot, false, turn, |module, node| module.refuses(call, node));
         let Some(error) = error else { return false };
+
         let gate = if error == ErrorKind::NoAuth {
             Gate::Authentication
         } else {
             Gate::UnknownCommand
         };
-        let (kind, verdict) = (request.command.kind(), GateVerdict::Rejected(gate, error));
+        let kind = request.command.kind();
+        let verdict = GateVerdict::Rejected(gate, error);
+
         self.trace_gate(slot, request.tag, kind, verdict, turn);
         self.reset_asking(slot, kind, verdict);
         self.flag_transaction(slot, kind);
@@ -298,6 +301,7 @@ impl Server {
             else {
                 unreachable!("whoever awaits a key is blocked");
             };
+
             match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
                 ExternalCommandOutcome::Reply(reply) => self.unblock(slot, tag, reply, turn),
                 ExternalCommandOutcome::Block { .. } | ExternalCommandOutcome::Execute(_) => return,

@@ -36,13 +36,23 @@ impl Server {
     ) -> bool {
         let client = &mut self.clients[slot.0 as usize];
         let since = &mut client.output.over_soft_limit_since;
-        *since = (limit.soft > 0 && used >= limit.soft).then(|| since.unwrap_or(turn.now));
+        if limit.soft > 0 && used >= limit.soft {
+            since.get_or_insert(turn.now);
+        } else {
+            *since = None;
+        }
+
         let hard = limit.hard > 0 && used >= limit.hard;
         let soft =
             since.is_some_and(|since| self.clock.longer_than(limit.soft_time(), since, turn.now));
-        let Some(peer) = client.peer.filter(|_| (hard || soft) && !client.closing) else {
+        let is_over_limit = hard || soft;
+        if !is_over_limit || client.closing {
+            return false;
+        }
+        let Some(peer) = client.peer else {
             return false;
         };
+
         let event = ProcessEvent::OutputBufferFull { peer, hard };
         turn.effects.push(Effect::Note(ServerEvent::Process(event)));
         self.close_asap(slot);
@@ -58,6 +68,8 @@ impl Server {
             // (`checkClientOutputBufferLimits`, 8.0.1, networking.c:4381).
             limit.hard = limit.hard.max(turn.backlog_size());
         }
+
+        // In reverse, because the loop removes replicas.
         for index in (0..self.replicas.len()).rev() {
             let replica = &self.replicas[index];
             let used = match replica.state {
@@ -70,6 +82,7 @@ impl Server {
                 }
                 ReplicaState::Online | ReplicaState::WaitSave { .. } => 0,
             };
+
             // In a dual-channel resync the replica first buffers up to its own hard limit
             // (`bufferReplData`, 8.0.1, replication.c), which is taken to be the primary's.
             let is_dual_channel =
@@ -79,6 +92,7 @@ impl Server {
                 (true, hard) => used.saturating_sub(hard),
                 (false, _) => used,
             };
+
             if self.close_if_over_limit(replica.slot, used, limit, turn) {
                 self.replicas.remove(index);
             }

@@ -283,7 +283,8 @@ impl Server {
         match config.persistence {
             Persistence::None => {
                 self.disk.rdb.data.clear();
-                (self.disk.rdb.version, self.disk.aof.base_version) = (None, None);
+                self.disk.rdb.version = None;
+                self.disk.aof.base_version = None;
                 self.disk.rdb.replid = self.new_replid();
                 self.disk.rdb.offset = 0;
                 self.disk.rdb.redirect_epoch = Epoch::FIRST;

@@ -280,6 +280,7 @@ impl Server {
         if link != self.link.number || !self.link.is_dialled() {
             return;
         }
+
         let mut state = std::mem::replace(&mut self.link.repl_state, ReplState::Connect);
         match state {
             ReplState::None
@@ -363,7 +364,7 @@ impl Server {
         }
     }
 
-    /// `syncWithPrimary` (8.0.1, replication.c:3333)
+    /// `syncWithPrimary` (8.0.1, replication.c:3333): advances the handshake by one reply.
     fn handle_handshake_reply(&mut self, reply: Reply, turn: &mut EventLoopTurn<'_>) {
         match self.link.repl_state {
             ReplState::ReceivePing => {
@@ -372,13 +373,14 @@ impl Server {
                     self.retry_link(turn);
                     return;
                 }
+
                 self.link.repl_state = ReplState::ReceiveAddress;
                 if turn.config.primaryauth {
                     self.link.repl_state = ReplState::ReceiveAuth;
                     self.send_primary(Command::Auth, turn);
                 }
-                let own = turn.addresses.current(self.node);
-                self.send_primary(Command::ReplConfAddress(own), turn);
+                let my_address = turn.addresses.current(self.node);
+                self.send_primary(Command::ReplConfAddress(my_address), turn);
             }
             ReplState::ReceiveAuth => {
                 if matches!(reply, Reply::Error(_)) {
@@ -389,14 +391,15 @@ impl Server {
             }
             ReplState::ReceiveAddress => {
                 let mut outstanding = 1;
-                let dual =
+                let is_dual_channel =
                     turn.behaviour.dual_channel && turn.config.dual_channel_replication_enabled;
-                let capa = if dual {
+                let capa = if is_dual_channel {
                     Command::ReplConfCapaDualChannel
                 } else {
                     Command::ReplConfCapa
                 };
                 self.send_primary(capa, turn);
+
                 if turn.behaviour.replconf_version {
                     outstanding += 1;
                     let version = turn.behaviour.base.rdb_version();
@@ -462,11 +465,13 @@ impl Server {
                     self.replid = replid;
                     self.disconnect_replicas();
                 }
+
                 self.cached_primary = None;
                 if self.backlog.is_missing() {
                     // `replicaTryPartialResynchronization`
                     self.backlog.start_at(self.offset);
                 }
+
                 self.link.repl_state = ReplState::Connected;
                 if std::mem::take(&mut self.link.first_ack_due) {
                     self.send_ack(turn);
@@ -567,6 +572,7 @@ impl Server {
     fn apply_stream(&mut self, entry: ReplStreamEntry, turn: &mut EventLoopTurn<'_>) {
         let end = entry.end.bytes();
         assert!(end > self.offset, "the stream has no repetitions");
+
         match entry.op {
             ReplOp::Ping
             | ReplOp::GetAck
@@ -600,18 +606,20 @@ impl Server {
                 }
             }
         }
-        let before = self.offset;
+
+        let previous_offset = self.offset;
         self.offset = end;
         self.backlog.push(end, entry.op);
         self.saves.count(entry.op);
         if turn.has_defect(InjectedDefect::AcknowledgedAtOnce) {
             self.send_ack(turn);
         }
+
         match entry.op {
             // `reploff` advances only after a command is processed (`commandProcessed`), and
             // `replicationSendAck` runs during GETACK. Recorded replicas accordingly replied with
             // the offset before GETACK, and acknowledged the rest a second later.
-            ReplOp::GetAck => self.send_primary(Command::ReplConfAck(before.into()), turn),
+            ReplOp::GetAck => self.send_primary(Command::ReplConfAck(previous_offset.into()), turn),
             ReplOp::HandOver(target) => self.handle_failover_announcement(target, turn),
             ReplOp::HandOverOff => self.stop_holding(turn),
             ReplOp::TakeOver(replica) => self.handle_takeover_request(replica, turn),

@@ -71,6 +71,7 @@ impl Server {
         {
             return;
         }
+
         let kind = request.command.kind();
         let flags = self.effective_flags(slot, kind, turn);
         let verdict = match self.active_gates(slot, kind, flags, turn) {
@@ -82,20 +83,11 @@ impl Server {
         if self.cluster.is_some() {
             self.reset_asking(slot, kind, verdict);
         }
+
         match verdict {
             GateVerdict::Passed => {
                 let client = &mut self.clients[slot.0 as usize];
-                if client.in_multi
-                    && !matches!(
-                        kind,
-                        CommandKind::Exec
-                            | CommandKind::Discard
-                            | CommandKind::Multi
-                            | CommandKind::Watch
-                            | CommandKind::Reset
-                            | CommandKind::Quit
-                    )
-                {
+                if client.in_multi && is_queued_in_transaction(kind) {
                     client.queue.push((request.tag, request.command));
                     self.reply(slot, request.tag, Reply::Queued, turn);
                 } else {
@@ -170,13 +162,14 @@ impl Server {
             && let Some(gate) = gates.find(|gate| active & gate_bit(*gate) != 0)
         {
             active &= !gate_bit(gate);
-            return Some(match self.evaluate_gate(gate, slot, kind, flags, turn) {
-                CommandGateDecision::RouteByKeys
-                    if self.redirect_in_cluster(slot, *request, flags, turn) =>
-                {
-                    return None;
+            let verdict = match self.evaluate_gate(gate, slot, kind, flags, turn) {
+                CommandGateDecision::Pass => continue,
+                CommandGateDecision::RouteByKeys => {
+                    if self.redirect_in_cluster(slot, *request, flags, turn) {
+                        return None;
+                    }
+                    continue;
                 }
-                CommandGateDecision::Pass | CommandGateDecision::RouteByKeys => continue,
                 CommandGateDecision::Redirect => match self.primary {
                     Some(_) if turn.has_defect(InjectedDefect::RedirectsToItself) => {
                         GateVerdict::Redirected(gate, AddressBook::of(self.node))
@@ -186,7 +179,8 @@ impl Server {
                 },
                 CommandGateDecision::Postpone => GateVerdict::Postponed(gate),
                 CommandGateDecision::Reject(error) => GateVerdict::Rejected(gate, error),
-            });
+            };
+            return Some(verdict);
         }
         Some(GateVerdict::Passed)
     }
@@ -207,11 +201,13 @@ impl Server {
                 flags
             }
         };
-        let own = flags_of(kind);
+        let command_flags = flags_of(kind);
         if kind != CommandKind::Exec {
-            return own;
+            return command_flags;
         }
-        let (mut any, mut all) = (own, own);
+
+        let mut any = command_flags;
+        let mut all = command_flags;
         for (_, command) in &self.clients[slot.0 as usize].queue {
             let mut flags = flags_of(command.kind());
             if checks_staleness_itself(command.kind(), turn) {
@@ -220,6 +216,7 @@ impl Server {
             any = any.with(flags);
             all = all.and(flags);
         }
+
         // A transaction has the effects of any of its commands, but is allowed on stale data or
         // while loading only if all of them are.
         let allowances = Flags::STALE.with(Flags::LOADING);
@@ -347,17 +344,20 @@ impl Server {
     ) -> CommandGateDecision {
         if self.cluster.is_some() {
             // The cluster gate has already redirected commands with keys.
-            let by_data = flags.any(Flags::WRITE.with(Flags::READ));
-            return if turn.behaviour.cluster.keyless_redirect && by_data && !readonly {
+            let accesses_data = flags.any(Flags::WRITE.with(Flags::READ));
+            return if turn.behaviour.cluster.keyless_redirect && accesses_data && !readonly {
                 CommandGateDecision::Redirect
             } else {
                 CommandGateDecision::Pass
             };
         }
-        let served = readonly && !turn.has_defect(InjectedDefect::ReadersRedirected);
-        if !flags.any(Flags::WRITE) && (served || !flags.any(Flags::READ)) {
+
+        // A replica serves commands that touch no data, and reads after `READONLY`.
+        let serves_reads = readonly && !turn.has_defect(InjectedDefect::ReadersRedirected);
+        if !flags.any(Flags::WRITE) && (serves_reads || !flags.any(Flags::READ)) {
             return CommandGateDecision::Pass;
         }
+
         if self.failover.state != FailoverState::InProgress {
             // Only under target-holds does a target know of the failover.
             return match self.hold {
@@ -417,12 +417,13 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) {
         // The operator's commands are traced with their replies.
-        let Some(peer) = self.clients[slot.0 as usize]
-            .peer
-            .filter(|_| slot != ConnSlot::OPERATOR)
-        else {
+        if slot == ConnSlot::OPERATOR {
+            return;
+        }
+        let Some(peer) = self.clients[slot.0 as usize].peer else {
             return;
         };
+
         turn.effects.push(Effect::Note(ServerEvent::Gate {
             peer,
             number: tag.part_of(),
@@ -459,17 +460,32 @@ fn unknown_command_error(kind: CommandKind) -> Option<ErrorKind> {
     error.map(|(_, error)| *error)
 }
 
+/// Returns whether a command inside MULTI is queued. The others run at once.
+#[inline(always)]
+fn is_queued_in_transaction(kind: CommandKind) -> bool {
+    !matches!(
+        kind,
+        CommandKind::Exec
+            | CommandKind::Discard
+            | CommandKind::Multi
+            | CommandKind::Watch
+            | CommandKind::Reset
+            | CommandKind::Quit
+    )
+}
+
 /// Evaluates the gate for a `NO_MULTI` command inside MULTI. 9.0 names the command in the error. Up
 /// to 7.2, MULTI and WATCH pass and return their own errors.
 fn no_multi(kind: CommandKind, turn: &EventLoopTurn<'_>) -> CommandGateDecision {
-    let (multi, watch) = (kind == CommandKind::Multi, kind == CommandKind::Watch);
+    let is_multi = kind == CommandKind::Multi;
+    let is_watch = kind == CommandKind::Watch;
     CommandGateDecision::Reject(match turn.behaviour.wording {
-        ErrorWording::V6_2 | ErrorWording::V7_2 if multi || watch => {
+        ErrorWording::V6_2 | ErrorWording::V7_2 if is_multi || is_watch => {
             return CommandGateDecision::Pass;
         }
         ErrorWording::V6_2 | ErrorWording::V7_2 | ErrorWording::V8 => ErrorKind::NotInTransaction,
-        ErrorWording::V9_0 | ErrorWording::V9_1 if multi => ErrorKind::MultiInTransaction,
-        ErrorWording::V9_0 | ErrorWording::V9_1 if watch => ErrorKind::WatchInTransaction,
+        ErrorWording::V9_0 | ErrorWording::V9_1 if is_multi => ErrorKind::MultiInTransaction,
+        ErrorWording::V9_0 | ErrorWording::V9_1 if is_watch => ErrorKind::WatchInTransaction,
         ErrorWording::V9_0 | ErrorWording::V9_1 => ErrorKind::PsyncInTransaction,
     })
 }

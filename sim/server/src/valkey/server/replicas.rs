@@ -199,7 +199,11 @@ impl Server {
     /// Handles an empty line, which counts as a sign of life (`processInlineBuffer`, 8.0.1,
     /// networking.c).
     pub(super) fn replica_sent_newline(&mut self, slot: ConnSlot, turn: &EventLoopTurn<'_>) {
-        if let Some(replica) = self.replicas.iter_mut().find(|it| it.slot == slot) {
+        if let Some(replica) = self
+            .replicas
+            .iter_mut()
+            .find(|replica| replica.slot == slot)
+        {
             replica.acked_at = turn.now;
         }
     }
@@ -266,24 +270,12 @@ impl Server {
     /// suppresses that.
     pub(super) fn replicas_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let period = u64::from(turn.config.repl_ping_replica_period.max(1));
-        if self.replication_cron_loops.is_multiple_of(period) && !self.replicas.is_empty() {
-            // PINGs that are as frequent as ACKs can keep a replica from ever catching up. Cluster
-            // mode suppresses them, and so does demote-when-connected.
-            let waits_connected = match turn.behaviour.demotion {
-                DemotionTiming::BeforeDialling => false,
-                DemotionTiming::WhenConnected => self.failover.state == FailoverState::WaitForSync,
-            };
-            let limited = self.failover.end.is_some()
-                || waits_connected
-                || self
-                    .cluster
-                    .as_ref()
-                    .is_some_and(|cluster| cluster.manual_failover_runs());
-            let suppressed = limited && self.pause.replicas();
-            if !suppressed {
-                self.propagate(ReplOp::Ping);
-            }
+        let is_ping_due =
+            self.replication_cron_loops.is_multiple_of(period) && !self.replicas.is_empty();
+        if is_ping_due && !self.suppresses_replica_pings(turn) {
+            self.propagate(ReplOp::Ping);
         }
+
         let timeout = turn.config.repl_timeout;
         let mut silent = Vec::new();
         for replica in &self.replicas {
@@ -315,12 +307,32 @@ impl Server {
                 ReplicaState::Saving { .. } => {}
             }
         }
+
         for slot in silent {
             self.replicas.retain(|replica| replica.slot != slot);
             self.close_asap(slot);
         }
+
         self.expire_backlog(turn);
         self.start_pending_snapshot(turn);
         self.refresh_good_replicas(turn);
+    }
+
+    /// Returns whether a failover keeps the periodic PING out of the stream.
+    ///
+    /// PINGs that are as frequent as ACKs can keep a replica from ever catching up. Cluster mode
+    /// suppresses them, and so does demote-when-connected.
+    fn suppresses_replica_pings(&self, turn: &EventLoopTurn<'_>) -> bool {
+        let waits_connected = match turn.behaviour.demotion {
+            DemotionTiming::BeforeDialling => false,
+            DemotionTiming::WhenConnected => self.failover.state == FailoverState::WaitForSync,
+        };
+        let failover_suppresses = self.failover.end.is_some()
+            || waits_connected
+            || self
+                .cluster
+                .as_ref()
+                .is_some_and(|cluster| cluster.manual_failover_runs());
+        failover_suppresses && self.pause.replicas()
     }
 }

@@ -16,6 +16,7 @@ impl Server {
         if self.refuses_stale_data(turn) {
             return Reply::Error(ErrorKind::MasterDown);
         }
+
         match script {
             // In 6.2 a shebang is a Lua syntax error.
             Script::NoWritesGet | Script::ShebangSet(_)
@@ -57,6 +58,7 @@ impl Server {
                     ErrorWording::V9_1 => ErrorKind::ScriptNonLocalUnnamed,
                 });
             }
+
             if !turn.config.replica_read_only {
                 return Ok(());
             }
@@ -68,6 +70,8 @@ impl Server {
                 ErrorWording::V9_1 => ErrorKind::ScriptReadOnlyUnnamed,
             });
         }
+
+        // If the cluster is down and replicas are lacking too, the version decides the error.
         let lacks_replicas = self.lacks_good_replicas(turn.config);
         let is_down = self
             .cluster_health()
@@ -83,6 +87,7 @@ impl Server {
                 ErrorWording::V9_1 => ErrorKind::ScriptClusterDownUnnamed,
             });
         }
+
         if !lacks_replicas {
             return Ok(());
         }

@@ -9,7 +9,7 @@ use super::{ConnSlot, Effect, EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
     ClusterFailover, ErrorKind, NodeId, ProcessEvent, ReplOp, Reply, RequestTag,
-    RoleChangeUnblockRule, ServerEvent, Shutdown,
+    RoleChangeUnblockRule, ServerEvent, Shutdown, ShutdownOnSignal,
 };
 use rebound_engine::Time;
 
@@ -115,10 +115,15 @@ impl Server {
         let Some(shutdown) = &mut self.shutdown else {
             return;
         };
+
         let stays = |(slot, _): &(ConnSlot, RequestTag)| {
             redirects && (self.cluster.is_some() || self.clients[slot.0 as usize].readonly)
         };
-        let unblocked: Vec<_> = shutdown.clients.extract_if(.., |it| !stays(it)).collect();
+        let unblocked: Vec<_> = shutdown
+            .clients
+            .extract_if(.., |client| !stays(client))
+            .collect();
+
         for (slot, tag) in unblocked {
             if self.clients[slot.0 as usize].is_open() {
                 self.reply(slot, tag, Reply::Error(ErrorKind::Unblocked), turn);
@@ -130,20 +135,26 @@ impl Server {
     }
 
     /// The shutdown check in `serverCron`: exits once the replicas have caught up or the timeout
-    /// has expired, and starts the shutdown after `SIGTERM` (9.1.2, server.c:1541). Returns whether the process exits.
+    /// has expired, and starts the shutdown after `SIGTERM` (9.1.2, server.c:1541). Returns whether
+    /// the process exits.
     pub(super) fn shutdown_cron(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let Some(shutdown) = &self.shutdown else {
             if !self.shutdown_asap {
                 return false;
             }
             // A version that lacks the value would not have started with it.
-            let configured =
-                Some(turn.config.shutdown_on_sigterm).filter(|it| it.exists_in(turn.behaviour));
-            return self.prepare_for_shutdown(configured.unwrap_or_default().options(), turn);
+            let configured = turn.config.shutdown_on_sigterm;
+            let on_sigterm = if configured.exists_in(turn.behaviour) {
+                configured
+            } else {
+                ShutdownOnSignal::default()
+            };
+            return self.prepare_for_shutdown(on_sigterm.options(), turn);
         };
-        let how = shutdown.options;
-        (shutdown.until <= turn.now || self.is_ready_to_shut_down())
-            && self.finish_shutdown(how, turn)
+
+        let options = shutdown.options;
+        let is_due = shutdown.until <= turn.now || self.is_ready_to_shut_down();
+        is_due && self.finish_shutdown(options, turn)
     }
 
     /// Returns the number of replicas that have not acknowledged the current offset.

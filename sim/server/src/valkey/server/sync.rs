@@ -28,9 +28,6 @@ impl Server {
 
     /// `syncCommand` (8.0.1, replication.c:1034). Returns `None` if the reply has been sent or
     /// comes later.
-    ///
-    /// Under [`PromotionRetryRule::Idempotent`], a promoted node accepts a repeated request with the same
-    /// replication ID. Only the old primary sends that ID with FAILOVER.
     pub(super) fn sync_command(
         &mut self,
         slot: ConnSlot,
@@ -43,42 +40,21 @@ impl Server {
         if self.clients[slot.0 as usize].replica {
             return None;
         }
-        if failover {
-            // No version checks the offset, the link, the sender, or whether a failover is running.
-            if self.primary.is_none() {
-                let again =
-                    replid.is_some() && replid == self.promoted_from && replid == self.replid2;
-                match turn.behaviour.promotion {
-                    PromotionRetryRule::Idempotent if again => {}
-                    PromotionRetryRule::Idempotent | PromotionRetryRule::Once => {
-                        return Some(Reply::Error(ErrorKind::PsyncFailoverPrimary));
-                    }
-                }
-            } else {
-                if replid != Some(self.replid) {
-                    return Some(Reply::Error(ErrorKind::PsyncFailoverReplid));
-                }
-                match turn.behaviour.promotion_check {
-                    PromotionCheck::Link if self.link.state() != LinkState::Up => {
-                        return Some(Reply::Error(ErrorKind::PsyncFailoverLinkDown));
-                    }
-                    PromotionCheck::Link | PromotionCheck::Nothing => {}
-                }
-                if !turn.has_defect(InjectedDefect::NeverPromoted) {
-                    self.replication_unset_primary(turn);
-                    self.promoted_from = replid;
-                }
-            }
+
+        if failover && let Err(error) = self.promote_for_psync(replid, turn) {
+            return Some(Reply::Error(error));
         }
         if self.primary.is_none() {
             self.adopt_epoch(epoch);
         }
+
         if self.failover.state != FailoverState::NoFailover {
             return Some(Reply::Error(ErrorKind::NoMasterLinkFailingOver));
         }
         if self.primary.is_some() && self.link.state() != LinkState::Up {
             return Some(Reply::Error(ErrorKind::NoMasterLink));
         }
+
         let format = self.snapshot_format(slot, turn);
         let client = &mut self.clients[slot.0 as usize];
         client.replica = true;
@@ -94,12 +70,14 @@ impl Server {
             stream_start: offset.saturating_sub(1),
             is_good: false,
         };
-        let how = self.try_partial_resync(replid, offset, turn);
+
+        let resync = self.try_partial_resync(replid, offset, turn);
         if let Some(peer) = self.clients[slot.0 as usize].peer {
-            let event = ServerEvent::Resync { peer, how };
+            let event = ServerEvent::Resync { peer, how: resync };
             turn.effects.push(Effect::Note(event));
         }
-        if how == Resync::Partial {
+
+        if resync == Resync::Partial {
             replica.sent_offset = offset - 1;
             self.replicas.push(replica);
             self.refresh_good_replicas(turn);
@@ -110,6 +88,8 @@ impl Server {
             }
             return None;
         }
+
+        // A full resync follows: the replica waits for a snapshot.
         if format.is_dual_channel {
             self.reply(slot, tag, Reply::DualChannelSync, turn);
         }
@@ -125,6 +105,44 @@ impl Server {
         self.replicas.push(replica);
         self.serve_waiting_replica(slot, format, turn);
         None
+    }
+
+    /// Handles the `FAILOVER` argument of `PSYNC`, which promotes this node. No version checks the
+    /// offset, the link, the sender, or whether a failover is running.
+    ///
+    /// Under [`PromotionRetryRule::Idempotent`], a promoted node accepts a repeated request with
+    /// the same replication ID. Only the old primary sends that ID with FAILOVER.
+    fn promote_for_psync(
+        &mut self,
+        replid: Option<ReplId>,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Result<(), ErrorKind> {
+        if self.primary.is_none() {
+            let is_repeated =
+                replid.is_some() && replid == self.promoted_from && replid == self.replid2;
+            return match turn.behaviour.promotion {
+                PromotionRetryRule::Idempotent if is_repeated => Ok(()),
+                PromotionRetryRule::Idempotent | PromotionRetryRule::Once => {
+                    Err(ErrorKind::PsyncFailoverPrimary)
+                }
+            };
+        }
+
+        if replid != Some(self.replid) {
+            return Err(ErrorKind::PsyncFailoverReplid);
+        }
+        match turn.behaviour.promotion_check {
+            PromotionCheck::Link if self.link.state() != LinkState::Up => {
+                return Err(ErrorKind::PsyncFailoverLinkDown);
+            }
+            PromotionCheck::Link | PromotionCheck::Nothing => {}
+        }
+
+        if !turn.has_defect(InjectedDefect::NeverPromoted) {
+            self.replication_unset_primary(turn);
+            self.promoted_from = replid;
+        }
+        Ok(())
     }
 
     /// The end of `syncCommand` (8.0.1, replication.c:1165): a replica joins a snapshot that is
@@ -146,9 +164,15 @@ impl Server {
                 }
             )
         });
+
         let is_delayed = turn.diskless_sync() && turn.config.repl_diskless_sync_delay.0 > 0;
         if let Some(other) = on_disk {
-            self.announce_snapshot(other.state, other.sent_offset, |it| it.slot == slot, turn);
+            self.announce_snapshot(
+                other.state,
+                other.sent_offset,
+                |replica| replica.slot == slot,
+                turn,
+            );
         } else if !is_delayed && !self.has_child() {
             self.start_save(format, turn);
         }
@@ -157,19 +181,22 @@ impl Server {
     /// `replicationStartPendingFork` and `shouldStartChildReplication` (8.0.1, replication.c:4678).
     /// The first waiting replica decides the format, and only replicas of that format count.
     pub(super) fn start_pending_snapshot(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let (mut waiting, mut is_due) = (0, !turn.diskless_sync());
-        let mut first = None;
+        let mut waiting = 0;
+        let mut is_due = !turn.diskless_sync();
+        let mut first_format = None;
         for replica in &self.replicas {
             if let ReplicaState::WaitSave { since } = replica.state
-                && *first.get_or_insert(replica.format) == replica.format
+                && *first_format.get_or_insert(replica.format) == replica.format
             {
                 waiting += 1;
                 is_due |= self.clock.elapsed_whole_seconds(since, turn.now)
                     >= turn.config.repl_diskless_sync_delay;
             }
         }
+
+        // Enough waiting replicas end the delay early. A maximum of 0 turns that off.
         is_due |= (1..=waiting).contains(&turn.config.repl_diskless_sync_max_replicas);
-        if let Some(format) = first
+        if let Some(format) = first_format
             && is_due
             && !self.has_child()
         {
@@ -218,12 +245,13 @@ impl Server {
         } else {
             SnapshotTarget::SocketInParts
         };
+
         let state = ReplicaState::Saving {
             until: turn.now + turn.config.snapshot_save,
             snapshot: turn.snapshots.store_as(&self.data, format.rdb_version),
             target,
         };
-        self.announce_snapshot(state, self.offset, |it| it.format == format, turn);
+        self.announce_snapshot(state, self.offset, |replica| replica.format == format, turn);
     }
 
     /// `replicationSetupReplicaForFullResync`: puts the waiting replicas that `is_served` selects
@@ -243,14 +271,17 @@ impl Server {
                 epoch: self.advertised_epoch(turn),
             },
         };
+
         for replica in &mut self.replicas {
             if !matches!(replica.state, ReplicaState::WaitSave { .. }) || !is_served(replica) {
                 continue;
             }
+
             replica.state = state;
             replica.sent_offset = offset;
             replica.stream_start = offset;
             turn.effects.push(Effect::Send(replica.slot, reply));
+
             if let ReplicaState::Saving {
                 target: SnapshotTarget::SocketInParts,
                 snapshot,

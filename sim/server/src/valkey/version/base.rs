@@ -210,6 +210,7 @@ fn redis_base_of(version_string: &str) -> Option<BaseVersion> {
     }
 }
 
+/// Returns the modelled version that stands for a version string, if there is one.
 fn base_of(version_string: &str) -> Option<BaseVersion> {
     match version_string {
         // A version without a patch number means its latest patch release.
@@ -219,8 +220,9 @@ fn base_of(version_string: &str) -> Option<BaseVersion> {
         "unstable-20260602" => return Some(BaseVersion::V9_1),
         _ => {}
     }
+
     let (number, suffix) = parse_version(version_string)?;
-    let candidate = suffix.starts_with("rc");
+    let is_release_candidate = suffix.starts_with("rc");
     match number {
         (255, 255, 255) => Some(BaseVersion::V8_0_1),
         (6, 2, 0..8) => Some(BaseVersion::V6_2_7),
@@ -236,7 +238,7 @@ fn base_of(version_string: &str) -> Option<BaseVersion> {
         (8, 0, _) => Some(BaseVersion::V8_0_9),
         (8, 1, 0..2) => Some(BaseVersion::V8_1_1),
         (8, 1, patch) if patch < CANDIDATE => Some(BaseVersion::V8_1),
-        (9, 0, 0) if candidate => None,
+        (9, 0, 0) if is_release_candidate => None,
         (9, 0, patch) if patch >= CANDIDATE => Some(BaseVersion::V9_1),
         (9, 0, _) => Some(BaseVersion::V9_0),
         (9, 1, patch) if patch < CANDIDATE => Some(BaseVersion::V9_1),

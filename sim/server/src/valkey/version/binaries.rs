@@ -35,7 +35,8 @@ impl ServerBuild {
     /// Returns a label such as `valkey-9.1.0@5f3a09c1` or `old=redis-7.0.15@77b20c4e`.
     pub fn label(&self) -> String {
         let node = self.node.as_ref().map(|node| format!("{node}="));
-        let (node, hash) = (node.unwrap_or_default(), self.short_hash());
+        let node = node.unwrap_or_default();
+        let hash = self.short_hash();
         format!("{node}{}-{}@{hash}", self.product, self.version)
     }
 }
@@ -91,12 +92,14 @@ impl OpaqueServerBinaries for UnavailableBinaries {
     fn options(&self) -> String {
         let labels = self.0.split(',').filter_map(|label| label.rsplit_once('@'));
         let (names, hashes): (Vec<&str>, Vec<&str>) = labels.unzip();
+
         let scripts = ["start-script", "pre-stop-script"]
             .into_iter()
-            .filter(|it| names.contains(it));
+            .filter(|option| names.contains(option));
         let scripts: String = scripts
             .map(|option| format!("--{option} COMMAND "))
             .collect();
+
         format!(
             "--server PATH {scripts}--build {}",
             shell_word(&hashes.join(","))

@@ -107,22 +107,29 @@ static COMBINATIONS: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
 /// Returns the unique behaviour for a valid combination.
 fn intern(base: BaseVersion, remedies: FailoverRemedySet) -> &'static Behaviour {
-    let is = |known: &&Behaviour| known.base == base && known.remedies == remedies;
-    if let Some(named) = BEHAVIOURS.iter().find(is) {
+    let is_match = |known: &&Behaviour| known.base == base && known.remedies == remedies;
+    if let Some(named) = BEHAVIOURS.iter().find(is_match) {
         return named;
     }
+
     // The list is only pushed to, so a panic cannot have left it inconsistent.
     let mut known = COMBINATIONS
         .lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner);
-    if let Some(found) = known.iter().copied().find(is) {
+    if let Some(found) = known.iter().copied().find(is_match) {
         return found;
     }
-    let joined = |part: fn(Remedy) -> &'static str, between: &str| {
-        remedies.iter().map(part).collect::<Vec<_>>().join(between)
+
+    let joined = |part: fn(Remedy) -> &'static str, separator: &str| {
+        remedies
+            .iter()
+            .map(part)
+            .collect::<Vec<_>>()
+            .join(separator)
     };
     // The leak is bounded: there are a few thousand combinations, and each is created once.
     let leak = |text: String| -> &'static str { Box::leak(text.into_boxed_str()) };
+
     let version = base.name();
     let rules = remedies
         .iter()
@@ -138,6 +145,7 @@ fn intern(base: BaseVersion, remedies: FailoverRemedySet) -> &'static Behaviour 
         )),
         ..rules
     }));
+
     known.push(behaviour);
     behaviour
 }
@@ -224,14 +232,15 @@ fn no_such_defect(name: &str) -> String {
 }
 
 fn describe_error(name: &str, error: &BehaviourNameError) -> String {
-    let whole = quoted(name);
+    let quoted_name = quoted(name);
     let suggestion = suggest_remedies(name, error);
+
     match error {
         BehaviourNameError::Unknown(part) => {
             let names: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
             let mut problem = no_such("behaviour", "behaviours", part, &names);
             if part != name {
-                problem = format!("behaviour {whole}: {problem} before the remedies");
+                problem = format!("behaviour {quoted_name}: {problem} before the remedies");
             }
             // The message omits a long list of names.
             problem + "; `rebound behaviours` lists them"
@@ -239,49 +248,49 @@ fn describe_error(name: &str, error: &BehaviourNameError) -> String {
         BehaviourNameError::UnknownRemedy(part) => {
             let names: Vec<&str> = Remedy::ALL.into_iter().map(Remedy::name).collect();
             let problem = no_such("remedy", "remedies", part, &names);
-            format!("behaviour {whole}: {problem}")
+            format!("behaviour {quoted_name}: {problem}")
         }
         BehaviourNameError::UnknownDefect(part) => {
-            format!("behaviour {whole}: {}", no_such_defect(part))
+            format!("behaviour {quoted_name}: {}", no_such_defect(part))
         }
         BehaviourNameError::Twice(remedy) => {
             let remedy = remedy.name();
             format!(
-                "behaviour {whole} names \"{remedy}\" twice (or its name already includes it): {suggestion}"
+                "behaviour {quoted_name} names \"{remedy}\" twice (or its name already includes it): {suggestion}"
             )
         }
-        BehaviourNameError::Contradiction(one, other) => format!(
-            "behaviour {whole}: \"{}\" and \"{}\" both change {}: {suggestion}",
-            one.name(),
-            other.name(),
-            one.axis().description()
+        BehaviourNameError::Contradiction(first, second) => format!(
+            "behaviour {quoted_name}: \"{}\" and \"{}\" both change {}: {suggestion}",
+            first.name(),
+            second.name(),
+            first.axis().description()
         ),
         BehaviourNameError::InBase(remedy, base) => format!(
-            "behaviour {whole}: {} includes \"{}\": {suggestion}",
+            "behaviour {quoted_name}: {} includes \"{}\": {suggestion}",
             base.name(),
             remedy.name()
         ),
-        BehaviourNameError::ContradictsBase(remedy, there, base) => format!(
-            "behaviour {whole}: \"{}\" and \"{}\", which {} includes, both change {}: {suggestion}",
+        BehaviourNameError::ContradictsBase(remedy, included, base) => format!(
+            "behaviour {quoted_name}: \"{}\" and \"{}\", which {} includes, both change {}: {suggestion}",
             remedy.name(),
-            there.name(),
+            included.name(),
             base.name(),
             remedy.axis().description()
         ),
         BehaviourNameError::NeedsCapa(remedy, base) => format!(
-            "behaviour {whole}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
+            "behaviour {quoted_name}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
              {suggestion}",
             remedy.name(),
             base.name()
         ),
         BehaviourNameError::NeedsRefusals(remedy, base) => format!(
-            "behaviour {whole}: \"{}\" needs vote refusals, which {} does not send \
+            "behaviour {quoted_name}: \"{}\" needs vote refusals, which {} does not send \
              (FAILOVER_AUTH_NACK, 9.2): {suggestion}",
             remedy.name(),
             base.name()
         ),
         BehaviourNameError::NeedsMigrations(remedy, base) => format!(
-            "behaviour {whole}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
+            "behaviour {quoted_name}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
              {suggestion}",
             remedy.name(),
             base.name()

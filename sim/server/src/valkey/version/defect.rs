@@ -257,44 +257,45 @@ impl InjectedDefect {
         self.get_message().unwrap_or_default()
     }
 
-    fn apply(self, to: &mut Behaviour) {
+    /// Changes the rule that this defect breaks, or records the defect for the rule's code to test.
+    fn apply(self, behaviour: &mut Behaviour) {
         match self {
             InjectedDefect::PauseBeforeRedirect => {
-                move_gate(to, Gate::ClientPause, Gate::StandaloneRedirect)
+                move_gate(behaviour, Gate::ClientPause, Gate::StandaloneRedirect)
             }
             InjectedDefect::ReadOnlyBeforeRedirect => {
-                move_gate(to, Gate::ReadOnlyReplica, Gate::StandaloneRedirect);
+                move_gate(behaviour, Gate::ReadOnlyReplica, Gate::StandaloneRedirect);
             }
-            InjectedDefect::RedirectMissing => remove_gate(to, Gate::StandaloneRedirect),
-            InjectedDefect::ReplicaWrites => remove_gate(to, Gate::ReadOnlyReplica),
-            InjectedDefect::PauseIgnored => remove_gate(to, Gate::ClientPause),
-            InjectedDefect::LoadingIgnored => remove_gate(to, Gate::Loading),
-            InjectedDefect::StaleDataServed => remove_gate(to, Gate::StaleData),
-            InjectedDefect::MinReplicasIgnored => remove_gate(to, Gate::MinReplicas),
+            InjectedDefect::RedirectMissing => remove_gate(behaviour, Gate::StandaloneRedirect),
+            InjectedDefect::ReplicaWrites => remove_gate(behaviour, Gate::ReadOnlyReplica),
+            InjectedDefect::PauseIgnored => remove_gate(behaviour, Gate::ClientPause),
+            InjectedDefect::LoadingIgnored => remove_gate(behaviour, Gate::Loading),
+            InjectedDefect::StaleDataServed => remove_gate(behaviour, Gate::StaleData),
+            InjectedDefect::MinReplicasIgnored => remove_gate(behaviour, Gate::MinReplicas),
             InjectedDefect::HandOverRedirects => {
-                to.while_in_progress = RedirectDuringFailover::Redirect
+                behaviour.while_in_progress = RedirectDuringFailover::Redirect
             }
             InjectedDefect::HandOverServes => {
-                to.while_in_progress = RedirectDuringFailover::FallThrough
+                behaviour.while_in_progress = RedirectDuringFailover::FallThrough
             }
             InjectedDefect::RedirectSparesTransaction => {
-                to.redirect_in_multi = RedirectInMulti::LeaveUntouched;
+                behaviour.redirect_in_multi = RedirectInMulti::LeaveUntouched;
             }
             InjectedDefect::ThrownOutLate => {
-                to.blocked_clients = RoleChangeUnblockRule::UnblockAtCompletion
+                behaviour.blocked_clients = RoleChangeUnblockRule::UnblockAtCompletion
             }
             InjectedDefect::ThrownOutEarly => {
-                to.blocked_clients = RoleChangeUnblockRule::UnblockAtDemotion
+                behaviour.blocked_clients = RoleChangeUnblockRule::UnblockAtDemotion
             }
-            InjectedDefect::OnePauseForAll => to.redis.pauses_are_apart = false,
-            InjectedDefect::DemotedLate => to.demotion = DemotionTiming::WhenConnected,
-            InjectedDefect::AskedAgain => to.promotion = PromotionRetryRule::Idempotent,
-            InjectedDefect::VersionUnsaid => to.replconf_version = false,
-            InjectedDefect::HistoryDropped => to.redis.history_is_kept = false,
-            InjectedDefect::HistoryNotLoaded => to.redis.history_is_loaded = false,
-            InjectedDefect::ShutdownHurries => to.redis.shutdown_waits = false,
-            InjectedDefect::TakenEpochIgnored => to.cluster.reset_by_foreign_epoch = false,
-            InjectedDefect::SlotsFallWithRole => to.cluster.slots_outlive_role = false,
+            InjectedDefect::OnePauseForAll => behaviour.redis.pauses_are_apart = false,
+            InjectedDefect::DemotedLate => behaviour.demotion = DemotionTiming::WhenConnected,
+            InjectedDefect::AskedAgain => behaviour.promotion = PromotionRetryRule::Idempotent,
+            InjectedDefect::VersionUnsaid => behaviour.replconf_version = false,
+            InjectedDefect::HistoryDropped => behaviour.redis.history_is_kept = false,
+            InjectedDefect::HistoryNotLoaded => behaviour.redis.history_is_loaded = false,
+            InjectedDefect::ShutdownHurries => behaviour.redis.shutdown_waits = false,
+            InjectedDefect::TakenEpochIgnored => behaviour.cluster.reset_by_foreign_epoch = false,
+            InjectedDefect::SlotsFallWithRole => behaviour.cluster.slots_outlive_role = false,
             InjectedDefect::RedirectsToItself
             | InjectedDefect::ReadersRedirected
             | InjectedDefect::IncompleteTransactionRuns
@@ -332,18 +333,24 @@ impl InjectedDefect {
             | InjectedDefect::ManualOffsetUnchecked
             | InjectedDefect::MovedToFirstOwner
             | InjectedDefect::AskUnsaid
-            | InjectedDefect::DownClusterServes => to.defect = Some(self),
+            | InjectedDefect::DownClusterServes => behaviour.defect = Some(self),
         }
     }
 }
 
 /// Moves `gate` in front of `before`, if the behaviour has both.
-fn move_gate(of: &mut Behaviour, gate: Gate, before: Gate) {
-    let mut order: Vec<Gate> = of.gates.iter().copied().filter(|g| *g != gate).collect();
+fn move_gate(behaviour: &mut Behaviour, gate: Gate, before: Gate) {
+    let mut order: Vec<Gate> = behaviour
+        .gates
+        .iter()
+        .copied()
+        .filter(|other| *other != gate)
+        .collect();
+    let has_gate = order.len() < behaviour.gates.len();
     let place = order.iter().position(|other| *other == before);
-    if let Some(place) = place.filter(|_| order.len() < of.gates.len()) {
+    if has_gate && let Some(place) = place {
         order.insert(place, gate);
-        of.gates = order.leak();
+        behaviour.gates = order.leak();
     }
 }
 

@@ -32,6 +32,7 @@ pub fn canonical_version(text: &str) -> Option<String> {
 }
 
 fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
+    // Reduce an image reference to its tag, without registry, digest and product.
     let text = text.trim().to_ascii_lowercase();
     let image = text.split("@sha256:").next()?.rsplit('/').next()?;
     let is_redis = image.starts_with("redis");
@@ -39,14 +40,25 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
         Some(tag) => tag.trim_start_matches([' ', ':', '-', '_']),
         None => image,
     };
-    let is_variant = |word: &&str| IMAGE_VARIANTS.iter().any(|it| word.starts_with(it));
-    let words: Vec<&str> = tag.split('-').take_while(|it| !is_variant(it)).collect();
+
+    // Drop the image variant, and split off a release candidate.
+    let is_variant = |word: &&str| {
+        IMAGE_VARIANTS
+            .iter()
+            .any(|variant| word.starts_with(variant))
+    };
+    let words: Vec<&str> = tag
+        .split('-')
+        .take_while(|word| !is_variant(word))
+        .collect();
     let (number, candidate) = match words[..] {
         [] if tag != image => ("latest", None),
         [number] => (number.strip_prefix('v').unwrap_or(number), None),
         [number, rc] if rc.starts_with("rc") => (number.trim_start_matches('v'), Some(rc)),
         _ => return None,
     };
+
+    // A version without a minor number means the newest matching release.
     let parts = if number == "latest" {
         Vec::new()
     } else {
@@ -61,6 +73,8 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
         _ => return None,
     };
     let number = candidate.map_or(number.clone(), |rc| format!("{number}-{rc}"));
+
+    // Up to the fork, a Redis version has no prefix.
     if !is_redis || version <= FORK {
         return Some(number);
     }
@@ -73,7 +87,14 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
 }
 
 fn version_numbers(version: &str) -> Option<Vec<u32>> {
-    let number = |part: &str| part.parse().ok().filter(|_| !part.starts_with('+'));
+    let number = |part: &str| {
+        // `parse` would accept a plus sign.
+        if part.starts_with('+') {
+            None
+        } else {
+            part.parse().ok()
+        }
+    };
     version.split('.').map(number).collect()
 }
 
@@ -92,7 +113,8 @@ fn newest_release(known: &[&str], is_redis: bool, major: Option<u32>) -> Option<
     let versions = known
         .iter()
         .filter_map(|name| match name.strip_prefix("redis-") {
-            Some(number) => major_and_minor(number).filter(|_| is_redis),
+            Some(number) if is_redis => major_and_minor(number),
+            Some(_) => None,
             None => major_and_minor(name).filter(|version| *version <= last),
         });
     versions

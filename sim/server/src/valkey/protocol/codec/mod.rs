@@ -131,6 +131,7 @@ struct CommandParser<'a> {
 }
 
 impl CommandParser<'_> {
+    /// Parses one command. The name of a `CLIENT` or `CLUSTER` command includes its subcommand.
     fn parse(&mut self, text: &str) -> Result<Command, String> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let (name, arguments) = match words.as_slice() {
@@ -142,6 +143,7 @@ impl CommandParser<'_> {
             }
             [_, rest @ ..] => (&words[..1], rest),
         };
+
         let recorded = self.symbols.is_some();
         Ok(match (&*name.join(" ").to_ascii_uppercase(), arguments) {
             ("GET", [key]) => Command::Get(self.parse_key(key)?),
@@ -296,7 +298,10 @@ impl CommandParser<'_> {
     /// Parses the options of `FAILOVER` one by one, as `failoverCommand` does.
     fn parse_failover(&mut self, mut rest: &[&str]) -> Result<Command, String> {
         let malformed = |error| Ok(Command::FailoverMalformed(error));
-        let (mut to, mut force, mut timeout_ms) = (None, false, None);
+        let mut to = None;
+        let mut force = false;
+        let mut timeout_ms = None;
+
         while !rest.is_empty() {
             rest = match rest {
                 [word, ms, rest @ ..] if is_keyword(word, "TIMEOUT") && timeout_ms.is_none() => {
@@ -324,6 +329,7 @@ impl CommandParser<'_> {
                 _ => return malformed(ErrorKind::Syntax),
             };
         }
+
         Ok(Command::Failover {
             to,
             force,
@@ -361,11 +367,11 @@ impl CommandParser<'_> {
     /// Parses `CLUSTER MEET`. The model's bus has no port of its own, so the node's is enough.
     fn parse_meet(&self, host: &str, port: &str) -> Result<Command, String> {
         let node = self.parse_node(host)?;
-        let own = self.addresses.entry(AddressBook::of(node)).port;
-        if parse_integer(port) != Some(own) {
+        let node_port = self.addresses.entry(AddressBook::of(node)).port;
+        if parse_integer(port) != Some(node_port) {
             let port = quoted(port);
             return Err(format!(
-                "CLUSTER MEET with port {port}: expected {own}, where {host} listens"
+                "CLUSTER MEET with port {port}: expected {node_port}, where {host} listens"
             ));
         }
         Ok(Command::ClusterPeer(MembershipSubcommand::Meet, node))
@@ -426,11 +432,13 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
         .map(|key| (key.name(), *key))
         .collect();
     let parameter = parse_keyword("parameter", "parameters", name, &known)?;
+
     let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
     let value = unquoted('"').or(unquoted('\'')).unwrap_or(value);
     let setting = ConfigSetting::read(parameter, value);
     setting.map(Command::ConfigSet).map_err(|expected| {
-        let (name, value) = (parameter.name(), quoted(value));
+        let name = parameter.name();
+        let value = quoted(value);
         format!("{value} is not a valid value for {name}: expected {expected}")
     })
 }
@@ -513,9 +521,9 @@ fn parse_keyword<T: Copy>(
 /// Parses an integer as `string2ll` does: without a plus sign or leading zeros.
 fn parse_integer<T: TryFrom<i64>>(text: &str) -> Option<T> {
     let value: i64 = text.parse().ok()?;
-    T::try_from(value)
-        .ok()
-        .filter(|_| value.to_string() == text)
+    let narrowed = T::try_from(value).ok()?;
+    let is_canonical = value.to_string() == text;
+    is_canonical.then_some(narrowed)
 }
 
 fn key_number(text: &str) -> Result<u32, String> {
@@ -533,7 +541,8 @@ fn hash_slot(text: &str) -> Result<HashSlot, String> {
 
 fn parse_milliseconds(text: &str) -> Result<u32, String> {
     parse_integer(text).ok_or_else(|| {
-        let (text, max) = (quoted(text), u32::MAX);
+        let text = quoted(text);
+        let max = u32::MAX;
         format!("{text} milliseconds: expected a whole number from 0 to {max}")
     })
 }
@@ -638,6 +647,7 @@ pub fn print(
     use CommandToken::{Address, Channel, Filler, Key, Keywords, Node, Number, Value};
     let name = Keywords(command.kind().name());
     let mut out = |tokens: &[CommandToken<'_>]| tokens.iter().copied().for_each(&mut emit);
+
     match command {
         Command::Get(key)
         | Command::Incr(key, _)

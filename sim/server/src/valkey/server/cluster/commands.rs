@@ -103,10 +103,13 @@ impl Server {
         let Some(cluster) = &self.cluster else { return };
         let lost = |key: &u32| slots.contains(HashSlot::of_key(*key, cluster.spec.keys_per_tag));
         let keys: Vec<u32> = self.data.keys().filter(lost).collect();
+
         let writes = self.data.writes_on(|key| keys.binary_search(&key).is_ok());
-        let (how, offset) = (WriteLossCause::WithSlots, self.offset);
+        let cause = WriteLossCause::WithSlots;
+        let offset = self.offset;
         self.dropped
-            .extend(DroppedWrites::new(now, how, offset, offset, writes));
+            .extend(DroppedWrites::new(now, cause, offset, offset, writes));
+
         for key in keys {
             let op = ReplOp::Del(key, WriteId::NONE);
             let deleted = self.data.apply(op);
@@ -122,13 +125,16 @@ impl Cluster {
     fn topology(&mut self, turn: &mut EventLoopTurn<'_>) -> ClusterSlotsReplyId {
         let replicas = self.available_replicas();
         let ranges = self.owners.ranges().into_iter().map(|(slots, owner)| {
-            let own = &replicas[replicas.partition_point(|(primary, _)| *primary < owner)..];
-            let own = own.iter().take_while(|(primary, _)| *primary == owner);
+            let owners_replicas =
+                &replicas[replicas.partition_point(|(primary, _)| *primary < owner)..];
+            let owners_replicas = owners_replicas
+                .iter()
+                .take_while(|(primary, _)| *primary == owner);
             ClusterSlotsEntry {
                 first: slots.first,
                 last: slots.last,
                 primary: turn.client_endpoint(owner),
-                replicas: own
+                replicas: owners_replicas
                     .map(|(_, replica)| turn.client_endpoint(*replica))
                     .collect(),
             }
@@ -158,23 +164,24 @@ impl Cluster {
     fn setslot_command(
         &mut self,
         slot: HashSlot,
-        what: SetSlot,
-        occupied: bool,
+        subcommand: SetSlot,
+        holds_keys: bool,
         turn: &mut EventLoopTurn<'_>,
     ) -> Result<Reply, ErrorKind> {
         if !self.myself().is_primary() {
             return Err(ErrorKind::SetSlotOnReplica);
         }
-        let mine = self.owners.owner_of(slot) == Some(self.me);
-        match what {
-            SetSlot::Migrating(_) if !mine => return Err(ErrorKind::SetSlotNotOwner),
-            SetSlot::Importing(_) if mine => return Err(ErrorKind::SetSlotOwner),
+
+        let is_owner = self.owners.owner_of(slot) == Some(self.me);
+        match subcommand {
+            SetSlot::Migrating(_) if !is_owner => return Err(ErrorKind::SetSlotNotOwner),
+            SetSlot::Importing(_) if is_owner => return Err(ErrorKind::SetSlotOwner),
             SetSlot::Migrating(node) | SetSlot::Importing(node) | SetSlot::Node(node)
                 if !self.node(node).is_primary() =>
             {
                 return Err(ErrorKind::SetSlotTargetNotPrimary);
             }
-            SetSlot::Node(node) if mine && node != self.me && occupied => {
+            SetSlot::Node(node) if is_owner && node != self.me && holds_keys => {
                 return Err(ErrorKind::SetSlotHoldsKeys);
             }
             SetSlot::Migrating(node) => set_partner(&mut self.migrating, slot, Some(node)),
@@ -183,8 +190,9 @@ impl Cluster {
                 set_partner(&mut self.migrating, slot, None);
                 set_partner(&mut self.importing, slot, None);
             }
-            SetSlot::Node(node) => self.assign_slot(slot, node, occupied, turn),
+            SetSlot::Node(node) => self.assign_slot(slot, node, holds_keys, turn),
         }
+
         self.todo.save_config = true;
         self.todo.update_state = true;
         Ok(Reply::Ok)

@@ -18,13 +18,17 @@ enum PeerTimeoutResult {
 }
 
 impl Cluster {
+    /// `clusterCron`: maintains the links, detects silent peers, and advances failovers.
     pub(super) fn cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.update_state_at_startup(turn);
         self.iteration += 1;
         self.pfail_nodes = 0;
+
         // `clusterUpdateMyselfFlags` (8.0.1, config.c:2628), which Valkey calls at `CONFIG SET`.
         let me = self.me;
         self.node_mut(me).nofailover = turn.config.cluster_replica_no_failover;
+
+        // The first pass over the peers counts those in `PFAIL` and opens missing links.
         let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
         let mut due = std::mem::take(&mut self.peers_to_visit);
         due.extend(self.due_peers(turn.now, turn.config.cluster_node_timeout));
@@ -36,24 +40,32 @@ impl Cluster {
                 self.handle_reconnect(peer, &mut budget, turn);
             }
         }
+
+        // Once a second.
         if self.iteration.is_multiple_of(10) {
             self.ping_random_node(turn);
         }
+
+        // The second pass sends overdue pings and marks silent peers `PFAIL`.
         let mut update_state = false;
         for peer in due.drain(..) {
             update_state |= self.check_peer(peer, turn) == PeerTimeoutResult::PossiblyFailing;
             self.summarize(peer);
         }
         self.peers_to_visit = due;
+
         self.manual_failover_check_timeout(turn);
         if !self.myself().is_primary() {
             self.handle_manual_failover(turn);
             self.handle_replica_failover(turn);
             self.handle_replica_migration(turn);
         }
+
         if update_state || self.state != ClusterHealth::Ok {
             self.update_state(turn);
         }
+
+        // The broadcast after `CLUSTER REPLICATE` waits until every known peer is connected.
         if self.role_broadcast_pending
             && self
                 .other_nodes()
@@ -92,9 +104,10 @@ impl Cluster {
         if !self.knows(peer) {
             return PeerTimeoutResult::Fine;
         }
+
         let now = turn.now;
         let timeout = turn.config.cluster_node_timeout;
-        let half = Duration(timeout.0 / 2);
+        let half_timeout = Duration(timeout.0 / 2);
         let node = self.node(peer);
         let silence = now.since(node.data_received);
         if let Some(sent) = node.ping_sent
@@ -104,30 +117,34 @@ impl Cluster {
         {
             self.free_link(peer, turn);
         }
+
         let node = self.node(peer);
         let waited = node.ping_sent.map(|sent| now.since(sent));
         if self.has_link(peer) {
-            let overdue = waited.is_none() && node.time_since_pong(now) > half;
-            let fails_over = self.manual.end.is_some()
+            let overdue = waited.is_none() && node.time_since_pong(now) > half_timeout;
+            let is_failover_target = self.manual.end.is_some()
                 && self.myself().is_primary()
                 && self.manual.replica == Some(peer);
-            if overdue || fails_over {
+            if overdue || is_failover_target {
                 self.send_ping(peer, BusDirection::Out, BusKind::Ping, turn);
                 return PeerTimeoutResult::Fine;
             }
         }
+
         let Some(waited) = waited else {
             return PeerTimeoutResult::Fine;
         };
+        // Any data from the peer shows that it is alive, even while the PONG is outstanding.
         if waited.min(silence) <= timeout || self.node(peer).health != NodeFailureFlag::Reachable {
             return PeerTimeoutResult::Fine;
         }
+
         self.node_mut(peer).health = NodeFailureFlag::PossiblyFailing;
         self.trace(ClusterEvent::PossiblyFailing { peer }, turn);
         let rules = &turn.behaviour.cluster;
-        let alone =
+        let counts_reports_now =
             (self.size == 1 && rules.sole_primary_marks_fail) || rules.fail_checked_at_pfail;
-        if alone && self.myself().is_voting_primary() {
+        if counts_reports_now && self.myself().is_voting_primary() {
             self.mark_node_as_failing_if_needed(peer, turn);
         }
         PeerTimeoutResult::PossiblyFailing

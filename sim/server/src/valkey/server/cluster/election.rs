@@ -51,13 +51,15 @@ impl Cluster {
             .times(2)
             .max(OPERATION_TIMEOUT);
         let manual = self.manual.end.is_some() && self.manual.can_start;
+
         let Some(primary) = self.myself().replicaof else {
             return;
         };
         let no_failover = turn.config.cluster_replica_no_failover;
         let has_nothing_to_win =
             self.node(primary).slots == 0 && !turn.behaviour.cluster.empty_shards_fail_over;
-        if has_nothing_to_win || (!manual && (!self.node(primary).is_failed() || no_failover)) {
+        let may_fail_over = manual || (self.node(primary).is_failed() && !no_failover);
+        if has_nothing_to_win || !may_fail_over {
             self.election.cant_failover_reason = None;
             return;
         }
@@ -67,6 +69,8 @@ impl Cluster {
         if !manual && self.must_wait_for_data(turn) {
             return self.cannot_fail_over(CannotFailOver::Empty, turn);
         }
+
+        // A new election is scheduled only after twice the timeout of the previous one.
         let age = self.election.at.map(|at| now.0.saturating_sub(at.0));
         if age.is_none_or(|age| age > timeout.times(2).0) {
             if !self.schedule_election(turn) {
@@ -75,12 +79,14 @@ impl Cluster {
         } else if !self.election.request_sent && self.manual.end.is_none() {
             self.update_rank(turn);
         }
+
         let Some(at) = self.election.at.filter(|at| *at <= now) else {
             return;
         };
         if now.since(at) > timeout {
             return self.cannot_fail_over(CannotFailOver::Expired, turn);
         }
+
         if !self.election.request_sent {
             self.request_failover_auth(turn);
         } else if self.election.votes_from.len() as u32 >= self.votes_to_win(turn) {
@@ -135,23 +141,24 @@ impl Cluster {
     /// whether the election may start in this turn.
     fn schedule_election(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let rules = &turn.behaviour.cluster;
-        let Some(wait) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
+        let Some(terms) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
             // `random() % 0`
             turn.effects.push(Effect::Panic);
             return false;
         };
+
         let manual = self.manual.end.is_some();
         let rank = if manual {
             ReplicaRank::default()
         } else {
             self.rank(turn)
         };
-        let jitter = wait.jitter(self.me, self.nodes.len(), turn.chance);
+        let jitter = terms.jitter(self.me, self.nodes.len(), turn.chance);
         let delay = if manual || self.is_best_ranked(rank, rules) {
             Duration::ZERO
         } else {
-            let late = wait.without_data(self.server_view.replica_offset);
-            wait.base_delay() + jitter + late + wait.delay_for_rank(rank)
+            let no_data_delay = terms.without_data(self.server_view.replica_offset);
+            terms.base_delay() + jitter + no_data_delay + terms.delay_for_rank(rank)
         };
         self.election = ReplicaElectionState {
             at: Some(turn.now + delay),
@@ -159,9 +166,11 @@ impl Cluster {
             epoch: self.election.epoch,
             ..ReplicaElectionState::default()
         };
+
         let in_one_turn = rules.best_replica_at_once || (manual && rules.manual_in_one_turn);
         // The election of a manual failover begins in the next turn at the latest.
         self.todo.handle_failover |= manual && !in_one_turn;
+
         let ReplicaRank {
             replicas,
             primaries,
@@ -179,27 +188,33 @@ impl Cluster {
     /// Reschedules the election if the rank has changed, because siblings have reported new offsets
     /// or another primary has failed or recovered.
     fn update_rank(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let (old, Some(at)) = (self.election.rank, self.election.at) else {
+        let old_rank = self.election.rank;
+        let Some(at) = self.election.at else {
             return;
         };
         let rules = &turn.behaviour.cluster;
-        let Some(wait) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
+        let Some(terms) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
             return;
         };
+
         let rank = self.rank(turn);
-        if !rules.ranks_by_id && rank.replicas < old.replicas {
+        if !rules.ranks_by_id && rank.replicas < old_rank.replicas {
             // `clusterHandleSlaveFailover` (7.2.7, cluster.c:4347) only delays an election.
             return;
         }
-        let moved = if self.is_best_ranked(rank, rules) {
+
+        let new_time = if self.is_best_ranked(rank, rules) {
             at.min(turn.now)
         } else {
-            Time((at.0 + wait.delay_for_rank(rank).0).saturating_sub(wait.delay_for_rank(old).0))
+            Time(
+                (at.0 + terms.delay_for_rank(rank).0)
+                    .saturating_sub(terms.delay_for_rank(old_rank).0),
+            )
         };
         self.election.rank = rank;
-        if moved != at {
-            self.election.at = Some(moved);
-            let delay = Duration(moved.0.saturating_sub(turn.now.0));
+        if new_time != at {
+            self.election.at = Some(new_time);
+            let delay = Duration(new_time.0.saturating_sub(turn.now.0));
             self.trace(ClusterEvent::ElectionMoved { delay }, turn);
         }
     }

@@ -11,8 +11,8 @@ impl Cluster {
     pub(super) fn bump_config_epoch(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let greatest = self.nodes.iter().map(|node| node.config_epoch).max();
         let greatest = greatest.unwrap_or(0).max(self.current_epoch);
-        let own = self.myself().config_epoch;
-        let behind = own == 0 || own != greatest;
+        let my_epoch = self.myself().config_epoch;
+        let behind = my_epoch == 0 || my_epoch != greatest;
         if behind {
             self.take_next_epoch(turn);
             self.todo.save_config = true;
@@ -22,9 +22,10 @@ impl Cluster {
 
     fn take_next_epoch(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.current_epoch += 1;
-        let (me, epoch) = (self.me, self.current_epoch);
-        self.node_mut(me).config_epoch = epoch;
+        let epoch = self.current_epoch;
+        self.node_mut(self.me).config_epoch = epoch;
         self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
+
         let claim = Some(self.advertised_claim());
         self.trace(ClusterEvent::EpochTaken { epoch, claim }, turn);
     }

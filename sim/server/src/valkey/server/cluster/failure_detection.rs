@@ -51,16 +51,20 @@ impl Cluster {
             || entry.pong_received > known.pong_received
     }
 
+    /// Applies one gossip entry: adds or removes the sender's failure report about its node.
     fn process_gossip(&mut self, sender: NodeId, entry: GossipEntry, turn: &mut EventLoopTurn<'_>) {
-        let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
+        let now = turn.now;
+        let timeout = turn.config.cluster_node_timeout;
         let rules = &turn.behaviour.cluster;
-        let voter = self.reports_failures(sender, turn);
+        let is_voter = self.reports_failures(sender, turn);
+
         let node = self.node_mut(entry.node);
         match entry.health {
             NodeFailureFlag::Reachable => {
-                if voter || rules.failure_reports != FailureReportCountRule::OfAll {
+                if is_voter || rules.failure_reports != FailureReportCountRule::OfAll {
                     node.remove_report(sender);
                 }
+
                 // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
                 // 500 ms.
                 let pong_time = Time::ZERO + Duration::secs(u64::from(entry.pong_received));
@@ -77,11 +81,11 @@ impl Cluster {
                 }
             }
             NodeFailureFlag::PossiblyFailing | NodeFailureFlag::Failing => {
-                if voter {
+                if is_voter {
                     node.add_report(sender, rules.failure_reports, now);
                 }
                 // Since 8.1 any node's gossip causes a count (8.1.1, cluster_legacy.c:2355).
-                if voter || rules.failure_reports != FailureReportCountRule::OfAll {
+                if is_voter || rules.failure_reports != FailureReportCountRule::OfAll {
                     self.mark_node_as_failing_if_needed(entry.node, turn);
                 }
             }
@@ -95,21 +99,25 @@ impl Cluster {
         peer: NodeId,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let (now, timeout) = (turn.now, turn.config.cluster_node_timeout);
+        let now = turn.now;
+        let timeout = turn.config.cluster_node_timeout;
         if self.node(peer).health != NodeFailureFlag::PossiblyFailing {
             return;
         }
+
         let mut reports = self.node_mut(peer).count_reports(timeout, now);
         if turn.behaviour.cluster.failure_reports == FailureReportCountRule::OfVoters {
-            let voters = self.node(peer).failure_reporters();
-            reports = voters
+            let reporters = self.node(peer).failure_reporters();
+            reports = reporters
                 .filter(|from| self.node(*from).is_voting_primary())
                 .count() as u32;
         }
-        let failed = reports + u32::from(self.reports_failures(self.me, turn)) >= self.quorum();
-        if !failed && !turn.has_defect(InjectedDefect::FailedByOne) {
+
+        let has_quorum = reports + u32::from(self.reports_failures(self.me, turn)) >= self.quorum();
+        if !has_quorum && !turn.has_defect(InjectedDefect::FailedByOne) {
             return;
         }
+
         self.mark_node_as_failing(peer, turn);
         self.send_fail(peer, turn);
     }

@@ -46,16 +46,18 @@ pub struct ReportedClusterNode {
 }
 
 impl Server {
+    /// Returns this node's view of the cluster, or `None` outside cluster mode.
     pub(in crate::valkey::server) fn cluster_info(
         &self,
         turn: &EventLoopTurn<'_>,
     ) -> Option<ClusterInfo> {
         let cluster = self.cluster.as_ref()?;
-        let owned = cluster.owners.ranges();
+
+        let slot_ranges = cluster.owners.ranges();
         let nodes = (0..).map(NodeId).zip(&cluster.nodes);
         let known = nodes.filter(|(_, node)| node.membership == PeerHandshakeStatus::Known);
         let members = known.map(|(id, node)| {
-            let own = owned.iter().filter(|(_, owner)| *owner == id);
+            let node_ranges = slot_ranges.iter().filter(|(_, owner)| *owner == id);
             ReportedClusterNode {
                 node: id,
                 endpoint: turn.client_endpoint(id),
@@ -70,9 +72,10 @@ impl Server {
                     (true, false) => self.server_view(turn).replica_offset,
                     (false, _) => node.offset,
                 },
-                slots: own.map(|(slots, _)| *slots).collect(),
+                slots: node_ranges.map(|(slots, _)| *slots).collect(),
             }
         });
+
         Some(ClusterInfo {
             health: cluster.state,
             epoch: cluster.current_epoch,

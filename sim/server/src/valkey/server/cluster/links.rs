@@ -28,14 +28,18 @@ impl Cluster {
         budget: &mut i64,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let (now, pause) = (turn.now, turn.config.cluster_node_timeout.0 / 20);
+        let now = turn.now;
+        let retry_interval = turn.config.cluster_node_timeout.0 / 20;
         let node = self.node_mut(peer);
-        let waits = turn.behaviour.cluster.dials_are_rationed
+        let is_throttled = turn.behaviour.cluster.dials_are_rationed
             && !node.has_inbound_link
-            && node.dialled_at.is_some_and(|at| now.since(at).0 < pause)
+            && node
+                .dialled_at
+                .is_some_and(|at| now.since(at).0 < retry_interval)
             && *budget == 0;
+
         let link = &mut node.link;
-        if link.state == BusLinkState::None && !waits {
+        if link.state == BusLinkState::None && !is_throttled {
             *budget -= 1;
             node.dialled_at = Some(now);
             link.state = BusLinkState::Connecting;

@@ -45,24 +45,26 @@ impl Cluster {
     /// `CLUSTER FAILOVER` (8.0.1, cluster_legacy.c:6690).
     pub(super) fn failover_command(
         &mut self,
-        how: ClusterFailover,
+        mode: ClusterFailover,
         turn: &mut EventLoopTurn<'_>,
     ) -> Result<Reply, ErrorKind> {
         let Some(primary) = self.myself().replicaof else {
             return Err(ErrorKind::ClusterFailoverOnPrimary);
         };
-        if how == ClusterFailover::Agreed
+        if mode == ClusterFailover::Agreed
             && (self.node(primary).is_failed() || !self.has_link(primary))
         {
             return Err(ErrorKind::ClusterFailoverPrimaryDown);
         }
+
         self.reset_manual_failover(turn);
         self.manual.end = Some(turn.now + manual_failover_timeout(turn));
         self.trace(
             ClusterEvent::ManualFailoverStarted { replica: self.me },
             turn,
         );
-        match how {
+
+        match mode {
             ClusterFailover::Agreed => self.send_bare(primary, BusKind::MfStart, turn),
             ClusterFailover::Force => {
                 self.manual_failover_can_start(turn);
@@ -132,13 +134,13 @@ impl Cluster {
     /// `clusterHandleManualFailover`, on the replica: the election may start once the replica has
     /// reached the primary's paused offset.
     pub(super) fn handle_manual_failover(&mut self, turn: &mut EventLoopTurn<'_>) {
-        let (Some(_), false, Some(offset)) = (
-            self.manual.end,
-            self.manual.can_start,
-            self.manual.primary_offset,
-        ) else {
+        if self.manual.end.is_none() || self.manual.can_start {
+            return;
+        }
+        let Some(offset) = self.manual.primary_offset else {
             return;
         };
+
         if offset == self.server_view.replica_offset
             || turn.has_defect(InjectedDefect::ManualOffsetUnchecked)
         {

@@ -173,17 +173,19 @@ impl Cluster {
     /// cluster_legacy.c:6093). The peer must have no MEET or failure flag (`nodeInNormalState`), and
     /// a link that is still connecting suffices (8.1.1, cluster_legacy.c:5240).
     fn resend_meet(&mut self, peer: NodeId, turn: &mut EventLoopTurn<'_>) {
-        let (now, handshake_timeout) = (turn.now, handshake_timeout(turn));
+        let now = turn.now;
+        let handshake_timeout = handshake_timeout(turn);
         let node = self.node(peer);
-        let waits = |since: Time| now.since(since) > handshake_timeout;
+        let timed_out = |since: Time| now.since(since) > handshake_timeout;
+
         if turn.behaviour.cluster.greets_again
             && (node.multi_meet || !turn.behaviour.cluster.checks_multi_meet)
             && node.health == NodeFailureFlag::Reachable
             && !node.meet_pending
             && self.has_link(peer)
             && !node.has_inbound_link
-            && waits(node.inbound_freed_at)
-            && waits(node.meet_sent)
+            && timed_out(node.inbound_freed_at)
+            && timed_out(node.meet_sent)
         {
             self.node_mut(peer).meet_pending = true;
             self.send_ping(peer, BusDirection::Out, BusKind::Meet, turn);

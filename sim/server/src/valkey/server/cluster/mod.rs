@@ -304,14 +304,16 @@ impl Server {
     fn apply_action(&mut self, action: ClusterToServerAction, turn: &mut EventLoopTurn<'_>) {
         match action {
             ClusterToServerAction::SetPrimary { primary, full_sync } => {
-                let (primary, cached) = (AddressBook::of(primary), self.cached_primary);
+                let primary = AddressBook::of(primary);
+                let cached = self.cached_primary;
                 self.replication_set_primary(primary, RoleChange::ClusterSetPrimary, turn);
                 if full_sync {
                     // The call caches nothing, but keeps what an earlier loss of the link has cached
                     // (`replicationSetPrimary`, 8.0.1, replication.c:3754).
                     self.cached_primary = cached;
                     if turn.behaviour.cluster.stands_when_synced {
-                        (self.cached_primary, self.link.down_since) = (None, None);
+                        self.cached_primary = None;
+                        self.link.down_since = None;
                     }
                 }
             }

@@ -179,9 +179,10 @@ impl BusPacketStore {
     /// Interns a slot bitmap.
     pub(super) fn keep_slots(&mut self, set: &SlotSet) -> SlotBitmapId {
         let sum = set.checksum();
-        let known = |kept: &InternedSlotBitmap| kept.sum == sum && kept.set == *set;
+        let known = |bitmap: &InternedSlotBitmap| bitmap.sum == sum && bitmap.set == *set;
         let index = self.slots.iter().rposition(known).unwrap_or_else(|| {
-            let (ranges, set) = (set.ranges().collect(), set.clone());
+            let ranges = set.ranges().collect();
+            let set = set.clone();
             self.slots.push(InternedSlotBitmap { set, sum, ranges });
             self.slots.len() - 1
         });
@@ -243,7 +244,10 @@ impl BusPacketStore {
 
     /// Frees a heartbeat that its recipient has read. Other packets can have several recipients.
     pub(super) fn release(&mut self, id: BusPacketId) {
-        if self.get(id).is_some_and(|it| it.body == PacketBody::Gossip) {
+        if self
+            .get(id)
+            .is_some_and(|packet| packet.body == PacketBody::Gossip)
+        {
             self.gossip_entries -= self.gossip(id).len();
             let place = std::mem::replace(&mut self.places[id.0 as usize], RELEASED);
             self.free.push(place);
@@ -258,6 +262,7 @@ impl BusPacketStore {
             | u64::from(packet.force_ack) << 2
             | u64::from(packet.up) << 3
             | u64::from(packet.primary_failed) << 4;
+
         let mut sum = PacketChecksum(kind as u64);
         sum.add(node(packet.sender) | packet.replicaof.map_or(0, node) << 20 | flags << 40);
         sum.add(packet.current_epoch);
@@ -268,6 +273,7 @@ impl BusPacketStore {
         for (peer, left) in &packet.forgotten {
             sum.add(node(*peer) | u64::from(*left) << 32);
         }
+
         match &packet.body {
             PacketBody::Nothing => {}
             PacketBody::Gossip => {
@@ -291,6 +297,7 @@ impl BusPacketStore {
                 sum.add(self.slots[slots.0 as usize].sum);
             }
         }
+
         (sum.0 ^ sum.0 >> 32) as u32
     }
 }

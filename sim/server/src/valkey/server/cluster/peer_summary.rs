@@ -105,10 +105,12 @@ impl Cluster {
         node_timeout: Duration,
     ) -> impl Iterator<Item = NodeId> {
         let overdue = millis_between(now, Duration(node_timeout.0 / 2));
-        let (me, failing_over) = (self.me, self.manual.replica);
+        let me = self.me;
+        let failover_replica = self.manual.replica;
+
         let peers = (0..).map(NodeId).zip(&self.summaries);
         peers.filter_map(move |(peer, summary)| {
-            let is_due = summary.silent_since <= overdue || Some(peer) == failing_over;
+            let is_due = summary.silent_since <= overdue || Some(peer) == failover_replica;
             (is_due && peer != me).then_some(peer)
         })
     }

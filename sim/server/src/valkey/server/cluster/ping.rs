@@ -48,6 +48,7 @@ impl Cluster {
             | PacketBody::Refusal(..)
             | PacketBody::Publish(..) => Box::default(),
         };
+
         let myself = self.myself();
         Packet {
             sender: self.me,

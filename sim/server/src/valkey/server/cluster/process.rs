@@ -26,16 +26,20 @@ impl Cluster {
             return;
         };
         debug_assert_eq!(packet.sender, sender);
+
         if !self.knows(sender) {
             self.process_packet_from_unknown(sender, direction, message.kind, &packet, turn);
             return;
         }
+
+        // A light header has no epochs or offset, so it shows only that the sender is alive.
         if matches!(packet.body, PacketBody::Publish(_, _, header) if header != PublishHeader::Full)
         {
             self.node_mut(sender).data_received = turn.now;
         } else {
             self.read_header(sender, &packet, turn);
         }
+
         match (message.kind, &packet.body) {
             (BusKind::Ping | BusKind::Meet, _) => {
                 if message.kind == BusKind::Meet {
@@ -164,6 +168,7 @@ impl Cluster {
         node.nofailover = packet.nofailover;
         node.primary_failed = packet.primary_failed;
         node.multi_meet = packet.multi_meet;
+
         match packet.replicaof {
             None => self.set_node_as_primary(sender),
             Some(primary) if !self.knows(primary) && primary != self.me => {
@@ -182,6 +187,7 @@ impl Cluster {
                 self.sender_is_replica(sender, primary, packet, turn);
             }
         }
+
         self.process_claimed_slots(packet, was_replica, turn);
         self.handle_config_epoch_collision(sender, packet, turn);
         self.process_gossip_section(sender, id, turn);
@@ -197,7 +203,9 @@ impl Cluster {
         was_replica: bool,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let (sender, rules) = (packet.sender, &turn.behaviour.cluster);
+        let sender = packet.sender;
+        let rules = &turn.behaviour.cluster;
+
         if packet.replicaof.is_none() {
             let forces_claim = was_replica && rules.promotion_is_claim;
             if forces_claim || !self.owns_exactly(sender, packet.slots, turn.packets) {

@@ -41,9 +41,11 @@ impl Cluster {
     /// Selects the header for a peer (`nodeSupportsLightMsgHdrForPubSub`, 9.1.2,
     /// cluster_legacy.c:5126).
     fn publish_header(&self, peer: NodeId, turn: &EventLoopTurn<'_>) -> PublishHeader {
-        let (node, rules) = (self.node(peer), &turn.behaviour.cluster);
+        let node = self.node(peer);
+        let rules = &turn.behaviour.cluster;
         let awaits_pong =
             rules.light_header_awaits_pong && node.pong_received < node.link.opened_at;
+
         if !rules.light_publish_header || !node.supports_light_header || awaits_pong {
             PublishHeader::Full
         } else if node.link.state == BusLinkState::Connecting && node.link.queue.is_empty() {

@@ -129,8 +129,10 @@ impl Cluster {
         let config = &*turn.config;
         let factor = u64::from(config.cluster_replica_validity_factor);
         let max_age = config.cluster_node_timeout.times(factor);
-        let (shard, now) = (self.myself().shard, turn.now);
-        let first = |id: &NodeId| {
+        let shard = self.myself().shard;
+        let now = turn.now;
+
+        let ranks_ahead = |id: &NodeId| {
             let node = self.node(*id);
             *id != self.me
                 && node.is_failed()
@@ -138,8 +140,9 @@ impl Cluster {
                 && node.shard < shard
                 && (factor == 0 || now.since(node.failed_at) <= max_age)
         };
+
         let primaries = self.nodes.iter().filter_map(|node| node.replicaof);
-        primaries.filter(first).collect::<BTreeSet<_>>().len() as u64
+        primaries.filter(ranks_ahead).collect::<BTreeSet<_>>().len() as u64
     }
 
     /// Returns whether this is the best replica (9.1): it has rank zero and data, and all siblings

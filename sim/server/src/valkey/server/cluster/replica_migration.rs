@@ -103,16 +103,19 @@ impl Cluster {
         for primary in replicas.filter_map(|node| node.replicaof) {
             working[usize::from(primary.0)] += 1;
         }
-        let (mut has_orphans, mut most) = (false, 0);
+
+        let mut has_orphans = false;
+        let mut max_replicas = 0;
         for id in self.other_nodes() {
             let node = self.node(id);
             if node.is_primary() && !node.is_failed() {
                 has_orphans |= self.is_orphaned(id) && node.slots > 0;
-                most = most.max(self.working_replicas(id));
+                max_replicas = max_replicas.max(self.working_replicas(id));
             }
         }
+
         self.replica_counts.has_orphans = has_orphans;
-        self.replica_counts.max_replicas = most;
+        self.replica_counts.max_replicas = max_replicas;
         self.replica_counts.is_current = true;
     }
 
@@ -139,15 +142,18 @@ impl Cluster {
         if !self.replica_counts.is_current {
             self.count_replicas();
         }
-        let own = self.working_replicas(my_primary);
+        let my_shard_replicas = self.working_replicas(my_primary);
         if !turn.config.cluster_allow_replica_migration
-            || own < 2
+            || my_shard_replicas < 2
             || self.node(my_primary).is_failed()
         {
             return;
         }
-        let most = self.replica_counts.max_replicas;
-        if !self.replica_counts.has_orphans || own < most || self.state != ClusterHealth::Ok {
+        let max_replicas = self.replica_counts.max_replicas;
+        if !self.replica_counts.has_orphans
+            || my_shard_replicas < max_replicas
+            || self.state != ClusterHealth::Ok
+        {
             return;
         }
         let reachable = |node: &NodeId| self.node(*node).health == NodeFailureFlag::Reachable;
@@ -155,10 +161,10 @@ impl Cluster {
         if left <= turn.config.cluster_migration_barrier as usize {
             return;
         }
-        self.choose_orphan(most, turn);
+        self.choose_orphan(max_replicas, turn);
     }
 
-    fn choose_orphan(&mut self, most: u16, turn: &mut EventLoopTurn<'_>) {
+    fn choose_orphan(&mut self, max_replicas: u16, turn: &mut EventLoopTurn<'_>) {
         let mut target = None;
         let mut candidate = self.me;
         for node in (0..self.nodes.len() as u16).map(NodeId) {
@@ -169,7 +175,7 @@ impl Cluster {
             // A failed replica can be the candidate too, and then no replica migrates.
             if let Some(primary) = self.node(node).replicaof
                 && self.node(primary).is_primary()
-                && self.working_replicas(primary) == most
+                && self.working_replicas(primary) == max_replicas
             {
                 candidate = candidate.min(node);
             }

@@ -47,6 +47,7 @@ impl Server {
         let Some(cluster) = &self.cluster else {
             return false;
         };
+
         let routing = self.get_node_by_query(cluster, slot, request.command, flags, turn);
         let gate = Gate::ClusterRedirect;
         let verdict = match routing {
@@ -56,6 +57,7 @@ impl Server {
             }
             CommandRouting::Nobody(error) => GateVerdict::Rejected(gate, error),
         };
+
         let kind = request.command.kind();
         self.trace_gate(slot, request.tag, kind, verdict, turn);
         self.reset_asking(slot, kind, verdict);
@@ -81,38 +83,44 @@ impl Server {
         turn: &EventLoopTurn<'_>,
     ) -> CommandRouting {
         let client = &self.clients[slot.0 as usize];
-        let alone = [(RequestTag::own(0), command)];
+        let single_command = [(RequestTag::own(0), command)];
         let commands = if command.kind() != CommandKind::Exec {
-            alone.as_slice()
+            single_command.as_slice()
         } else if client.in_multi {
             client.queue.as_slice()
         } else {
             return CommandRouting::Myself;
         };
         let sharded = (commands.iter()).any(|(_, command)| command.kind().is_sharded_pubsub());
+
+        // The first key determines the hash slot. If that slot is moving, the routing also depends
+        // on which of the keys are on this node.
         let mut found: Option<(HashSlot, NodeId, u32)> = None;
-        let (mut migrating, mut importing) = (None, false);
+        let mut migrating = None;
+        let mut importing = false;
         let mut keys = KeyPresenceSummary::default();
         for (_, command) in commands {
             for key in turn.keys_of(*command) {
-                let of = HashSlot::of_key(key, cluster.spec.keys_per_tag);
-                if let Some((slot, _, first)) = found {
-                    if of != slot {
+                let key_slot = HashSlot::of_key(key, cluster.spec.keys_per_tag);
+                if let Some((first_slot, _, first_key)) = found {
+                    if key_slot != first_slot {
                         return CommandRouting::Nobody(ErrorKind::CrossSlot);
                     }
-                    keys.different |= key != first;
+                    keys.different |= key != first_key;
                 } else {
-                    let Some(owner) = cluster.owners.owner_of(of) else {
+                    let Some(owner) = cluster.owners.owner_of(key_slot) else {
                         return CommandRouting::Nobody(ErrorKind::ClusterDownUnbound);
                     };
-                    found = Some((of, owner, key));
+                    found = Some((key_slot, owner, key));
                     if cluster.myself().is_primary() || client.readonly {
-                        migrating = cluster
-                            .migrating_to(of)
-                            .filter(|_| owner == cluster.my_primary());
-                        importing = migrating.is_none() && cluster.importing_from(of).is_some();
+                        if owner == cluster.my_primary() {
+                            migrating = cluster.migrating_to(key_slot);
+                        }
+                        importing =
+                            migrating.is_none() && cluster.importing_from(key_slot).is_some();
                     }
                 }
+
                 if (migrating.is_some() || importing) && !sharded {
                     match self.data.get(key) {
                         StoredValue::Absent => keys.missing = true,
@@ -126,9 +134,11 @@ impl Server {
                 }
             }
         }
+
         let Some((hash_slot, owner, _)) = found else {
             return CommandRouting::Myself;
         };
+
         let serves_when_down = sharded || turn.has_defect(InjectedDefect::DownClusterServes);
         if cluster.state != ClusterHealth::Ok && !serves_when_down {
             if !turn.config.cluster_allow_reads_when_down {
@@ -138,6 +148,9 @@ impl Server {
                 return CommandRouting::Nobody(ErrorKind::ClusterDownReadOnly);
             }
         }
+
+        // A missing key may have moved to the target already. If other keys are still here, neither
+        // node can serve the command.
         if let Some(target) = migrating
             && keys.missing
             && !turn.has_defect(InjectedDefect::AskUnsaid)
@@ -148,6 +161,8 @@ impl Server {
                 CommandRouting::Ask(hash_slot, target)
             };
         }
+
+        // The target serves a client after `ASKING`, unless some of several keys are missing.
         if importing && client.asking {
             return if keys.different && keys.missing {
                 CommandRouting::Nobody(ErrorKind::TryAgain)
@@ -155,11 +170,14 @@ impl Server {
                 CommandRouting::Myself
             };
         }
-        let replica = !cluster.myself().is_primary();
-        let served =
+
+        let is_replica = !cluster.myself().is_primary();
+        let may_use_replica =
             sharded || (client.readonly && !turn.has_defect(InjectedDefect::ReadersRedirected));
-        let reads_here =
-            served && !flags.any(Flags::WRITE) && replica && cluster.my_primary() == owner;
+        let reads_here = may_use_replica
+            && !flags.any(Flags::WRITE)
+            && is_replica
+            && cluster.my_primary() == owner;
         if owner == cluster.me || reads_here {
             CommandRouting::Myself
         } else if turn.has_defect(InjectedDefect::MovedToFirstOwner) {
@@ -209,7 +227,7 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) {
         let client = &self.clients[slot.0 as usize];
-        let (tag, key, reads) = match client.blocked {
+        let (tag, key, is_read) = match client.blocked {
             BlockingOperation::List { tag, key, .. } => (tag, key, false),
             BlockingOperation::Stream { tag, key, .. } => (tag, key, true),
             BlockingOperation::No
@@ -220,9 +238,10 @@ impl Server {
             }
         };
         let Some(cluster) = &self.cluster else { return };
-        let here = reads && client.readonly && !cluster.myself().is_primary();
+
+        let may_read_here = is_read && client.readonly && !cluster.myself().is_primary();
         let routing = match self.route_blocked(cluster, key) {
-            CommandRouting::Moved(_, owner) if here && owner == cluster.my_primary() => {
+            CommandRouting::Moved(_, owner) if may_read_here && owner == cluster.my_primary() => {
                 CommandRouting::Myself
             }
             routing @ (CommandRouting::Myself
@@ -230,6 +249,7 @@ impl Server {
             | CommandRouting::Ask(..)
             | CommandRouting::Nobody(_)) => routing,
         };
+
         if let Some(reply) = self.redirect_reply(routing, turn) {
             self.unblock(slot, tag, reply, turn);
         }

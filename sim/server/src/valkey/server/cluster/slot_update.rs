@@ -9,6 +9,17 @@ use crate::valkey::{
     SlotRange,
 };
 
+/// The numbers of slots that one claim has affected.
+#[derive(Default)]
+struct ClaimCounts {
+    /// The slots that the sender claims.
+    claimed: u32,
+    /// The claimed slots that changed owner.
+    moved: u32,
+    /// The moved slots that belonged to this node, or to its primary if it is a replica.
+    moved_from_my_primary: u32,
+}
+
 impl Cluster {
     /// Handles an UPDATE, which relays the claim of a third node.
     pub(super) fn process_update(
@@ -45,10 +56,72 @@ impl Cluster {
         if sender == self.me {
             return;
         }
+
         let my_primary = self.my_primary();
         let same_shard = self.in_my_shard(sender);
-        let (mut claimed, mut moved, mut moved_of_ours) = (0, 0, 0);
+        let ClaimCounts {
+            claimed,
+            moved,
+            moved_from_my_primary,
+        } = self.reassign_claimed_slots(sender, epoch, slots, turn);
+        if moved > 0 {
+            self.todo.save_config = true;
+            self.todo.update_state = true;
+            let event = ClusterEvent::SlotsMoved {
+                to: sender,
+                epoch,
+                count: moved,
+                claim: Some(self.advertised_claim()),
+            };
+            self.trace(event, turn);
+        }
+
+        // A failover leaves slots in their shard.
+        if !self.migrated_slots.is_empty() && !same_shard {
+            self.trace_undone_migrations(sender, turn);
+        }
+
+        // In a shard without slots, a failover moves nothing and shows only in the greater epoch.
+        let is_failover_of_empty_shard = turn.behaviour.cluster.empty_shards_fail_over
+            && moved_from_my_primary == 0
+            && self.myself().replicaof != Some(sender)
+            && claimed == 0
+            && self.myself().slots == 0
+            && self.node(my_primary).config_epoch < epoch
+            && same_shard;
+        let emptied = (moved_from_my_primary > 0 || is_failover_of_empty_shard)
+            && self.node(my_primary).slots == 0;
+        let is_successor = if turn.behaviour.cluster.successor_by_shard {
+            same_shard
+        } else {
+            claimed == moved_from_my_primary
+        };
+
+        if emptied && (turn.config.cluster_allow_replica_migration || is_successor) {
+            self.set_primary(sender, !same_shard, !same_shard, turn);
+            self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
+            self.todo.save_config = true;
+            self.todo.update_state = true;
+        } else {
+            self.stay_after_claim(emptied, turn);
+        }
+    }
+
+    /// Gives `sender` the slots that its claim wins, and leaves those that this node loses in
+    /// `scratch`.
+    fn reassign_claimed_slots(
+        &mut self,
+        sender: NodeId,
+        epoch: u64,
+        slots: SlotBitmapId,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> ClaimCounts {
+        let my_primary = self.my_primary();
+        let same_shard = self.in_my_shard(sender);
+        let mut counts = ClaimCounts::default();
         self.scratch.clear();
+
+        // All slots of a uniform range are treated alike, so its first slot stands for the rest.
         let mut next = 0;
         while next < HASH_SLOTS {
             let range = self.uniform_range(HashSlot(next), turn.packets.slot_ranges(slots));
@@ -57,7 +130,8 @@ impl Cluster {
                 self.slots_not_claimed(range, sender, epoch, turn);
                 continue;
             }
-            claimed += range.count();
+            counts.claimed += range.count();
+
             let owner = self.owners.assignment_of(range.first);
             if let Some(SlotAssignment { node, claims }) = owner {
                 if node == sender {
@@ -72,53 +146,19 @@ impl Cluster {
                     self.scratch.insert_all(range);
                 }
                 if node == my_primary {
-                    moved_of_ours += range.count();
+                    counts.moved_from_my_primary += range.count();
                 }
             }
+
             if !same_shard {
                 set_partner(&mut self.migrating, range.first, None);
             }
             self.follow_import_source(range.first, sender);
             self.del_slots(range);
             self.add_slots(sender, range);
-            moved += range.count();
+            counts.moved += range.count();
         }
-        if moved > 0 {
-            self.todo.save_config = true;
-            self.todo.update_state = true;
-            let event = ClusterEvent::SlotsMoved {
-                to: sender,
-                epoch,
-                count: moved,
-                claim: Some(self.advertised_claim()),
-            };
-            self.trace(event, turn);
-        }
-        // A failover leaves slots in their shard.
-        if !self.migrated_slots.is_empty() && !same_shard {
-            self.trace_undone_migrations(sender, turn);
-        }
-        let empty_sibling = turn.behaviour.cluster.empty_shards_fail_over
-            && moved_of_ours == 0
-            && self.myself().replicaof != Some(sender)
-            && claimed == 0
-            && self.myself().slots == 0
-            && self.node(my_primary).config_epoch < epoch
-            && same_shard;
-        let emptied = (moved_of_ours > 0 || empty_sibling) && self.node(my_primary).slots == 0;
-        let is_successor = if turn.behaviour.cluster.successor_by_shard {
-            same_shard
-        } else {
-            claimed == moved_of_ours
-        };
-        if emptied && (turn.config.cluster_allow_replica_migration || is_successor) {
-            self.set_primary(sender, !same_shard, !same_shard, turn);
-            self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
-            self.todo.save_config = true;
-            self.todo.update_state = true;
-        } else {
-            self.stay_after_claim(emptied, turn);
-        }
+        counts
     }
 
     /// Finishes a claim whose sender this node does not follow. A primary deletes the keys of the
@@ -184,6 +224,7 @@ impl Cluster {
             // The slots stay assigned to the sender until another node claims them.
             self.set_claimed(slots, sender, false);
         }
+
         if let Some(target) = self.migrating_to(slot)
             && target != sender
             && (self.node(target).config_epoch < epoch || !self.node(target).is_primary())
@@ -193,6 +234,7 @@ impl Cluster {
             set_partner(&mut self.migrating, slot, Some(sender));
             self.todo.save_config = true;
         }
+
         if self.myself().is_primary() && self.importing_from(slot) == Some(sender) {
             // The source has given up the slot, so this node takes it.
             set_partner(&mut self.importing, slot, None);
@@ -231,22 +273,25 @@ impl Cluster {
             self.migrating.clear();
             self.importing.clear();
         }
+
         let shard = self.node(primary).shard;
         if shard != self.myself().shard {
-            let formed_by = shard;
-            self.trace(ClusterEvent::ShardJoined { formed_by }, turn);
+            self.trace(ClusterEvent::ShardJoined { formed_by: shard }, turn);
             self.todo.save_config |= turn.behaviour.cluster.saves_new_shard;
         }
+
         let me = self.me;
         self.set_replicaof(me, Some(primary));
         let myself = self.node_mut(me);
         myself.shard = shard;
         // Up to 9.1 a replica keeps its primary-failed flag when it changes primary.
         myself.primary_failed &= turn.behaviour.cluster.stale_fail_flag;
+
         self.actions.push(ClusterToServerAction::SetPrimary {
             primary,
             full_sync: full_sync && !turn.behaviour.cluster.keeps_old_place,
         });
+
         let rules = &turn.behaviour.cluster;
         if rules.unsubscribes_on_leaving_shard {
             self.unsubscribe_from_other_shards();

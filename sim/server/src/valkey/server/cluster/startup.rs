@@ -103,6 +103,7 @@ impl Cluster {
     pub(in crate::valkey::server) fn form_initial_cluster(&mut self) {
         let spec = self.spec.clone();
         self.clear_volatile_state();
+
         self.nodes.clear();
         self.nodes.reserve_exact(spec.replica_of.len());
         self.owners = SlotTable::default();
@@ -111,34 +112,38 @@ impl Cluster {
             let mut node = ClusterNode::new(root);
             node.replicaof = replicaof.map(|_| root);
             node.offset = INITIAL_OFFSET;
+            // A node that starts alone knows no other node, and none knows it.
             let isolated = spec.alone[index] || spec.alone[usize::from(self.me.0)];
             if isolated && index != usize::from(self.me.0) {
                 node.membership = PeerHandshakeStatus::Unknown;
             }
             self.nodes.push(node);
         }
+
         self.summaries.clear();
         self.summaries
             .resize(self.nodes.len(), CompactClusterNode::STALE);
         self.list_nodes();
+
         let mut epoch = 0;
-        for primaries in [true, false] {
+        for is_primary_pass in [true, false] {
             for (node, alone) in self.nodes.iter_mut().zip(&spec.alone) {
-                if node.is_primary() == primaries && !node.is_unknown() && !alone {
+                if node.is_primary() == is_primary_pass && !node.is_unknown() && !alone {
                     epoch += 1;
                     node.config_epoch = epoch;
                 }
             }
         }
+
         for (index, ranges) in spec.slots.iter().enumerate() {
             if self.nodes[index].is_unknown() {
                 continue;
             }
-            for (first, last) in ranges {
-                let (first, last) = (*first, *last);
+            for &(first, last) in ranges {
                 self.add_slots(NodeId(index as u16), SlotRange { first, last });
             }
         }
+
         self.current_epoch = epoch;
         self.last_vote_epoch = 0;
         self.migrating.clear();
@@ -198,6 +203,7 @@ impl Cluster {
             scratch: _,
             peers_to_visit: _,
         } = self;
+
         *election = ReplicaElectionState::default();
         *manual = ManualFailover::default();
         *todo = ClusterTodoFlags::default();
@@ -295,12 +301,15 @@ impl Cluster {
     /// `clusterLoadConfig`. Timestamps are not restored, only whether they were set. Replicas have
     /// no epoch of their own (redis PR 10798).
     fn load_config(&mut self, loaded: bool, turn: &EventLoopTurn<'_>) {
-        let (now, rules) = (turn.now, &turn.behaviour.cluster);
+        let now = turn.now;
+        let rules = &turn.behaviour.cluster;
+
         self.owners.clone_from(&self.disk.owners);
         self.migrating.clone_from(&self.disk.migrating);
         self.importing.clone_from(&self.disk.importing);
         self.current_epoch = self.disk.current_epoch;
         self.last_vote_epoch = self.disk.last_vote_epoch;
+
         for (node, line) in self.nodes.iter_mut().zip(&self.disk.lines) {
             let offset = node.offset;
             *node = ClusterNode::new(line.shard);
@@ -321,11 +330,13 @@ impl Cluster {
             node.ping_sent = line.pinged.then_some(now);
             node.pong_received = now;
         }
+
         for (slots, owner) in self.owners.ranges_within(SlotRange::ALL) {
             if let Some(owner) = owner {
                 self.nodes[usize::from(owner.0)].slots += slots.count();
             }
         }
+
         self.summaries.fill(CompactClusterNode::STALE);
         self.list_nodes();
     }

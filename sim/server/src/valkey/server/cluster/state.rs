@@ -18,19 +18,25 @@ impl Cluster {
     pub(super) fn update_state(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.todo.update_state = false;
         let now = turn.now;
-        let primary = self.myself().is_primary();
+        let is_primary = self.myself().is_primary();
+
+        // After it starts, a primary waits before it becomes writable.
         let writable_from = *self.writable_from.get_or_insert(now + WRITABLE_DELAY);
-        if primary && self.state != ClusterHealth::Ok && now < writable_from {
+        if is_primary && self.state != ClusterHealth::Ok && now < writable_from {
             return;
         }
+
         let mut state = ClusterHealth::Ok;
-        let unserved = self
+        let has_failed_owner = self
             .nodes
             .iter()
             .any(|node| node.is_failed() && node.slots > 0);
-        if turn.config.cluster_require_full_coverage && (!self.owners.cover_all() || unserved) {
+        if turn.config.cluster_require_full_coverage
+            && (!self.owners.cover_all() || has_failed_owner)
+        {
             state = ClusterHealth::NotCovered;
         }
+
         let voters = self.nodes.iter().filter(|node| node.is_voting_primary());
         self.size = voters.clone().count() as u32;
         let reachable = voters
@@ -40,17 +46,25 @@ impl Cluster {
             state = ClusterHealth::InMinority;
             self.in_minority_at = Some(now);
         }
+
+        // Only a change between up and down counts, not a change of the reason.
         if (state == ClusterHealth::Ok) == (self.state == ClusterHealth::Ok) {
             return;
         }
-        let delay = turn
+
+        // A primary that was in the minority waits before it accepts writes again, so that it can
+        // learn of a failover first.
+        let rejoin_delay = turn
             .config
             .cluster_node_timeout
             .clamp(MIN_REJOIN_DELAY, MAX_REJOIN_DELAY);
-        let was_in_minority = self.in_minority_at.is_some_and(|at| now.since(at) < delay);
-        if state == ClusterHealth::Ok && primary && was_in_minority {
+        let was_in_minority = self
+            .in_minority_at
+            .is_some_and(|at| now.since(at) < rejoin_delay);
+        if state == ClusterHealth::Ok && is_primary && was_in_minority {
             return;
         }
+
         self.state = state;
         self.trace(ClusterEvent::State { state }, turn);
     }

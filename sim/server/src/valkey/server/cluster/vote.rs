@@ -90,6 +90,7 @@ impl Cluster {
         if !rules.restarted_votes && self.has_just_started(turn) {
             return Some(VoteRefusal::JustStarted);
         }
+
         if request.current_epoch < self.current_epoch
             && !turn.has_defect(InjectedDefect::OldEpochVoted)
         {
@@ -100,6 +101,7 @@ impl Cluster {
         {
             return Some(VoteRefusal::AlreadyVoted);
         }
+
         let Some(primary) = self.node(sender).replicaof else {
             return Some(VoteRefusal::NotAReplica);
         };
@@ -107,12 +109,14 @@ impl Cluster {
         if !primary.is_failed() && !request.force_ack {
             return Some(VoteRefusal::PrimaryIsUp);
         }
+
         // In 8.0 this also applies to manual failovers.
-        let pause = turn.config.cluster_node_timeout.times(2);
-        let voted_lately = |at| turn.now.since(at) < pause;
+        let vote_interval = turn.config.cluster_node_timeout.times(2);
+        let voted_lately = |at| turn.now.since(at) < vote_interval;
         if rules.votes_are_rationed && primary.voted_at.is_some_and(voted_lately) {
             return Some(VoteRefusal::VotedLately);
         }
+
         let outdated = self.later_owner(request, turn).is_some();
         outdated.then_some(VoteRefusal::OldSlots)
     }

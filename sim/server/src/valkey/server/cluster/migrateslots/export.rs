@@ -3,7 +3,7 @@
 
 use super::{MigratingSlotsOwner, MigrationJob, MigrationJobSide};
 use crate::valkey::pause::PausePurpose;
-use crate::valkey::server::cluster::manual_failover;
+use crate::valkey::server::cluster::{Cluster, manual_failover};
 use crate::valkey::server::execute::stream_bytes;
 use crate::valkey::{
     AddressBook, Command, Effect, ErrorKind, ErrorWording, EventLoopTurn, Input, Message,
@@ -127,6 +127,31 @@ impl SlotExportJob {
     }
 }
 
+impl Cluster {
+    /// Returns the first reason why this node cannot export `slots` to `target`, if there is one.
+    fn refuses_export(&self, slots: SlotRange, target: NodeId) -> Option<ErrorKind> {
+        let is_overlapping_export = |job: &MigrationJob| {
+            matches!(job.end, MigrationJobSide::Export(_)) && job.slots.overlaps(slots)
+        };
+
+        if let Some(error) = self.refuses_migration() {
+            Some(error)
+        } else if (self.owners.ranges_within(slots)).any(|(_, owner)| owner.is_none()) {
+            Some(ErrorKind::MigrateSlotsUnserved)
+        } else if self.owners.of_all(slots).is_none() {
+            Some(ErrorKind::MigrateSlotsOfSeveral)
+        } else if self.owners.of_all(slots) != Some(self.me) {
+            Some(ErrorKind::MigrateSlotsNotOwner)
+        } else if self.jobs.iter().any(is_overlapping_export) {
+            Some(ErrorKind::MigrateSlotsAlready)
+        } else if target == self.me {
+            Some(ErrorKind::MigrateSlotsToMyself)
+        } else {
+            None
+        }
+    }
+}
+
 impl Server {
     /// `CLUSTER MIGRATESLOTS SLOTSRANGE first last NODE target` (`clusterCommandMigrateSlots`)
     pub(in crate::valkey::server) fn migrate_slots_command(
@@ -147,27 +172,10 @@ impl Server {
         let Some(cluster) = &self.cluster else {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
-        let exports = |job: &MigrationJob| {
-            matches!(job.end, MigrationJobSide::Export(_)) && job.slots.overlaps(slots)
-        };
-        let error = if let Some(error) = cluster.refuses_migration() {
-            Some(error)
-        } else if (cluster.owners.ranges_within(slots)).any(|(_, owner)| owner.is_none()) {
-            Some(ErrorKind::MigrateSlotsUnserved)
-        } else if cluster.owners.of_all(slots).is_none() {
-            Some(ErrorKind::MigrateSlotsOfSeveral)
-        } else if cluster.owners.of_all(slots) != Some(cluster.me) {
-            Some(ErrorKind::MigrateSlotsNotOwner)
-        } else if cluster.jobs.iter().any(exports) {
-            Some(ErrorKind::MigrateSlotsAlready)
-        } else if target == cluster.me {
-            Some(ErrorKind::MigrateSlotsToMyself)
-        } else {
-            None
-        };
-        if let Some(error) = error {
+        if let Some(error) = cluster.refuses_export(slots, target) {
             return Reply::Error(error);
         }
+
         self.link.number.0 += 1;
         let link = self.link.number;
         let job = MigrationJob {
@@ -182,6 +190,7 @@ impl Server {
                 is_disconnected: false,
             }),
         };
+
         turn.effects
             .push(Effect::Dial(link, AddressBook::of(target)));
         self.trace_job(&job, MigrationStep::Exports, turn);
@@ -204,6 +213,7 @@ impl Server {
         else {
             return;
         };
+
         self.with_jobs(turn, |server, job, turn| {
             let MigrationJobSide::Export(export) = &mut job.end else {
                 return Ok(());
@@ -211,6 +221,7 @@ impl Server {
             if export.link != link {
                 return Ok(());
             }
+
             job.heard_at = turn.now;
             match input {
                 Input::LinkConnected(_) if turn.config.primaryauth => {
@@ -264,6 +275,8 @@ impl Server {
         let MigrationJobSide::Export(export) = &mut job.end else {
             return Ok(());
         };
+
+        // Replies advance the handshake. After it, the target sends `CLUSTER SYNCSLOTS` commands.
         let subcommand = match message {
             Message::Reply { reply, .. } => {
                 if matches!(reply, Reply::Error(_)) {
@@ -289,6 +302,7 @@ impl Server {
                 return Ok(());
             }
         };
+
         match (subcommand, export.state) {
             (
                 SyncSlotsSubcommand::RequestPause,
@@ -375,6 +389,7 @@ impl Server {
                 return Err(MigrationStep::Fails(MigrationFailure::OwnerChanged));
             }
         }
+
         match export.state {
             ExportState::Snapshotting { until, snapshot } if until <= turn.now => {
                 export.state = ExportState::Snapshotted;

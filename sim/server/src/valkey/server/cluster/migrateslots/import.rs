@@ -60,7 +60,7 @@ impl Server {
         None
     }
 
-    /// `clusterCommandSyncSlotsEstablish`
+    /// `clusterCommandSyncSlotsEstablish`: starts an import, if this node and the slots allow it.
     fn establish_import(
         &mut self,
         conn: ConnSlot,
@@ -74,18 +74,20 @@ impl Server {
         let Some(cluster) = &mut self.cluster else {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
-        let imports = |job: &MigrationJob| {
+
+        let is_overlapping_import = |job: &MigrationJob| {
             matches!(job.end, MigrationJobSide::Import(_)) && job.slots.overlaps(slots)
         };
         if let Some(error) = cluster.refuses_migration() {
             return Reply::Error(error);
         }
-        if cluster.jobs.iter().any(imports) {
+        if cluster.jobs.iter().any(is_overlapping_import) {
             return Reply::Error(ErrorKind::SyncSlotsAlready);
         }
         if cluster.owners.of_all(slots) != Some(source) {
             return Reply::Error(ErrorKind::SyncSlotsOwner);
         }
+
         let job = MigrationJob {
             slots,
             peer: source,
@@ -139,12 +141,15 @@ impl Server {
 
     /// Applies an import operation locally, on the target or on one of its replicas.
     pub(in crate::valkey::server) fn apply_import(&mut self, op: ReplOp, turn: &EventLoopTurn<'_>) {
-        if let (ReplOp::Import(snapshot, slots), Some(cluster)) = (op, &self.cluster) {
+        if let ReplOp::Import(snapshot, slots) = op
+            && let Some(cluster) = &self.cluster
+        {
             let keys_per_tag = cluster.spec.keys_per_tag;
             let is_selected = |key| slots.contains(HashSlot::of_key(key, keys_per_tag));
             self.data.import(turn.snapshots.get(snapshot), is_selected);
             return;
         }
+
         // A type mismatch is an application error, and leaves the key unchanged.
         let _ = self.data.apply(op);
     }
@@ -206,12 +211,16 @@ impl Cluster {
         let mut migrated = std::mem::take(&mut self.migrated_slots);
         migrated.retain(|slots| {
             let is_lost = slots.iter().any(|slot| self.scratch.contains(slot));
-            let gives = |job: &MigrationJob| {
+            let is_overlapping_export = |job: &MigrationJob| {
                 matches!(job.end, MigrationJobSide::Export(_)) && job.slots.overlaps(*slots)
             };
-            if is_lost && !self.jobs.iter().any(gives) {
-                let (slots, peer, step) = (*slots, taker, MigrationStep::Undone);
-                self.trace(ClusterEvent::SlotMigration { slots, peer, step }, turn);
+            if is_lost && !self.jobs.iter().any(is_overlapping_export) {
+                let event = ClusterEvent::SlotMigration {
+                    slots: *slots,
+                    peer: taker,
+                    step: MigrationStep::Undone,
+                };
+                self.trace(event, turn);
             }
             !is_lost
         });

@@ -85,7 +85,9 @@ impl Cluster {
     /// `clusterFeedSlotExportJobs`: forwards a write to the exports of its slot.
     #[inline]
     pub(in crate::valkey::server) fn feed_slot_exports(&mut self, op: ReplOp) {
-        if let (false, Some(key)) = (self.jobs.is_empty(), op.key()) {
+        if !self.jobs.is_empty()
+            && let Some(key) = op.key()
+        {
             let slot = HashSlot::of_key(key, self.spec.keys_per_tag);
             for job in self.jobs.iter_mut().filter(|job| job.slots.contains(slot)) {
                 if let MigrationJobSide::Export(export) = &mut job.end {
