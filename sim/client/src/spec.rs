@@ -111,39 +111,42 @@ impl ClientSpec {
     }
 }
 
+/// Checks that no timeout or count of a policy is zero, and that its redirect settings agree.
 fn check_policy(policy: &Policy) -> Result<(), String> {
-    let zero = |name: &str, span: Duration| {
+    let reject_zero = |name: &str, span: Duration| {
         if span == Duration::ZERO {
             Err(format!("policy.{name} is zero: nothing could ever succeed"))
         } else {
             Ok(())
         }
     };
-    zero("dial_timeout", policy.dial_timeout)?;
+
+    reject_zero("dial_timeout", policy.dial_timeout)?;
     if let Some(keepalive) = policy.keepalive {
         keepalive
             .check()
             .map_err(|why| format!("policy.keepalive: {why}"))?;
     }
     if let Some(timeout) = policy.command_timeout {
-        zero("command_timeout", timeout)?;
+        reject_zero("command_timeout", timeout)?;
     }
     if let Some(timeout) = policy.unsent_timeout {
-        zero("unsent_timeout", timeout)?;
+        reject_zero("unsent_timeout", timeout)?;
     }
     if let Some(refresh) = policy.refresh {
-        zero("refresh", refresh)?;
+        reject_zero("refresh", refresh)?;
     }
+
     let breaker = policy.dial_breaker;
     for (name, is_zero) in [
         ("dial_round.dials", policy.dials_per_round() == 0),
         (
             "dial_breaker.failures",
-            breaker.is_some_and(|it| it.failures == 0),
+            breaker.is_some_and(|breaker| breaker.failures == 0),
         ),
         (
             "dial_breaker.probe_every",
-            breaker.is_some_and(|it| it.probe_every == Duration::ZERO),
+            breaker.is_some_and(|breaker| breaker.probe_every == Duration::ZERO),
         ),
         (
             "subscriber_redial",
@@ -154,6 +157,7 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
             return Err(format!("policy.{name} is 0: expected more than 0"));
         }
     }
+
     if policy.scope == RedirectScope::Command && policy.reach != RedirectConnectionMode::Warm {
         return Err(
             "policy.scope \"command\" needs policy.reach \"warm\": a new connection or pool \
@@ -184,13 +188,11 @@ pub fn check_in_cluster(
     let Some(cluster) = &policy.cluster else {
         return Err("policy.cluster is missing: the library does not support clusters".to_owned());
     };
-    if (policy.scope, policy.reach, policy.batch)
-        != (
-            RedirectScope::Command,
-            RedirectConnectionMode::Warm,
-            PipelineResendScope::Each,
-        )
-    {
+
+    let moves_single_commands = policy.scope == RedirectScope::Command
+        && policy.reach == RedirectConnectionMode::Warm
+        && policy.batch == PipelineResendScope::Each;
+    if !moves_single_commands {
         return Err(
             "policy.cluster needs policy.scope \"command\", policy.reach \"warm\" and policy.batch \
              \"each\": a MOVED is about one slot, so it moves one command"
@@ -198,6 +200,7 @@ pub fn check_in_cluster(
         );
     }
     check_errors(policy, cluster)?;
+
     for (name, refresh) in [
         ("on_moved", cluster.on_moved),
         ("on_ask", cluster.on_ask),
@@ -226,6 +229,11 @@ pub fn check_in_cluster(
                 .to_owned(),
         );
     }
+    check_keys_share_slot(workload, keys_per_tag)
+}
+
+/// Checks that the keys of each `MGET` and of each transaction are in one hash slot.
+fn check_keys_share_slot(workload: &Workload, keys_per_tag: u32) -> Result<(), String> {
     let mix = &workload.mix;
     for (command, share, field, count) in [
         ("mget", mix.mget, "mget_keys", workload.mget_keys),
@@ -278,6 +286,7 @@ fn check_errors(policy: &Policy, cluster: &ClusterClientPolicy) -> Result<(), St
     Ok(())
 }
 
+/// Checks that a workload can issue commands, and that its settings agree and are within limits.
 fn check_workload(workload: &Workload) -> Result<(), String> {
     let mix = &workload.mix;
     if CommandMixWeights::of(mix).total() == 0 {
@@ -298,13 +307,14 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
     if mix.multi > 0 && workload.transaction_size == 0 {
         return Err("workload.transaction_size is 0, but the mix has multi".to_owned());
     }
-    let alone = [
+
+    let not_pipelinable = [
         ("multi", mix.multi),
         ("blpop", mix.blpop),
         ("subscribe", mix.subscribe),
         ("ssubscribe", mix.ssubscribe),
     ];
-    if let Some((name, _)) = alone
+    if let Some((name, _)) = not_pipelinable
         .iter()
         .find(|(_, share)| workload.pipeline > 1 && *share > 0)
     {
@@ -314,6 +324,7 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
             workload.pipeline
         ));
     }
+
     let timeout = workload.blpop_timeout.as_nanos();
     if !timeout.is_multiple_of(1_000_000) || timeout / 1_000_000 > u64::from(u32::MAX) {
         return Err(format!(
@@ -321,8 +332,9 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
             workload.blpop_timeout
         ));
     }
+
     let pipeline = u32::from(workload.pipeline);
-    let open = match workload.pace {
+    let most_open = match workload.pace {
         WorkloadPace::Closed { workers: 0, .. } => {
             return Err("workload.pace has 0 workers: expected at least 1".to_owned());
         }
@@ -340,9 +352,9 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
         }
         WorkloadPace::Open { max_open, .. } => u32::from(max_open),
     };
-    if open > MAX_OPEN {
+    if most_open > MAX_OPEN {
         return Err(format!(
-            "a client could have {open} commands open: expected at most {MAX_OPEN}"
+            "a client could have {most_open} commands open: expected at most {MAX_OPEN}"
         ));
     }
     Ok(())

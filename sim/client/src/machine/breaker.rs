@@ -35,8 +35,12 @@ impl Client {
         let Some(policy) = spec.policy.dial_breaker else {
             return;
         };
+
         let pool = pool_of(spec, addr);
-        let known = self.breakers.iter().position(|it| it.pool == pool);
+        let known = self
+            .breakers
+            .iter()
+            .position(|breaker| breaker.pool == pool);
         let index = known.unwrap_or_else(|| {
             self.breakers.push(CircuitBreakerState {
                 pool,
@@ -46,10 +50,13 @@ impl Client {
             });
             self.breakers.len() - 1
         });
+
         let breaker = &mut self.breakers[index];
         if breaker.probe_at.is_none() {
             breaker.failed_rounds += 1;
-            breaker.probe_at = (breaker.failed_rounds >= policy.failures).then_some(now);
+            if breaker.failed_rounds >= policy.failures {
+                breaker.probe_at = Some(now);
+            }
         }
     }
 
@@ -64,10 +71,16 @@ impl Client {
         if self.breakers.is_empty() {
             return false;
         }
+
         let entry = self.batches.batch_mut(batch);
-        let (class, addr, failures) = (entry.class, entry.addr, entry.dial_failures);
-        let (pool, dials) = (pool_of(spec, addr), spec.policy.dials_per_round());
-        let is_open = (self.breakers.iter()).any(|it| it.pool == pool && it.probe_at.is_some());
+        let class = entry.class;
+        let addr = entry.addr;
+        let failures = entry.dial_failures;
+        let pool = pool_of(spec, addr);
+        let dials = spec.policy.dials_per_round();
+        let is_open = (self.breakers.iter())
+            .any(|breaker| breaker.pool == pool && breaker.probe_at.is_some());
+
         // A round that has begun is completed, and subscribers do not use the pool.
         if !is_open
             || !failures.is_multiple_of(dials)
@@ -76,6 +89,7 @@ impl Client {
         {
             return false;
         }
+
         // `retry_dial` counts the last dial of the round.
         self.batches.batch_mut(batch).dial_failures = failures.saturating_add(dials - 1);
         self.clear_results(batch);
@@ -89,7 +103,7 @@ impl Client {
         if self.breakers.is_empty() || (self.draining && self.open == 0) {
             return Time::NEVER;
         }
-        let probes = self.breakers.iter().filter_map(|it| it.probe_at);
+        let probes = self.breakers.iter().filter_map(|breaker| breaker.probe_at);
         probes.min().unwrap_or(Time::NEVER)
     }
 
@@ -119,8 +133,9 @@ impl Client {
 
     /// Dials the primary that a Sentinel has named, if a probe has asked for it.
     pub(super) fn probe_named_primary(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        let breaker = self.breakers.first_mut();
-        if breaker.is_some_and(|it| std::mem::take(&mut it.is_asking)) {
+        if let Some(breaker) = self.breakers.first_mut()
+            && std::mem::take(&mut breaker.is_asking)
+        {
             self.connection_to(spec, ctx, ConnectionPurpose::Check, self.primary);
         }
     }

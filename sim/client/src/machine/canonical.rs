@@ -23,13 +23,16 @@ impl Client {
     /// `Effect::WakeAt`.
     pub fn canonicalize(&mut self, spec: &ClientSpec) {
         self.leave_fast_path(spec);
-        let ages_matter =
-            spec.policy.redirect_deadline.is_some() || spec.policy.unsent_timeout.is_some();
+
         for place in &self.free_commands {
             self.in_flight[*place as usize] = FREE_COMMAND;
         }
         self.free_commands
-            .sort_unstable_by(|one, other| other.cmp(one));
+            .sort_unstable_by(|left, right| right.cmp(left));
+
+        // Only these two limits read the age of a batch.
+        let ages_matter =
+            spec.policy.redirect_deadline.is_some() || spec.policy.unsent_timeout.is_some();
         for batch in &mut self.batches.table {
             if batch.state == BatchState::Free {
                 batch.vacate();
@@ -38,16 +41,19 @@ impl Client {
             }
         }
         self.batches.sort_free();
+
         for member in &mut self.in_flight {
             member.issued_at = Time::ZERO;
             member.queued_for = Duration::ZERO;
         }
+
         for conn in &mut self.conns.table {
             if conn.state == ConnState::Free {
                 conn.vacate();
             }
         }
         self.conns.sort_free();
+
         // Setting the flag only causes a harmless extra scan of the subscriptions.
         self.conns.has_lost = true;
         self.wake_ups.clear();

@@ -7,7 +7,7 @@ use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
 use crate::policy::{PipelineResendScope, RedirectAction, RefreshTrigger, TimeoutAction};
 use crate::spec::ClientSpec;
-use crate::tables::batches::{AfterBackoffAction, BatchState};
+use crate::tables::batches::{AfterBackoffAction, BatchState, CommandBatch};
 use crate::tables::pool::ConnectionPurpose;
 use rebound_engine::{Duration, Time};
 use rebound_server::valkey::{Command, Request, RequestTag};
@@ -49,21 +49,24 @@ impl Client {
         if count == 0 || self.draining {
             return;
         }
+
         let batch = self
             .batches
             .take(ConnectionPurpose::Shared, self.primary, ctx.now);
         for index in 0..count {
             let generated = next(ctx);
             if index == 0 && worker != NO_WORKER {
-                let own = &mut self.workers[usize::from(worker)];
-                own.remaining_commands = count as u16;
-                own.think = generated.think;
+                let worker_state = &mut self.workers[usize::from(worker)];
+                worker_state.remaining_commands = count as u16;
+                worker_state.think = generated.think;
             }
             self.add(spec, ctx, batch, generated, worker, wanted_at);
             if count == 1 {
                 self.batches.batch_mut(batch).class = ConnectionPurpose::of(generated.kind);
             }
         }
+
+        // Replies are handled one by one, unless the policy may resend several commands together.
         let entry = self.batches.batch_mut(batch);
         entry.pipelined = count > 1;
         entry.each = count == 1
@@ -123,14 +126,17 @@ impl Client {
 
     /// Moves a member of a pipeline into a new batch, and returns that batch.
     pub(super) fn detach(&mut self, batch: u16, member: u32) -> u16 {
-        let old = self.batches.batch_mut(batch);
-        let (class, addr, issued_at, pipelined) =
-            (old.class, old.addr, old.issued_at, old.pipelined);
-        let own = self.batches.take(class, addr, issued_at);
-        let entry = self.batches.batch_mut(own);
-        entry.pipelined = pipelined;
-        self.join(own, member);
-        own
+        let CommandBatch {
+            class,
+            addr,
+            issued_at,
+            pipelined,
+            ..
+        } = *self.batches.batch_mut(batch);
+        let new_batch = self.batches.take(class, addr, issued_at);
+        self.batches.batch_mut(new_batch).pipelined = pipelined;
+        self.join(new_batch, member);
+        new_batch
     }
 
     /// Appends a command from another batch to this one.
@@ -166,36 +172,39 @@ impl Client {
             };
             ctx.effects.push(Effect::Send(ConnSlot(slot), request));
         }
-        let mut limit = spec.policy.reply_timeout();
-        let mut expected = 0;
+
+        let mut reply_timeout = spec.policy.reply_timeout();
+        let mut expected_replies = 0;
         for place in &entry.members[entry.first..] {
             let member = &self.in_flight[*place as usize];
             let tag = RequestTag::command(member.number);
-            let mut say = |command| {
-                expected += 1;
+            let mut send = |command| {
+                expected_replies += 1;
                 ctx.effects
                     .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
             };
             match member.body {
                 CommandOrTransaction::Single(command) => {
+                    // A blocking command extends the timeout by its own. Zero blocks forever.
                     if let Command::BlPop { timeout_ms, .. } = command {
-                        limit = match timeout_ms {
+                        reply_timeout = match timeout_ms {
                             0 => Duration(u64::MAX),
-                            ms => limit + Duration::millis(u64::from(ms)),
+                            ms => reply_timeout + Duration::millis(u64::from(ms)),
                         };
                     }
-                    say(command);
+                    send(command);
                 }
                 CommandOrTransaction::Transaction { keys, at, first } => {
-                    say(Command::Multi);
+                    send(Command::Multi);
                     for index in 0..spec.workload.transaction_size {
-                        say(inner_command(&spec.workload, keys, at, first, index));
+                        send(inner_command(&spec.workload, keys, at, first, index));
                     }
-                    say(Command::Exec);
+                    send(Command::Exec);
                 }
             }
         }
-        self.await_replies(batch, slot, expected, ctx.now + limit);
+
+        self.await_replies(batch, slot, expected_replies, ctx.now + reply_timeout);
     }
 
     /// Marks a batch as sent and starts its reply timeout.

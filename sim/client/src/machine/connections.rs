@@ -122,17 +122,21 @@ impl Client {
         }
     }
 
+    /// Marks a connection as ready, and sends the queries and batches that have waited for it.
     fn on_ready(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
         let conn = self.conns.conn_mut(slot);
         conn.state = ConnState::Ready;
         conn.deadline = Time::NEVER;
         let addr = conn.addr;
+
+        // A check only tests whether the node accepts connections.
         if conn.class == ConnectionPurpose::Check {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
             self.on_node_checked(addr, ctx.now);
             return self.close_breaker(spec, addr);
         }
+
         self.end_outage(addr);
         if self
             .pending_switch
@@ -140,6 +144,7 @@ impl Client {
         {
             self.complete_move(spec, ctx);
         }
+
         if std::mem::take(&mut self.conns.conn_mut(slot).probe) {
             self.send_probe_query(spec, ctx, slot);
         }
@@ -152,6 +157,7 @@ impl Client {
         if self.conns.conn_mut(slot).class == ConnectionPurpose::Events {
             self.subscribe_to_events(ctx, slot);
         }
+
         self.flush(spec, ctx, slot);
     }
 
@@ -201,11 +207,13 @@ impl Client {
         if !self.conns.is_used(slot) {
             return;
         }
+
         let mut waiting = self.take_waiting(slot);
-        let probing = self.conns.conn_mut(slot).probe;
-        let asks_topology = self.conns.conn_mut(slot).asks_topology;
-        let addr = self.conns.conn_mut(slot).addr;
         let conn = self.conns.conn_mut(slot);
+        let probing = conn.probe;
+        let asks_topology = conn.asks_topology;
+        let addr = conn.addr;
+
         // A failure that nothing waits for must not trigger a refresh, which would repeat it.
         let is_optional = conn.class == ConnectionPurpose::Check
             || (conn.asks_also && !asks_topology && waiting.is_empty());
@@ -213,6 +221,8 @@ impl Client {
             self.record_failed_dial(spec, ctx, addr);
         }
         self.free_connection(spec, ctx, slot);
+
+        // Everything that depended on the connection learns of the failure.
         if self.topology.is_some() && !is_optional {
             self.on_topology_conn_lost(spec, ctx, slot, asks_topology, RefreshTrigger::Unreachable);
         }
@@ -225,19 +235,20 @@ impl Client {
         if probing {
             self.on_probe_failed(spec, ctx);
         }
+
         for batch in waiting.drain(..) {
             self.on_unreachable(spec, ctx, batch);
         }
         self.conns.scratch = waiting;
     }
 
-    /// Handles the loss of a connection. `late` is the batch whose timeout closed it, if any.
+    /// Handles the loss of a connection. `timed_out` is the batch whose timeout closed it, if any.
     pub(super) fn on_connection_lost(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         slot: u32,
-        late: Option<u16>,
+        timed_out: Option<u16>,
     ) {
         if !self.conns.is_used(slot) {
             return;
@@ -248,7 +259,9 @@ impl Client {
             self.on_dial_failed(spec, ctx, slot);
             return;
         }
-        let expected = conn.abandoned;
+
+        // The first `unsent` of the affected batches were only queued. The others await replies.
+        let was_abandoned = conn.abandoned;
         let mut affected = self.take_waiting(slot);
         let unsent = affected.len();
         affected.extend(self.batches.awaiting_replies_on(self.conns.conn_mut(slot)));
@@ -257,21 +270,24 @@ impl Client {
         for batch in &affected {
             self.batches.batch_mut(*batch).state = BatchState::Idle;
         }
+
         if self.probe.slot == Some(slot) {
             self.on_probe_failed(spec, ctx);
         }
-        if self.topology.is_some() && !expected {
-            let trigger = match late {
+        if self.topology.is_some() && !was_abandoned {
+            let trigger = match timed_out {
                 Some(_) => RefreshTrigger::Timeout,
                 None => RefreshTrigger::LostConnection,
             };
             self.on_topology_conn_lost(spec, ctx, slot, false, trigger);
         }
+
+        // A queued batch is simply routed again. One that was sent may have been executed.
         for (place, batch) in affected.drain(..).enumerate() {
             if place < unsent {
                 self.dispatch(spec, ctx, batch);
             } else {
-                let cause = if late == Some(batch) {
+                let cause = if timed_out == Some(batch) {
                     CommandOutcome::TimedOut
                 } else {
                     CommandOutcome::Disconnected
@@ -285,8 +301,10 @@ impl Client {
     /// Frees a connection's slot and updates the Sentinel state.
     fn free_connection(&mut self, spec: &ClientSpec, ctx: &Context<'_>, slot: u32) {
         let conn = self.conns.conn_mut(slot);
-        let (addr, class) = (conn.addr, conn.class);
+        let addr = conn.addr;
+        let class = conn.class;
         self.conns.release(slot);
+
         self.requery_before_reconnect(spec, addr);
         if class == ConnectionPurpose::Events {
             self.on_events_lost(ctx.now);
@@ -400,9 +418,11 @@ impl Client {
         let entry = self.batches.batch_mut(batch);
         entry.state = BatchState::Idle;
         entry.deadline = Time::NEVER;
-        let (slot, transaction) = (entry.slot, entry.transaction);
+        let slot = entry.slot;
+        let was_transaction = entry.transaction;
         self.batches.unload(batch, self.conns.conn_mut(slot));
         self.conns.update_rank(slot);
+
         let conn = self.conns.conn_mut(slot);
         if conn.abandoned && conn.load == 0 && spec.policy.linger == Duration::ZERO {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
@@ -410,7 +430,7 @@ impl Client {
             if self.probe.slot == Some(slot) {
                 self.on_probe_failed(spec, ctx);
             }
-        } else if transaction {
+        } else if was_transaction {
             conn.in_transaction = false;
             self.flush(spec, ctx, slot);
         }

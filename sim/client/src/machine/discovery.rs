@@ -176,9 +176,11 @@ impl Client {
         }
         self.probe.slot = None;
         self.finish_query(spec, ctx, slot);
+
         if let Reply::Sentinel(answer) = reply {
             return self.on_sentinel_reply(spec, ctx, answer);
         }
+
         let reported = if let Reply::Info {
             belief: status,
             primary,
@@ -189,6 +191,7 @@ impl Client {
         } else {
             None
         };
+
         let is_replica = matches!(reported, Some((Role::Replica, _)));
         if is_replica
             && spec
@@ -198,6 +201,7 @@ impl Client {
         {
             self.abandon_node(spec, ctx, self.probe.addr);
         }
+
         let by_sentinel = spec.policy.sentinel.is_some();
         match (self.probe.goal, reported) {
             (PrimaryLookupReason::None, _) => {}
@@ -231,8 +235,8 @@ impl Client {
             PrimaryLookupReason::Refresh => {
                 self.probe.addr = match spec.policy.sentinel {
                     Some(_) => {
-                        let last = self.probe.addr;
-                        let next = self.next_probe_target(spec, last);
+                        let last_target = self.probe.addr;
+                        let next = self.next_probe_target(spec, last_target);
                         next.unwrap_or_else(|| self.first_probe_target(spec))
                     }
                     None => self.primary,
@@ -246,10 +250,11 @@ impl Client {
                     self.schedule_probe(ctx, Backoff::NONE);
                     return;
                 }
+
                 // A Sentinel client's search ends at the node, whose own backoff may be running.
-                let running = (spec.policy.sentinel)
+                let running_backoff = (spec.policy.sentinel)
                     .and_then(|_| self.remaining_backoff(self.probe.addr, ctx.now));
-                let backoff = running.map_or(backoff, Backoff::constant);
+                let backoff = running_backoff.map_or(backoff, Backoff::constant);
                 self.probe.addr = self.first_probe_target(spec);
                 if self.probe.tries + 1 >= attempts {
                     self.finish_probe(spec, ctx.now);

@@ -32,10 +32,13 @@ impl Client {
             RedirectEpochPolicy::Compare => {}
             RedirectEpochPolicy::Ignore => return None,
         }
-        let (said, (known, primary)) = (redirect.epoch?, self.known_epoch?);
-        let older = said < known || (said == known && redirect.to != primary);
+
+        let redirect_epoch = redirect.epoch?;
+        let (known_epoch, primary) = self.known_epoch?;
+        let contradicts_known = redirect_epoch == known_epoch && redirect.to != primary;
+        let is_stale = redirect_epoch < known_epoch || contradicts_known;
         let may_ignore = self.batches.batch_mut(batch).ignored_redirects < MAX_IGNORED_REDIRECTS;
-        (older && may_ignore).then_some((said, known))
+        (is_stale && may_ignore).then_some((redirect_epoch, known_epoch))
     }
 
     /// Adopts the epoch of a redirect that is being followed.

@@ -147,6 +147,8 @@ impl Client {
         input: Input,
         ctx: &mut Context<'_>,
     ) -> Option<FastPathEffects> {
+        // The fast path has two steps, a reply and the next command. It takes them only while no
+        // other timer is due.
         if let Some(fast_path) = &self.fast_path
             && ctx.now < fast_path.next_other_timer()
         {
@@ -168,7 +170,9 @@ impl Client {
                 return step;
             }
         }
-        if !(matches!(input, Input::Wake) && self.skip_stale_deadline(ctx)) {
+
+        let is_stale_wake_up = matches!(input, Input::Wake) && self.skip_stale_deadline(ctx);
+        if !is_stale_wake_up {
             self.handle_general(spec, input, ctx);
         }
         None
@@ -193,6 +197,8 @@ impl Client {
         true
     }
 
+    /// Issues a single command on an idle shared connection. Returns `None`, and changes nothing,
+    /// if the command needs the general path.
     #[inline(always)]
     fn issue_fast(
         &mut self,
@@ -200,11 +206,13 @@ impl Client {
         ctx: &Context<'_>,
         generated: &GeneratedCommand,
     ) -> Option<FastPathEffects> {
-        let (CommandOrTransaction::Single(command), ConnectionPurpose::Shared) =
-            (generated.body, ConnectionPurpose::of(generated.kind))
-        else {
+        let CommandOrTransaction::Single(command) = generated.body else {
             return None;
         };
+        if ConnectionPurpose::of(generated.kind) != ConnectionPurpose::Shared {
+            return None;
+        }
+
         let number = self.issued_commands as u32;
         let addr = self.first_destination(
             spec,
@@ -219,6 +227,7 @@ impl Client {
             Some(conn) if conn.addr == addr => conn,
             Some(_) | None => self.idle_connection(addr)?,
         };
+
         let fast_path = self.fast_path.as_mut()?;
         let deadline = ctx.now + spec.policy.reply_timeout();
         fast_path.earliest_deadline = fast_path.earliest_deadline.min(deadline);
@@ -226,7 +235,9 @@ impl Client {
         fast_path.conn = Some(conn);
         self.issued_commands += 1;
         self.open += 1;
-        let (tag, until) = (RequestTag::command(number), fast_path.next_other_timer());
+
+        let tag = RequestTag::command(number);
+        let until = fast_path.next_other_timer();
         Some(FastPathEffects {
             note: fast_path
                 .in_flight_command(number, generated, self.primary)
@@ -250,6 +261,8 @@ impl Client {
         self.finish_input(spec, ctx);
     }
 
+    /// Completes the open command if `reply` serves it and a think time follows. Returns `None`,
+    /// and changes nothing, if the reply needs the general path.
     #[inline(always)]
     fn complete_fast(
         &mut self,
@@ -260,7 +273,8 @@ impl Client {
     ) -> Option<FastPathEffects> {
         let number = self.latest_number();
         let fast_path = self.fast_path.as_mut()?;
-        let (generated, conn) = (fast_path.open_command.as_ref()?, fast_path.conn?);
+        let generated = fast_path.open_command.as_ref()?;
+        let conn = fast_path.conn?;
         let is_awaited = slot == conn.slot && tag.part_of() == Some(number);
         if !is_awaited
             || !matches!(classify_reply(*reply), LastReplyKind::Served)
@@ -268,6 +282,7 @@ impl Client {
         {
             return None;
         }
+
         let command = InFlightCommand {
             saw: read_result(*reply),
             ..fast_path.in_flight_command(number, generated, conn.node)
@@ -275,6 +290,7 @@ impl Client {
         fast_path.issue_at = now + generated.think;
         fast_path.open_command = None;
         self.open -= 1;
+
         let due = fast_path.next_due();
         Some(FastPathEffects {
             note: command.ended_event(now, CommandOutcome::Served),

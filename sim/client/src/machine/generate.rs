@@ -108,19 +108,22 @@ pub(super) fn generate(
     let lists = first_key(spec, client, 2);
     let mut count = 0;
     let first = *ctx.next_write;
-    let mut one = || {
+    let mut take_write_id = || {
         count = 1;
         first
     };
     let string = strings.wrapping_add(key);
     let (body, named) = match kind {
         WorkloadCommandKind::Get => (Command::Get(string).into(), Some(string)),
-        WorkloadCommandKind::Set => (Command::Set(string, one()).into(), Some(string)),
+        WorkloadCommandKind::Set => (Command::Set(string, take_write_id()).into(), Some(string)),
         WorkloadCommandKind::Incr => {
             let counter = counters.wrapping_add(key);
-            (Command::Incr(counter, one()).into(), Some(counter))
+            (
+                Command::Incr(counter, take_write_id()).into(),
+                Some(counter),
+            )
         }
-        WorkloadCommandKind::Del => (Command::Del(string, one()).into(), Some(string)),
+        WorkloadCommandKind::Del => (Command::Del(string, take_write_id()).into(), Some(string)),
         WorkloadCommandKind::MGet => {
             let count = u32::from(workload.mget_keys);
             let free = strings.wrapping_add(key.min(workload.keys.saturating_sub(count)));
@@ -133,13 +136,13 @@ pub(super) fn generate(
             let pop = Command::BlPop {
                 key: list,
                 timeout_ms: (workload.blpop_timeout.as_nanos() / 1_000_000) as u32,
-                write: one(),
+                write: take_write_id(),
             };
             (pop.into(), Some(list))
         }
         WorkloadCommandKind::LPush => {
             let list = lists.wrapping_add(key);
-            (Command::LPush(list, one()).into(), Some(list))
+            (Command::LPush(list, take_write_id()).into(), Some(list))
         }
         WorkloadCommandKind::Subscribe => return GeneratedCommand::subscribe(spec, key, think),
         WorkloadCommandKind::SSubscribe => {
@@ -150,7 +153,7 @@ pub(super) fn generate(
         WorkloadCommandKind::Ping => (Command::Ping.into(), None),
         WorkloadCommandKind::Eval => (Command::Script(Script::Get, string).into(), Some(string)),
         WorkloadCommandKind::EvalSet => {
-            let set = Script::Set(one());
+            let set = Script::Set(take_write_id());
             (Command::Script(set, string).into(), Some(string))
         }
         WorkloadCommandKind::Multi => {

@@ -268,6 +268,7 @@ impl Client {
             redirectors,
             wake_ups,
         } = self;
+
         *primary = start;
         *fast_path = None;
         *known_epoch = None;
@@ -532,7 +533,8 @@ impl Client {
     }
 
     fn wait_reason(&self, batch: &CommandBatch) -> WaitReason {
-        let (to, at) = (batch.addr, batch.deadline);
+        let to = batch.addr;
+        let at = batch.deadline;
         match batch.state {
             BatchState::Sent if batch.class == ConnectionPurpose::Blocking => {
                 WaitReason::Element(to)

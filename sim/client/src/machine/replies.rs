@@ -154,6 +154,7 @@ impl Client {
         if entry.state != BatchState::Sent || entry.slot != slot {
             return;
         }
+
         let position = entry.received;
         entry.received += 1;
         let complete = entry.received == entry.expected;
@@ -169,22 +170,27 @@ impl Client {
             self.on_transaction_reply(spec, ctx, batch, source, complete, reply);
             return;
         }
+
         let member = entry.members[entry.first + position as usize];
-        let (each, alone) = (entry.each, entry.expected == 1);
+        let handles_each_reply = entry.each;
+        let alone = entry.expected == 1;
         let answered = &mut self.in_flight[member as usize];
         answered.answer = classify_reply(reply);
         answered.from = source.node;
         answered.saw = read_result(reply);
+
         if complete {
             self.release_connection(spec, ctx, batch);
         }
-        if !each {
+
+        if !handles_each_reply {
             if complete {
                 self.on_pipeline_complete(spec, ctx, batch, source);
             }
             return;
         }
         self.apply_result(spec, ctx, batch, member, source, alone);
+        // `apply_result` has already dealt with the batch of a single command.
         if complete && !alone {
             self.batches.release(batch);
         }
@@ -219,10 +225,12 @@ impl Client {
         if is_ignored {
             self.in_flight[member as usize].answer = LastReplyKind::Served;
         }
+
         let answer = self.in_flight[member as usize].answer;
         if let LastReplyKind::Failed(kind) = answer {
             self.refresh_after_error(spec, ctx, kind);
         }
+
         let isolate = |client: &mut Client| {
             if alone {
                 batch
@@ -237,16 +245,17 @@ impl Client {
                 CommandOutcome::Error(kind)
             }
             LastReplyKind::Failed(kind) => {
-                let own = isolate(self);
-                self.retry_after_error(spec, ctx, own, kind, source);
+                let isolated = isolate(self);
+                self.retry_after_error(spec, ctx, isolated, kind, source);
                 return;
             }
             LastReplyKind::Redirected(redirect) => {
-                let own = isolate(self);
-                self.handle_redirect(spec, ctx, own, redirect, source);
+                let isolated = isolate(self);
+                self.handle_redirect(spec, ctx, isolated, redirect, source);
                 return;
             }
         };
+
         let body = self.in_flight[member as usize].body;
         self.end(ctx, member, outcome);
         if let CommandOrTransaction::Single(Command::Subscribe(channel)) = body
@@ -275,21 +284,16 @@ impl Client {
         source: ReplyConnectionRef,
     ) {
         let entry = &self.batches.table[usize::from(batch)];
-        let redirect =
-            entry.members[entry.first..]
-                .iter()
-                .enumerate()
-                .find_map(
-                    |(place, member)| match self.in_flight[*member as usize].answer {
-                        LastReplyKind::Redirected(redirect) => {
-                            Some((entry.first + place, redirect))
-                        }
-                        LastReplyKind::None | LastReplyKind::Served | LastReplyKind::Failed(_) => {
-                            None
-                        }
-                    },
-                );
-        let (begin, end) = match (redirect, spec.policy.batch) {
+        let mut first_redirect = None;
+        for (offset, member) in entry.members[entry.first..].iter().enumerate() {
+            if let LastReplyKind::Redirected(redirect) = self.in_flight[*member as usize].answer {
+                first_redirect = Some((entry.first + offset, redirect));
+                break;
+            }
+        }
+
+        // The results in `begin..end` are final. The members after them are resent.
+        let (begin, end) = match (first_redirect, spec.policy.batch) {
             (None, _) => (entry.first, entry.members.len()),
             (Some((place, _)), PipelineResendScope::FromFirst) => (entry.first, place),
             (Some(_), PipelineResendScope::Whole | PipelineResendScope::Each) => (0, 0),
@@ -298,7 +302,8 @@ impl Client {
             let member = self.batches.batch_mut(batch).members[place];
             self.apply_result(spec, ctx, batch, member, source, false);
         }
-        if let Some((_, redirect)) = redirect {
+
+        if let Some((_, redirect)) = first_redirect {
             let entry = self.batches.batch_mut(batch);
             entry.first = entry.first.max(end);
             self.handle_redirect(spec, ctx, batch, redirect, source);
@@ -319,25 +324,30 @@ impl Client {
     ) {
         let answer = classify_reply(reply);
         let entry = self.batches.batch_mut(batch);
-        let (slot, member) = (entry.slot, entry.members[0]);
+        let slot = entry.slot;
+        let member = entry.members[0];
         if !complete {
             if let LastReplyKind::Redirected(redirect) = answer {
                 entry.inner_redirect.get_or_insert(redirect);
             }
             return;
         }
-        let inner = entry.inner_redirect;
-        if matches!(answer, LastReplyKind::Redirected(..)) {
+
+        let inner_redirect = entry.inner_redirect;
+        let is_exec_redirected = matches!(answer, LastReplyKind::Redirected(..));
+        if is_exec_redirected {
+            // The server may still be in MULTI.
             self.conns.conn_mut(slot).dirty = true;
         }
         self.release_connection(spec, ctx, batch);
+
         // 8.0.0-rc1 drops a redirected command from the transaction and executes the rest. A
         // library that checks only the reply to EXEC sees a success.
         let unnoticed =
             spec.policy.batch == PipelineResendScope::Each && answer == LastReplyKind::Served;
         self.in_flight[member as usize].from = source.node;
-        self.in_flight[member as usize].answer = match inner {
-            Some(redirect) if !unnoticed && !matches!(answer, LastReplyKind::Redirected(..)) => {
+        self.in_flight[member as usize].answer = match inner_redirect {
+            Some(redirect) if !unnoticed && !is_exec_redirected => {
                 LastReplyKind::Redirected(redirect)
             }
             Some(_) | None => answer,
@@ -359,8 +369,13 @@ impl Client {
         let entry = self.batches.batch_mut(batch);
         entry.cause = CommandOutcome::Error(kind);
         let tries = entry.error_retries;
-        let retry = next_retry(&spec.policy, entry, tries).filter(|_| is_retried && !late);
+        let retry = if is_retried && !late {
+            next_retry(&spec.policy, entry, tries)
+        } else {
+            None
+        };
         entry.error_retries = tries.saturating_add(1);
+
         match (action_for_reply(spec, kind), retry) {
             (ErrorAction::Retry { attempts, backoff }, Some(retry)) if tries < attempts => {
                 let wait = backoff.wait(retry, "error-wait", ctx);
@@ -413,28 +428,19 @@ impl Client {
             self.batches.batch_mut(batch).asking = matches!(redirect.kind, RedirectKind::Ask(_));
             self.update_slot_map(spec, ctx, redirect, source);
         }
+
         let late = self.is_past_deadline(spec, ctx.now, batch);
         let entry = self.batches.batch_mut(batch);
         let follows = policy.redirect == RedirectAction::Follow
             && (policy.follow_transactions || !entry.transaction)
             && (policy.follow_pipelines || !entry.pipelined);
         if !follows {
-            let tries = entry.application_retries;
-            entry.application_retries += 1;
-            match policy.application {
-                SurfacedRedirectHandling::Retry { attempts, backoff } if tries < attempts => {
-                    self.record_hops(spec, ctx, batch, source);
-                    let wait = backoff.wait(tries, "application-wait", ctx);
-                    self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
-                }
-                SurfacedRedirectHandling::GiveUp | SurfacedRedirectHandling::Retry { .. } => {
-                    self.fail(ctx, batch, CommandOutcome::Redirect);
-                }
-            }
-            return;
+            return self.surface_redirect(spec, ctx, batch, to, source);
         }
-        let stale = source.stale && policy.stale_filter;
-        if !stale
+
+        // A redirect is stale if its connection was abandoned, or if its epoch is out of date.
+        let from_abandoned_conn = source.stale && policy.stale_filter;
+        if !from_abandoned_conn
             && !late
             && let Some(epochs) = self.stale_epochs(spec, batch, redirect)
         {
@@ -442,36 +448,67 @@ impl Client {
             self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             return;
         }
+
         let entry = self.batches.batch_mut(batch);
-        let follow = entry.redirects;
-        let most = match policy.max_transaction_redirects {
-            Some(most) if entry.transaction => Some(most),
+        let followed = entry.redirects;
+        let max_redirects = match policy.max_transaction_redirects {
+            Some(limit) if entry.transaction => Some(limit),
             Some(_) | None => policy.max_redirects,
         };
-        let is_spent = policy
+        let is_budget_spent = policy
             .retry_budget
             .is_some_and(|budget| budget.counts_redirects)
-            && next_retry(policy, entry, follow).is_none();
-        if late || is_spent || most.is_some_and(|most| follow >= most) {
+            && next_retry(policy, entry, followed).is_none();
+        if late || is_budget_spent || max_redirects.is_some_and(|limit| followed >= limit) {
             self.fail(ctx, batch, CommandOutcome::Redirect);
             // The pool is renewed before the attempts are counted.
-            if policy.reach == RedirectConnectionMode::NewPool && !stale {
+            if policy.reach == RedirectConnectionMode::NewPool && !from_abandoned_conn {
                 self.renew_pool(spec, ctx, to);
             }
             return;
         }
+
         entry.redirects += 1;
-        if stale {
+        if from_abandoned_conn {
             self.dispatch(spec, ctx, batch);
             return;
         }
+
         self.adopt_epoch(batch, redirect);
         let bounces = self.record_hops(spec, ctx, batch, source);
-        let mut wait = policy.redirect_delay.wait(follow, "redirect-wait", ctx);
-        if let (Some(guard), Some(bounces)) = (policy.bounce_guard, bounces) {
+        let mut wait = policy.redirect_delay.wait(followed, "redirect-wait", ctx);
+        if let Some(guard) = policy.bounce_guard
+            && let Some(bounces) = bounces
+        {
             wait += guard.wait(bounces - 1, "guard-wait", ctx);
         }
         self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
+    }
+
+    /// Passes a redirect that the library does not follow to the application, which either follows
+    /// it after a backoff or gives up.
+    fn surface_redirect(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        to: Addr,
+        source: ReplyConnectionRef,
+    ) {
+        let entry = self.batches.batch_mut(batch);
+        let tries = entry.application_retries;
+        entry.application_retries += 1;
+
+        match spec.policy.application {
+            SurfacedRedirectHandling::Retry { attempts, backoff } if tries < attempts => {
+                self.record_hops(spec, ctx, batch, source);
+                let wait = backoff.wait(tries, "application-wait", ctx);
+                self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
+            }
+            SurfacedRedirectHandling::GiveUp | SurfacedRedirectHandling::Retry { .. } => {
+                self.fail(ctx, batch, CommandOutcome::Redirect);
+            }
+        }
     }
 
     /// Records a hop for each redirected member of a batch. Returns the highest bounce count among
@@ -487,7 +524,8 @@ impl Client {
         let entry = &self.batches.table[usize::from(batch)];
         let node = ctx.addresses.node(source.node);
         let from = node_of(ctx, source.node);
-        let mut most = None;
+
+        let mut max_bounces = None;
         for place in &entry.members[entry.first..] {
             let member = &mut self.in_flight[*place as usize];
             let LastReplyKind::Redirected(Redirect {
@@ -499,11 +537,13 @@ impl Client {
             else {
                 continue;
             };
+
             member.hops += 1;
             let redirectors = &mut self.redirectors;
             if member.hops == 1 {
                 redirectors.forget(*place);
             }
+
             // A host name's target is known only once that node replies.
             let came_back = member.by_name == Some(source.addr)
                 && is_bounce(node, |node| {
@@ -512,6 +552,7 @@ impl Client {
             if let Some(node) = node {
                 redirectors.insert(*place, &mut member.redirected_by, node);
             }
+
             let target = if spec.policy.same_node_only {
                 node
             } else {
@@ -521,10 +562,12 @@ impl Client {
             let goes_back = is_bounce(target, |node| {
                 redirectors.contains(*place, member.redirected_by, node)
             });
+
+            // A bounce is a redirect to a node that has already redirected this command.
             let bounce = goes_back || came_back;
             if bounce {
                 member.bounces += 1;
-                most = most.max(Some(member.bounces));
+                max_bounces = max_bounces.max(Some(member.bounces));
             }
             ctx.effects.push(Effect::Note(ClientEvent::Hop {
                 command: member.number,
@@ -537,7 +580,7 @@ impl Client {
                 belief,
             }));
         }
-        most
+        max_bounces
     }
 
     /// Sends a batch to a redirect's target, moving the client too if the policy says so.
@@ -556,6 +599,7 @@ impl Client {
         } else {
             to
         };
+
         match (policy.scope, policy.reach) {
             (RedirectScope::Command, _) => {
                 entry.addr = to;

@@ -77,26 +77,34 @@ impl Client {
         entry.redirected = false;
         entry.asking = false;
         entry.cause = CommandOutcome::Unreachable;
+
         if let Some(wait) = policy.subscriber_redial
             && entry.class == ConnectionPurpose::Subscriber
         {
             return self.back_off(spec, ctx, batch, wait, AfterBackoffAction::Dial);
         }
+
         let retry = next_retry(policy, entry, entry.dial_failures);
         entry.dial_failures = entry.dial_failures.saturating_add(1);
-        let (addr, failures) = (entry.addr, entry.dial_failures);
+        let addr = entry.addr;
+        let failures = entry.dial_failures;
         let ends_round = ends_round(policy, entry);
         if ends_round && entry.class != ConnectionPurpose::Subscriber {
             self.count_failed_round(spec, ctx.now, addr);
         }
-        let is_allowed = policy.dial_attempts.is_none_or(|most| failures < most)
+
+        let is_allowed = policy.dial_attempts.is_none_or(|limit| failures < limit)
             && !self.is_past_deadline(spec, ctx.now, batch);
-        let Some(retry) = retry.filter(|_| is_allowed) else {
-            return self.fail(ctx, batch, CommandOutcome::Unreachable);
+        let retry = match retry {
+            Some(retry) if is_allowed => retry,
+            _ => return self.fail(ctx, batch, CommandOutcome::Unreachable),
         };
-        if let Some(round) = policy.dial_round.filter(|_| !ends_round) {
+
+        // A fixed pause separates the dials of one round. The backoff applies between rounds.
+        if !ends_round && let Some(round) = policy.dial_round {
             return self.back_off(spec, ctx, batch, round.pause, AfterBackoffAction::Dial);
         }
+
         let backoff = match (policy.on_disconnect, policy.sentinel) {
             // A Sentinel may keep naming a dead node, so every search would succeed. Count failed
             // dials instead.
@@ -114,6 +122,7 @@ impl Client {
                 policy.dial_backoff
             }
         };
+
         let wait = match policy.dial_schedule {
             ConnectBackoffScope::PerCommand => {
                 backoff.wait(retry / policy.dials_per_round(), "dial-wait", ctx)
@@ -156,15 +165,19 @@ impl Client {
         let entry = self.batches.batch_mut(batch);
         entry.deadline = Time::NEVER;
         if entry.each && !entry.transaction {
+            // The members that have had a reply were handled then, and are not resent.
             entry.first += entry.received as usize;
         }
+
         let resends = entry.resends;
-        let retry = next_retry(policy, entry, resends).filter(|_| {
-            policy.timeout_resends.is_none_or(|most| resends < most) && self.is_retried(spec, batch)
-        });
-        let Some(retry) = retry else {
+        let Some(retry) = next_retry(policy, entry, resends) else {
             return self.fail(ctx, batch, cause);
         };
+        let is_within_limit = policy.timeout_resends.is_none_or(|limit| resends < limit);
+        if !is_within_limit || !self.is_retried(spec, batch) {
+            return self.fail(ctx, batch, cause);
+        }
+
         let wait = policy.resend_delay.wait(retry, "resend-wait", ctx);
         let entry = self.batches.batch_mut(batch);
         entry.resends = resends.saturating_add(1);
@@ -175,7 +188,10 @@ impl Client {
     /// Resends an interrupted batch, after a search for the primary if the policy asks for one.
     pub(super) fn resend(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
         let entry = self.batches.batch_mut(batch);
-        let (cause, class, addr) = (entry.cause, entry.class, entry.addr);
+        let cause = entry.cause;
+        let class = entry.class;
+        let addr = entry.addr;
+
         if spec.policy.sentinel.is_some_and(|policy| policy.redial) {
             self.connection_to(spec, ctx, class, addr);
         }
@@ -188,9 +204,9 @@ impl Client {
     pub(super) fn retry(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
         let target = spec.policy.cluster.as_ref().map(|policy| policy.retry_at);
         let entry = self.batches.batch_mut(batch);
-        let failed = entry.addr;
+        let failed_addr = entry.addr;
         let is_subscriber = entry.class == ConnectionPurpose::Subscriber;
-        let refreshes = match entry.cause {
+        let needs_refresh = match entry.cause {
             CommandOutcome::Error(kind) => kind != ErrorKind::TryAgain,
             CommandOutcome::Served
             | CommandOutcome::Redirect
@@ -198,9 +214,13 @@ impl Client {
             | CommandOutcome::Disconnected
             | CommandOutcome::Unreachable => ends_round(&spec.policy, entry),
         };
+
+        // Without a detour, the batch is routed as usual.
         let detour = match target {
             _ if self.renews_anywhere(spec, batch) => self.random_node(ctx),
-            Some(RetryTarget::RefreshedOwner | RetryTarget::RefreshedAnyPrimary) if refreshes => {
+            Some(RetryTarget::RefreshedOwner | RetryTarget::RefreshedAnyPrimary)
+                if needs_refresh =>
+            {
                 self.batches.batch_mut(batch).deadline = Time::NEVER;
                 self.batches.park(batch, BatchWaitReason::SlotMap);
                 self.clear_results(batch);
@@ -210,8 +230,8 @@ impl Client {
             Some(RetryTarget::AnyPrimary | RetryTarget::RefreshedAnyPrimary) => {
                 self.random_primary(ctx)
             }
-            Some(RetryTarget::SameNode) => (!is_subscriber).then_some(failed),
-            Some(RetryTarget::OtherNode) => self.random_other_node(ctx, failed),
+            Some(RetryTarget::SameNode) => (!is_subscriber).then_some(failed_addr),
+            Some(RetryTarget::OtherNode) => self.random_other_node(ctx, failed_addr),
         };
         self.dispatch_to(spec, ctx, batch, detour);
     }
@@ -225,13 +245,15 @@ impl Client {
         batch: u16,
     ) -> bool {
         let entry = self.batches.batch_mut(batch);
-        let (class, addr) = (entry.class, entry.addr);
+        let class = entry.class;
+        let addr = entry.addr;
         let Some(index) = self.outages.iter().position(|outage| outage.addr == addr) else {
             return false;
         };
         if self.has_ready_connection(addr) {
             return false;
         }
+
         let outage = &mut self.outages[index];
         if outage.unnoticed_closes > 0 && class == ConnectionPurpose::Shared {
             outage.unnoticed_closes -= 1;
@@ -240,6 +262,7 @@ impl Client {
             self.on_interrupted(spec, ctx, batch, CommandOutcome::Disconnected);
             return true;
         }
+
         let dial_at = outage.dial_at;
         if dial_at <= ctx.now {
             return false;

@@ -51,10 +51,12 @@ impl Client {
         ctx: &Context<'_>,
         command: RoutingInfo,
     ) -> Option<Addr> {
-        match self.topology.as_ref().filter(|_| !has_no_map(spec)) {
+        match &self.topology {
+            None => Some(self.primary),
+            Some(_) if has_no_map(spec) => Some(self.primary),
             Some(topology) if !topology.slots.is_filled() => None,
-            Some(_) if !sends_all_to_primary(spec) => Some(self.route_by_slot(spec, ctx, command)),
-            Some(_) | None => Some(self.primary),
+            Some(_) if sends_all_to_primary(spec) => Some(self.primary),
+            Some(_) => Some(self.route_by_slot(spec, ctx, command)),
         }
     }
 
@@ -68,16 +70,20 @@ impl Client {
         if sends_all_to_primary(spec) {
             entry.addr = primary;
         }
+
         if self.wait_out_outage(spec, ctx, batch) || self.reject_at_breaker(spec, ctx, batch) {
             return;
         }
         if self.needs_discovery(spec) {
             return self.discover_primary(spec, ctx, batch);
         }
+
         let entry = self.batches.batch_mut(batch);
-        let (class, addr) = (entry.class, entry.addr);
+        let class = entry.class;
+        let addr = entry.addr;
         self.clear_results(batch);
         let slot = self.connection_to(spec, ctx, class, addr);
+
         let conn = self.conns.conn_mut(slot);
         if conn.state == ConnState::Ready && !conn.in_transaction {
             self.transmit(spec, ctx, batch, slot);
@@ -86,8 +92,8 @@ impl Client {
             let entry = self.batches.batch_mut(batch);
             entry.state = BatchState::Queued;
             entry.slot = slot;
-            let late = spec.policy.unsent_deadline(entry.issued_at);
-            self.batches.set_deadline(batch, late);
+            let deadline = spec.policy.unsent_deadline(entry.issued_at);
+            self.batches.set_deadline(batch, deadline);
         }
     }
 
@@ -111,12 +117,14 @@ impl Client {
             entry.addr = self.primary;
             return true;
         }
+
         if !topology.slots.is_filled() {
             entry.deadline = Time::NEVER;
             self.batches.park(batch, BatchWaitReason::SlotMap);
             self.clear_results(batch);
             return false;
         }
+
         let first = entry.members[entry.first];
         let addr = self.destination(spec, ctx, first);
         let entry = self.batches.batch_mut(batch);
@@ -197,6 +205,9 @@ impl Client {
         };
         let mut parts = std::mem::take(&mut topology.parts);
         parts.clear();
+
+        // The first member goes to `addr`. Each other address gets a part, which inherits the
+        // pipeline's retry counts.
         let mut place = self.batches.batch_mut(batch).first + 1;
         while let Some(member) = self.batches.batch_mut(batch).members.get(place).copied() {
             let to = self.destination(spec, ctx, member);
@@ -204,21 +215,22 @@ impl Client {
                 place += 1;
                 continue;
             }
+
             self.batches.batch_mut(batch).members.remove(place);
             if let Some((_, part)) = parts.iter().find(|(other, _)| *other == to) {
                 self.join(*part, member);
             } else {
                 let part = self.detach(batch, member);
-                let (resends, dial_failures) = {
-                    let whole = self.batches.batch_mut(batch);
-                    (whole.resends, whole.dial_failures)
-                };
-                let own = self.batches.batch_mut(part);
-                own.resends = resends;
-                own.dial_failures = dial_failures;
+                let whole = self.batches.batch_mut(batch);
+                let resends = whole.resends;
+                let dial_failures = whole.dial_failures;
+                let part_entry = self.batches.batch_mut(part);
+                part_entry.resends = resends;
+                part_entry.dial_failures = dial_failures;
                 parts.push((to, part));
             }
         }
+
         for (_, part) in &parts {
             self.dispatch(spec, ctx, *part);
         }
@@ -238,6 +250,7 @@ impl Client {
         let Some(policy) = &spec.policy.cluster else {
             return;
         };
+
         let refresh = match redirect.kind {
             RedirectKind::Redirect => return,
             RedirectKind::Ask(_) => policy.on_ask,
@@ -255,8 +268,10 @@ impl Client {
                 policy.on_moved
             }
         };
-        let own = redirect.to == source.addr;
-        if own && policy.own_address == SelfRedirectAction::Reconnect && !source.stale {
+
+        let is_self_redirect = redirect.to == source.addr;
+        if is_self_redirect && policy.own_address == SelfRedirectAction::Reconnect && !source.stale
+        {
             self.replace_connection(spec, ctx, source);
         }
         self.refresh(spec, ctx, refresh, Some(source.addr));

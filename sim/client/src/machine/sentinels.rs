@@ -149,8 +149,8 @@ impl Client {
 
     fn is_connected_to_primary(&self) -> bool {
         let mut pool = self.conns.pooled_conns();
-        let own = [ConnectionPurpose::Queries, ConnectionPurpose::Check];
-        pool.any(|(_, conn)| conn.addr == self.primary && !own.contains(&conn.class))
+        let internal = [ConnectionPurpose::Queries, ConnectionPurpose::Check];
+        pool.any(|(_, conn)| conn.addr == self.primary && !internal.contains(&conn.class))
     }
 
     /// Marks the primary as doubtful after a connection to it has failed, if the policy queries
@@ -213,17 +213,18 @@ impl Client {
         ctx: &mut Context<'_>,
         answer: SentinelReply,
     ) {
-        let (
-            SentinelReply::Primary {
-                node,
-                down,
-                failing_over,
-            },
-            Some(policy),
-        ) = (answer, &spec.policy.sentinel)
+        let SentinelReply::Primary {
+            node,
+            down,
+            failing_over,
+        } = answer
         else {
             return self.on_probe_failed(spec, ctx);
         };
+        let Some(policy) = &spec.policy.sentinel else {
+            return self.on_probe_failed(spec, ctx);
+        };
+
         let refused = down || (failing_over && policy.ask == PrimaryAddressQuery::Settled);
         // Pointing the probe at the node makes a failure end the round; see `next_probe_target`.
         if !refused || policy.order == SentinelQueryOrder::Same {
@@ -232,6 +233,7 @@ impl Client {
         if refused {
             return self.on_probe_failed(spec, ctx);
         }
+
         if policy.order == SentinelQueryOrder::InTurn {
             self.sentinels.advance(spec);
         }
@@ -294,10 +296,15 @@ impl Client {
     pub(super) fn leave_primary(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, old: Addr) {
         // A client that starts at a Sentinel has no former primary, and keeps its subscription.
         if old != self.primary && spec.policy.sentinel.is_some() && !spec.is_sentinel(old) {
-            if spec.policy.sentinel.is_some_and(|it| it.fails_waiting) {
+            if spec
+                .policy
+                .sentinel
+                .is_some_and(|policy| policy.fails_waiting)
+            {
                 self.fail_waiting(spec, ctx, old);
             }
             self.abandon_node(spec, ctx, old);
+
             // Batches that were backing off from the old primary can proceed immediately.
             for batch in 0..self.batches.table.len() {
                 let entry = &mut self.batches.table[batch];

@@ -23,7 +23,7 @@ pub(super) struct Subscription {
 
 fn subscribe_reply_policy(spec: &ClientSpec) -> SubscribeReplyPolicy {
     let cluster = spec.policy.cluster.as_ref();
-    cluster.map_or(SubscribeReplyPolicy::Checked, |it| it.subscriptions)
+    cluster.map_or(SubscribeReplyPolicy::Checked, |policy| policy.subscriptions)
 }
 
 /// Traces that no node serves a subscription, although the library believes that one does.
@@ -90,8 +90,10 @@ impl Client {
         if subscribe_reply_policy(spec) != SubscribeReplyPolicy::Checked {
             return trace_unnoticed_loss(ctx, channel);
         }
+
         let before = self.subscriptions.len();
-        (self.subscriptions).retain(|it| (it.channel, it.slot) != (channel, slot));
+        self.subscriptions
+            .retain(|subscription| subscription.channel != channel || subscription.slot != slot);
         if self.subscriptions.len() < before {
             self.lose_subscription(spec, ctx, channel);
         }

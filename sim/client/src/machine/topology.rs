@@ -107,11 +107,11 @@ impl TopologyState {
             }
             RefreshPolicy::EveryNth(n) => {
                 self.counted_events += 1;
-                let asks = self.counted_events >= n;
-                if asks {
+                let is_due = self.counted_events >= n;
+                if is_due {
                     self.counted_events = 0;
                 }
-                asks
+                is_due
             }
         }
     }
@@ -190,6 +190,7 @@ impl Client {
         let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
             return;
         };
+
         if topology.should_refresh(refresh, ctx) && topology.query == TopologyRefreshState::None {
             let target = match policy.ask {
                 SlotMapRefreshTarget::Any
@@ -228,6 +229,7 @@ impl Client {
         let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
             return;
         };
+
         let target = target.or(match policy.ask {
             SlotMapRefreshTarget::Any | SlotMapRefreshTarget::Redirector => None,
             SlotMapRefreshTarget::First => Some(topology.slots.nth_known_node(0)),
@@ -235,12 +237,15 @@ impl Client {
                 Some(topology.seed)
             }
         });
+
+        // Without a preference, any known node is drawn.
         topology.addr = target.unwrap_or_else(|| {
             let known = topology.slots.count();
             let drawn = match known {
                 0 | 1 => 0,
                 _ => {
-                    let (stream, known) = (ctx.policy_stream, u64::from(known));
+                    let stream = ctx.policy_stream;
+                    let known = u64::from(known);
                     ctx.chooser
                         .one_of(stream, "refresh-at", known, DefaultChoice::InTurn)
                         as u32
@@ -248,6 +253,7 @@ impl Client {
             };
             topology.slots.nth_known_node(drawn)
         });
+
         topology.failed_queries = 0;
         topology.rounds = 0;
         topology.began = Some(ctx.now);
@@ -257,10 +263,15 @@ impl Client {
 
     /// Queries up to `wanted` known nodes besides that of the latest refresh.
     fn query_other_nodes(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, wanted: u32) {
-        let Some(topology) = self.topology.as_ref().filter(|_| wanted > 0) else {
+        if wanted == 0 {
+            return;
+        }
+        let Some(topology) = &self.topology else {
             return;
         };
-        let (asked, slots) = (topology.addr, &topology.slots);
+
+        let asked = topology.addr;
+        let slots = &topology.slots;
         let known = (0..slots.count()).map(|place| slots.nth_known_node(place));
         let mut others: Vec<Addr> = known.filter(|addr| *addr != asked).collect();
         if others.len() > wanted as usize {
@@ -268,6 +279,7 @@ impl Client {
             others.rotate_left(first as usize);
             others.truncate(wanted as usize);
         }
+
         for addr in others {
             let slot = self.query_connection(spec, ctx, addr);
             let conn = self.conns.conn_mut(slot);
@@ -317,8 +329,9 @@ impl Client {
         if let Some(topology) = &mut self.topology {
             topology.query = TopologyRefreshState::Sent(slot);
             let cluster = spec.policy.cluster.as_ref();
-            let own = cluster.and_then(|cluster| cluster.ask_timeout);
-            topology.deadline = ctx.now + own.unwrap_or_else(|| spec.policy.reply_timeout());
+            let ask_timeout = cluster.and_then(|cluster| cluster.ask_timeout);
+            topology.deadline =
+                ctx.now + ask_timeout.unwrap_or_else(|| spec.policy.reply_timeout());
         }
     }
 
@@ -342,11 +355,13 @@ impl Client {
             self.on_topology_failed(spec, ctx);
             return;
         };
-        let first = !topology.slots.is_filled();
+
+        let is_first_map = !topology.slots.is_filled();
         topology.slots.replace_map(table, ctx.topologies);
         topology.query = TopologyRefreshState::Processing;
         topology.deadline = ctx.now + policy.refresh_cost;
-        if first {
+
+        if is_first_map {
             if spec.policy.warm_up {
                 self.warm_up(spec, ctx);
             }
@@ -363,12 +378,21 @@ impl Client {
             return;
         };
         topology.finish(spec, ctx.now, self.draining);
-        let mut left = self.batches.index_range();
-        while let Some(batch) = self.batches.unpark(&mut left, BatchWaitReason::SlotMap) {
+
+        let mut remaining = self.batches.index_range();
+        while let Some(batch) = self
+            .batches
+            .unpark(&mut remaining, BatchWaitReason::SlotMap)
+        {
             let entry = self.batches.batch_mut(batch);
-            let has_failed = [entry.dial_failures, entry.resends, entry.error_retries] != [0; 3];
+            let has_failed =
+                entry.dial_failures > 0 || entry.resends > 0 || entry.error_retries > 0;
             let anywhere = has_failed && policy.retry_at == RetryTarget::RefreshedAnyPrimary;
-            let detour = anywhere.then(|| self.random_primary(ctx)).flatten();
+            let detour = if anywhere {
+                self.random_primary(ctx)
+            } else {
+                None
+            };
             self.dispatch_to(spec, ctx, batch, detour);
         }
     }

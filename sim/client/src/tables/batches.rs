@@ -209,6 +209,7 @@ impl BatchTable {
             });
             self.table.len() as u16 - 1
         });
+
         let batch = self.batch_mut(index);
         batch.begin(class, addr, now);
         batch.state = BatchState::Idle;

@@ -228,7 +228,8 @@ impl ConnPool {
             first_unready,
             rankings,
         } = &mut self.index.0;
-        (*dialled, *first_unready) = (0, 0);
+        *dialled = 0;
+        *first_unready = 0;
         for ranking in rankings {
             ranking.count = 0;
             ranking.ranks.clear();
@@ -285,12 +286,15 @@ impl ConnPool {
             });
             self.table.len() as u32 - 1
         });
-        let (conn, index) = (&mut self.table[slot as usize], &mut self.index.0);
+
+        let conn = &mut self.table[slot as usize];
+        let index = &mut self.index.0;
         conn.begin(class, addr, deadline);
         conn.state = ConnState::Dialling;
         conn.number.0 = index.dialled;
         index.dialled += 1;
         index.enter(slot, conn);
+
         self.pool.push_back(slot);
         self.earliest = self.earliest.min(deadline);
         slot
@@ -344,9 +348,11 @@ impl ConnPool {
         }
     }
 
+    /// Returns an idle connection, or the least busy one if the pool already has `limit` of them.
     #[inline]
-    fn choose_by_scan(&self, purpose: PoolKey, most: u32) -> Option<u32> {
-        let (mut count, mut least) = (0, (TournamentTree::ABSENT, None));
+    fn choose_by_scan(&self, purpose: PoolKey, limit: u32) -> Option<u32> {
+        let mut count = 0;
+        let mut least_busy = (TournamentTree::ABSENT, None);
         for (slot, conn) in self.pooled_conns() {
             if conn.purpose() != purpose {
                 continue;
@@ -355,15 +361,17 @@ impl ConnPool {
                 return Some(slot);
             }
             count += 1;
-            least = least.min((conn.selection_key(), Some(slot)));
+            least_busy = least_busy.min((conn.selection_key(), Some(slot)));
         }
-        least.1.filter(|_| count >= most)
+
+        if count >= limit { least_busy.1 } else { None }
     }
 
     #[cold]
-    fn choose_by_ranking(&mut self, purpose: PoolKey, most: u32) -> Option<u32> {
+    fn choose_by_ranking(&mut self, purpose: PoolKey, limit: u32) -> Option<u32> {
         if self.index.0.ranking_mut(purpose).is_none() {
-            let (mut count, mut ranks) = (0, TournamentTree::default());
+            let mut count = 0;
+            let mut ranks = TournamentTree::default();
             for (slot, conn) in self
                 .pooled_conns()
                 .filter(|(_, conn)| conn.purpose() == purpose)
@@ -377,11 +385,12 @@ impl ConnPool {
                 ranks,
             });
         }
+
         let ranking = self.index.0.ranking_mut(purpose)?;
         let slot = ranking
             .ranks
             .winner(|slot| self.table[slot].selection_key())?;
-        (ranking.count >= most || self.table[slot].is_idle()).then_some(slot as u32)
+        (ranking.count >= limit || self.table[slot].is_idle()).then_some(slot as u32)
     }
 
     /// Schedules the closing of an abandoned connection.
