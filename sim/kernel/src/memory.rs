@@ -52,7 +52,8 @@ impl ProcessMemory {
 
     /// Reads a C string, without its terminator.
     pub(crate) fn read_string(&self, address: Address) -> io::Result<Vec<u8>> {
-        let (mut text, mut chunk) = (Vec::new(), [0; 256]);
+        let mut text = Vec::new();
+        let mut chunk = [0; 256];
         loop {
             let length = self.0.read_at(&mut chunk, address + text.len() as u64)?;
             let end = memchr::memchr(0, &chunk[..length]);

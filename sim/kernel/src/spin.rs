@@ -148,7 +148,8 @@ fn hash_of_state(tracee: Tracee, memory: &ProcessMemory) -> Result<u128, ProbeEn
 
 /// Parses a line of `/proc/PID/maps`.
 fn writable_range(line: &str) -> Option<(u64, u64)> {
-    let (range, permissions) = (procfs::mapped_range(line)?, line.split(' ').nth(1)?);
+    let range = procfs::mapped_range(line)?;
+    let permissions = line.split(' ').nth(1)?;
     permissions
         .contains('w')
         .then_some((range.start, range.end))

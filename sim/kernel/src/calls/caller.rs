@@ -94,10 +94,12 @@ pub(crate) trait Caller: Sized {
         arguments: &[u64],
         result: &CallResult,
     ) -> Result<(), KernelError> {
-        let (now, thread) = (simulated_time(self.clock()), self.thread_id());
-        self.call_log().map_or(Ok(()), |log| {
-            log.record(now, thread, number, arguments, result)
-        })
+        let now = simulated_time(self.clock());
+        let thread = self.thread_id();
+        match self.call_log() {
+            Some(log) => log.record(now, thread, number, arguments, result),
+            None => Ok(()),
+        }
     }
 
     /// Returns the size of the machine's memory, as the calling process sees it.

@@ -33,14 +33,14 @@ pub(crate) fn open_emulated(
 /// Gives two new files descriptors, and writes those to an array.
 pub(super) fn install_pair(
     caller: &mut impl Caller,
-    [one, other]: [FileId; 2],
+    [first, second]: [FileId; 2],
     flags: i32,
     to: Address,
 ) -> CallResult {
-    let one = caller
-        .install_emulated(one, flags)
-        .inspect_err(|_| caller.files().release(other))?;
-    let descriptors = [one, caller.install_emulated(other, flags)?];
+    let first = caller
+        .install_emulated(first, flags)
+        .inspect_err(|_| caller.files().release(second))?;
+    let descriptors = [first, caller.install_emulated(second, flags)?];
     caller.succeed_with(to, descriptors.map(RawFd::to_le_bytes).as_flattened())
 }
 
@@ -58,7 +58,8 @@ fn eventfd(caller: &mut impl Caller, value: u32, flags: i32) -> CallResult {
 }
 
 fn fcntl(caller: &mut impl Caller, fd: RawFd, command: i32, value: u64) -> CallResult {
-    let (file, files) = (caller.emulated_file(fd)?, caller.files());
+    let file = caller.emulated_file(fd)?;
+    let files = caller.files();
     match (command, file) {
         (libc::F_GETFL, Some(id)) => {
             let nonblocking = libc::O_NONBLOCK * i32::from(files.get(id).nonblocking);

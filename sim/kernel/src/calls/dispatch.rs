@@ -52,9 +52,15 @@ pub(crate) struct HandlerTable<C>(Vec<Option<CallHandler<C>>>);
 
 impl<C: Caller> HandlerTable<C> {
     /// Combines the shared families with a transport's own.
-    pub(crate) fn new(own: impl IntoIterator<Item = Vec<CallHandler<C>>>) -> HandlerTable<C> {
-        let mut table = Vec::from_iter((0..Sysno::table_size()).map(|_| None));
-        for handler in super::shared_families().into_iter().chain(own).flatten() {
+    pub(crate) fn new(
+        transport_families: impl IntoIterator<Item = Vec<CallHandler<C>>>,
+    ) -> HandlerTable<C> {
+        let mut table: Vec<_> = (0..Sysno::table_size()).map(|_| None).collect();
+        for handler in super::shared_families()
+            .into_iter()
+            .chain(transport_families)
+            .flatten()
+        {
             let number = handler.number;
             let previous = table[number.id() as usize].replace(handler);
             assert!(previous.is_none(), "{number} has two handlers");

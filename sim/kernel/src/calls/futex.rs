@@ -34,6 +34,7 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
     }
 }
 
+/// Serves `FUTEX_WAIT` and `FUTEX_WAIT_BITSET`. Only the latter has an absolute timeout.
 fn wait(
     caller: &mut impl Caller,
     address: Address,
@@ -41,12 +42,16 @@ fn wait(
     expected: u32,
     timeout: Address,
 ) -> CallResult {
-    let (tid, pid) = (caller.thread_id(), caller.process_id());
+    let tid = caller.thread_id();
+    let pid = caller.process_id();
+
+    // A blocked call is attempted again when it wakes. Only the first attempt compares the value.
     if caller.progress().deadline.is_some() {
         caller.futex_waiters().retain(|other| other.tid != tid);
     } else if caller.memory().read_u32(address)? != expected {
         return Err(Errno::AGAIN.into());
     }
+
     let clock = match operation & libc::FUTEX_CLOCK_REALTIME {
         0 => libc::CLOCK_MONOTONIC,
         _ => libc::CLOCK_REALTIME,
@@ -57,6 +62,7 @@ fn wait(
     if caller.has_timed_out(deadline) {
         return Err(Errno::TIMEDOUT.into());
     }
+
     let disposition = caller.block_restartable(AwaitedKernelEvent::WakeUp)?;
     if disposition == CallDisposition::Reschedule {
         let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
@@ -81,7 +87,8 @@ pub(crate) fn wake(
     is_shared: bool,
 ) -> Result<u32, KernelError> {
     const PAGE: u64 = 4_096;
-    let (pid, mut count) = (caller.process_id(), 0);
+    let pid = caller.process_id();
+    let mut count = 0;
     wake_matching(caller, |waiter| {
         if waiter.pid != pid {
             return is_shared && waiter.is_shared && waiter.address % PAGE == address % PAGE;
@@ -97,8 +104,9 @@ pub(crate) fn wake_matching(
     caller: &mut impl Caller,
     matches: impl FnMut(&mut FutexWaiter) -> bool,
 ) -> Result<(), KernelError> {
-    let woken = Vec::from_iter(caller.futex_waiters().extract_if(.., matches));
-    woken
-        .iter()
-        .try_for_each(|waiter| caller.wake_thread(waiter.tid))
+    let woken: Vec<_> = caller.futex_waiters().extract_if(.., matches).collect();
+    for waiter in &woken {
+        caller.wake_thread(waiter.tid)?;
+    }
+    Ok(())
 }

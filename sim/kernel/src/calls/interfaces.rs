@@ -104,12 +104,15 @@ pub(super) fn answer_netlink(own_address: Ipv4Addr, request: &[u8]) -> Result<Ve
         libc::RTM_GETADDR => NetworkInterface::address_message,
         kind => return unsupported(format!("netlink request {kind}")),
     };
-    let (done, mut reply) = ((libc::NLMSG_DONE as u16, vec![0; 4]), Vec::new());
+
+    let done = (libc::NLMSG_DONE as u16, vec![0; 4]);
+    let mut reply = Vec::new();
     for (kind, body) in interfaces_of(own_address)
         .iter()
         .map(describe)
         .chain([done])
     {
+        // Each message has a header with the request's sequence number.
         reply.extend(((header.len() + body.len()) as u32).to_le_bytes());
         reply.extend(
             [kind, libc::NLM_F_MULTI as u16]
@@ -159,6 +162,8 @@ pub(super) fn interface_ioctl(
         libc::SIOCGIFMTU => |_| 1_500_u32.to_le_bytes().into(),
         _ => return Err(Errno::NOTTY.into()),
     };
+
+    // The remaining requests name an interface in a `struct ifreq`, which receives the answer.
     let name = caller.memory().read(argument, libc::IFNAMSIZ)?;
     let interface = (interfaces
         .iter()

@@ -27,7 +27,8 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
 
 /// Returns the descriptors in a list of control messages.
 fn read_rights(caller: &impl Caller, control: Address, size: u64) -> Result<Vec<RawFd>, CallError> {
-    let (mut offset, mut descriptors) = (0, Vec::new());
+    let mut offset = 0;
+    let mut descriptors = Vec::new();
     while offset + CONTROL_HEADER_BYTES <= size {
         let [length, kind] = caller.memory().read_words(control + offset)?;
         if !(CONTROL_HEADER_BYTES..=size - offset).contains(&length) {
@@ -36,6 +37,7 @@ fn read_rights(caller: &impl Caller, control: Address, size: u64) -> Result<Vec<
         if kind != RIGHTS {
             return unsupported("sendmsg with ancillary data other than SCM_RIGHTS");
         }
+
         let data = control + offset + CONTROL_HEADER_BYTES;
         for index in 0..(length - CONTROL_HEADER_BYTES) / FD_BYTES {
             let fd = caller.memory().read_u32(data + index * FD_BYTES)? as RawFd;
@@ -110,10 +112,13 @@ fn receive_first(
     returning(1)
 }
 
+/// Serves `recvmsg`: receives the bytes, and fills in the `struct msghdr` at `header` with the
+/// source, the passed descriptors and the flags.
 fn receive_message(caller: &mut impl Caller, fd: RawFd, header: Address, flags: i32) -> CallResult {
     let id = socket_at(caller, fd)?;
     let [source, _, list, parts, control, control_size] = caller.memory().read_words(header)?;
     let buffers = caller.memory().read_buffer_list(list, parts)?;
+
     receive(caller, id, &buffers, flags, |caller, message| {
         let field = |offset: usize| header + offset as u64;
         write_address(
@@ -122,6 +127,8 @@ fn receive_message(caller: &mut impl Caller, fd: RawFd, header: Address, flags: 
             source,
             field(offset_of!(libc::msghdr, msg_namelen)),
         )?;
+
+        // Passed descriptors become one `SCM_RIGHTS` message, as far as the buffer has room.
         let room = control_size.saturating_sub(CONTROL_HEADER_BYTES) / FD_BYTES;
         let (descriptors, has_lost_some) = match message.attachment.take() {
             Some(attachment) => caller.receive_descriptors(
@@ -137,6 +144,7 @@ fn receive_message(caller: &mut impl Caller, fd: RawFd, header: Address, flags: 
             rights = words_to_bytes(&[length, RIGHTS]);
             rights.extend(descriptors.into_iter().flat_map(RawFd::to_le_bytes));
         }
+
         let used = (rights.len() as u64).next_multiple_of(8).min(control_size);
         let returned_flags = (libc::MSG_CTRUNC * i32::from(has_lost_some))
             | (libc::MSG_TRUNC * i32::from(message.truncated_bytes > 0));

@@ -98,6 +98,7 @@ fn poll_descriptor(
     Ok(caller.files().poll(id, events))
 }
 
+/// Serves `poll`. It blocks until a descriptor is ready or the timeout has passed.
 fn poll(
     caller: &mut impl Caller,
     address: Address,
@@ -108,11 +109,14 @@ fn poll(
     let mut entries = caller
         .memory()
         .read(address, 8 * (count as usize).min(MAX_FDS))?;
-    let (mut awaited, mut ready) = (Vec::new(), 0);
+
+    let mut awaited = Vec::new();
+    let mut ready = 0;
     for entry in entries.as_chunks_mut::<8>().0 {
         // `struct pollfd`: the descriptor, the wanted events, the returned events.
         let word = u64::from_le_bytes(*entry);
-        let (fd, wanted) = (word as RawFd, (word >> 32) as u16);
+        let fd = word as RawFd;
+        let wanted = (word >> 32) as u16;
         let returned = match poll_descriptor(caller, fd, wanted.into(), &mut awaited) {
             Ok(events) => events as i16,
             Err(_) if fd < 0 => 0,
@@ -121,6 +125,7 @@ fn poll(
         ready += i64::from(returned != 0);
         entry[6..].copy_from_slice(&returned.to_le_bytes());
     }
+
     if ready == 0 && !has_timed_out {
         return caller.block(AwaitedKernelEvent::Files(awaited));
     }
@@ -128,6 +133,8 @@ fn poll(
     returning(ready)
 }
 
+/// Serves `select`. The sets are written back, with only their ready descriptors, once a
+/// descriptor is ready or the timeout has passed.
 fn select(
     caller: &mut impl Caller,
     count: u32,
@@ -136,16 +143,19 @@ fn select(
 ) -> CallResult {
     let has_timed_out = timeout.has_passed(caller)?;
     let count = (count as usize).min(MAX_FDS);
-    let (mut awaited, mut ready) = (Vec::new(), 0);
+
+    let mut awaited = Vec::new();
+    let mut ready = 0;
     // No socket ever has urgent data.
     let mut results = vec![(urgent, vec![0; count.div_ceil(8)])];
     let sets = [(readers, READABLE), (writers, WRITABLE)].into_iter();
     for (address, events) in sets.filter(|(address, _)| *address != 0) {
         let mut set = caller.memory().read(address, count.div_ceil(8))?;
         for fd in 0..count {
-            let (byte, bit) = (&mut set[fd / 8], 1 << (fd % 8));
-            if *byte & bit != 0 && poll_descriptor(caller, fd as RawFd, events, &mut awaited)? != 0
-            {
+            let byte = &mut set[fd / 8];
+            let bit = 1 << (fd % 8);
+            let is_wanted = *byte & bit != 0;
+            if is_wanted && poll_descriptor(caller, fd as RawFd, events, &mut awaited)? != 0 {
                 ready += 1;
             } else {
                 *byte &= !bit;
@@ -153,6 +163,7 @@ fn select(
         }
         results.push((address, set));
     }
+
     if ready == 0 && !has_timed_out {
         return caller.block(AwaitedKernelEvent::Files(awaited));
     }
@@ -204,12 +215,15 @@ fn epoll_wait(
     timeout: PollTimeout,
 ) -> CallResult {
     let has_timed_out = timeout.has_passed(caller)?;
-    let (epoll, mut ready, mut bytes) = (epoll_at(caller, fd)?, Vec::new(), Vec::new());
+    let epoll = epoll_at(caller, fd)?;
+    let mut ready = Vec::new();
     caller.files().list_events(epoll, &mut ready);
     if ready.is_empty() && !has_timed_out {
         return caller.block(AwaitedKernelEvent::Files(vec![(epoll, READABLE)]));
     }
+
     ready.truncate(capacity as usize);
+    let mut bytes = Vec::new();
     for (fd, interest) in &ready {
         caller.files().mark_reported(epoll, *fd);
         bytes.extend(interest.events.to_le_bytes());

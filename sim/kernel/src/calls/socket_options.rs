@@ -31,6 +31,7 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
     }
 }
 
+/// Serves `setsockopt`. An option without an emulated effect is only stored, for `getsockopt`.
 fn set_option(
     caller: &mut impl Caller,
     fd: RawFd,
@@ -41,6 +42,7 @@ fn set_option(
     // Not every option has a value.
     let integer = caller.memory().read_u32(value);
     let file = caller.files().get(id);
+
     match option {
         (SOL_TCP, libc::TCP_NODELAY) => file.nodelay = integer? != 0,
         (SOL_SOCKET, name @ (libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) => {
@@ -83,11 +85,14 @@ fn set_option(
             | libc::SO_PROTOCOL
             | libc::SO_ACCEPTCONN,
         ) => return Err(Errno::NOPROTOOPT.into()),
-        _ => drop(file.options.others.insert(option, integer.unwrap_or(0))),
+        _ => {
+            file.options.others.insert(option, integer.unwrap_or(0));
+        }
     }
     SUCCESS
 }
 
+/// Serves `getsockopt`. The value is cut to the `socklen_t` at `size`, which is then updated.
 fn get_option(
     caller: &mut impl Caller,
     fd: RawFd,
@@ -120,6 +125,7 @@ fn get_option(
             .to_le_bytes()
             .to_vec(),
     };
+
     bytes.truncate(caller.memory().read_u32(size)? as usize);
     caller.memory().write(value, &bytes)?;
     caller
@@ -128,10 +134,12 @@ fn get_option(
     SUCCESS
 }
 
+/// Returns an option whose value is an `int`. An unknown option that was never set is 0.
 fn integer_option(files: &mut OpenFileTable, id: FileId, option: (i32, i32)) -> i32 {
     if let Some(value) = files.get(id).options.others.get(&option) {
         return *value as i32;
     }
+
     let limits = files.time_limits(id);
     match option {
         (SOL_SOCKET, libc::SO_ERROR) => files.take_error(id).map_or(0, Errno::raw_os_error),

@@ -72,7 +72,8 @@ fn create_socket<C: Caller>(
     };
     let id = caller.files().create(file);
     let file = caller.files().get(id);
-    (file.family, file.socket_type) = (family, kind & TYPE_MASK);
+    file.family = family;
+    file.socket_type = kind & TYPE_MASK;
     Ok(id)
 }
 
@@ -111,17 +112,15 @@ pub(super) fn write_address(
     to: Address,
     size: Address,
 ) -> Result<(), CallError> {
-    if to != 0 {
-        let (memory, bytes) = (
-            caller.memory(),
-            address.map(SocketAddress::encode).unwrap_or_default(),
-        );
-        memory.write(
-            to,
-            &bytes[..bytes.len().min(memory.read_u32(size)? as usize)],
-        )?;
-        memory.write(size, &(bytes.len() as u32).to_le_bytes())?;
+    if to == 0 {
+        return Ok(());
     }
+
+    let memory = caller.memory();
+    let bytes = address.map(SocketAddress::encode).unwrap_or_default();
+    let capacity = memory.read_u32(size)? as usize;
+    memory.write(to, &bytes[..bytes.len().min(capacity)])?;
+    memory.write(size, &(bytes.len() as u32).to_le_bytes())?;
     Ok(())
 }
 
@@ -189,6 +188,7 @@ fn bind(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> Cal
     SUCCESS
 }
 
+/// Serves `connect`. Only a TCP socket has to wait for the result.
 fn connect(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> CallResult {
     let id = socket_at(caller, fd)?;
     if caller.files().datagram_socket(id).is_some() {
@@ -202,6 +202,9 @@ fn connect(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> 
         caller.files().connect_datagram_socket(id, peer)?;
         return SUCCESS;
     }
+
+    // Start an attempt, or collect the result of an earlier one. `pending` is the error for a
+    // caller that cannot wait for it.
     let pending = match caller.files().take_connect_result(id) {
         None => match resolve_destination(caller, id, address, size)?.ok_or(Errno::INVAL)? {
             SocketDestination::Unix(listener) => {
@@ -217,6 +220,7 @@ fn connect(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> 
         Some(Err(error)) => return Err(error.into()),
         Some(Ok(())) => return SUCCESS,
     };
+
     match caller.block_on_file(id, WRITABLE, 0) {
         // The attempt goes on, also after `SO_SNDTIMEO`.
         Err(CallError::Errno(Errno::AGAIN)) => Err(pending.into()),
@@ -251,16 +255,19 @@ fn accept(
 }
 
 fn shut_down(caller: &mut impl Caller, fd: RawFd, how: i32) -> CallResult {
-    let (id, files) = (socket_at(caller, fd)?, caller.files());
+    let id = socket_at(caller, fd)?;
+    let files = caller.files();
     if !matches!(how, libc::SHUT_RD | libc::SHUT_WR | libc::SHUT_RDWR) {
         return Err(Errno::INVAL.into());
     }
+
     let is_over = files
         .stream(id)
         .is_some_and(|stream| stream.tcp_state() == TCP_CLOSE);
     let file = files.get(id);
     let is_unconnected =
         file.family == libc::AF_INET && (is_over || matches!(file.kind, EmulatedFileKind::Socket));
+
     files.shut_down(id, how != libc::SHUT_WR, how != libc::SHUT_RD);
     if is_unconnected {
         Err(Errno::NOTCONN.into())

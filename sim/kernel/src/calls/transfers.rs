@@ -25,13 +25,15 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
             write(caller, fd, buffers)
         },
         recvfrom(fd, address, length, flags, source, source_size) => {
-            let (id, buffers) = (socket_at(caller, fd)?, [RemoteBuffer { address, length }]);
+            let id = socket_at(caller, fd)?;
+            let buffers = [RemoteBuffer { address, length }];
             receive(caller, id, &buffers, flags, |caller, message| {
                 write_address(caller, message.source.as_ref(), source, source_size)
             })
         },
         sendto(fd, address, length, flags, to, to_size) => {
-            let (id, buffers) = (socket_at(caller, fd)?, vec![RemoteBuffer { address, length }]);
+            let id = socket_at(caller, fd)?;
+            let buffers = vec![RemoteBuffer { address, length }];
             let destination = read_destination(caller, id, to, to_size)?;
             send(caller, id, &SendRequest { buffers, flags, destination, ..Default::default() })
         },
@@ -62,6 +64,7 @@ fn read(caller: &mut impl Caller, fd: RawFd, buffers: &[RemoteBuffer]) -> CallRe
     }
 }
 
+/// Reads up to `capacity` bytes from an emulated file of any kind, without blocking.
 fn next_message(
     caller: &mut impl Caller,
     id: FileId,
@@ -102,21 +105,24 @@ pub(super) fn receive<C: Caller>(
     flags: i32,
     describe: impl FnOnce(&mut C, &mut ReceivedMessage) -> Result<(), CallError>,
 ) -> CallResult {
-    let (done, wanted) = (caller.progress().transferred, total_length(buffers));
+    let done = caller.progress().transferred;
+    let wanted = total_length(buffers);
     let capacity = wanted.saturating_sub(done).min(TRANSFER_LIMIT);
+
     // The bytes must stay in the stream if they cannot be stored.
-    if buffers
+    let has_null_buffer = buffers
         .iter()
-        .any(|buffer| buffer.address == 0 && buffer.length > 0)
-        && caller.files().has_input(id)
-    {
+        .any(|buffer| buffer.address == 0 && buffer.length > 0);
+    if has_null_buffer && caller.files().has_input(id) {
         return Err(Errno::FAULT.into());
     }
+
     let mut message = match next_message(caller, id, capacity, flags & libc::MSG_PEEK != 0) {
         Err(Errno::AGAIN) => return caller.block_on_file(id, READABLE, flags),
         result => result?,
     };
     caller.memory().scatter(buffers, done, &message.bytes)?;
+
     let can_continue = !message.bytes.is_empty()
         && message.attachment.is_none()
         && caller.files().get(id).socket_type == libc::SOCK_STREAM;
@@ -124,20 +130,21 @@ pub(super) fn receive<C: Caller>(
     if let Some(unwanted) = message.attachment {
         caller.receive_descriptors(unwanted, 0, false)?;
     }
+
     let done = done + message.bytes.len();
-    if flags & (libc::MSG_WAITALL | libc::MSG_PEEK) == libc::MSG_WAITALL
-        && can_continue
-        && done < wanted
-    {
+    let waits_for_all = flags & (libc::MSG_WAITALL | libc::MSG_PEEK) == libc::MSG_WAITALL;
+    if waits_for_all && can_continue && done < wanted {
         caller.progress().transferred = done;
         return caller.block_on_file(id, READABLE, flags);
     }
-    let cut = if flags & libc::MSG_TRUNC == 0 {
+
+    // With `MSG_TRUNC`, the result includes the bytes that did not fit.
+    let truncated = if flags & libc::MSG_TRUNC == 0 {
         0
     } else {
         message.truncated_bytes
     };
-    returning((done + cut) as i64)
+    returning((done + truncated) as i64)
 }
 
 fn write(caller: &mut impl Caller, fd: RawFd, buffers: Vec<RemoteBuffer>) -> CallResult {
@@ -184,29 +191,34 @@ pub(super) fn send(caller: &mut impl Caller, id: FileId, request: &SendRequest) 
     if caller.files().datagram_socket(id).is_some() {
         return send_datagram(caller, id, request);
     }
-    let (done, total) = (
-        caller.progress().transferred,
-        total_length(&request.buffers),
-    );
+
+    let done = caller.progress().transferred;
+    let total = total_length(&request.buffers);
     if caller.files().lacks_room(id, total) {
         return caller.block_on_file(id, WRITABLE, request.flags);
     }
+
     let bytes = caller.memory().gather(&request.buffers, done)?;
     let count = match caller.files().write(id, &bytes) {
         Ok(count) => count,
         Err(_) if done > 0 => return returning(done as i64),
         Err(errno) => return fail_write(caller, errno, request.flags),
     };
-    if let Some(receiver) = caller
-        .files()
-        .unix_peer(id)
-        .filter(|_| done == 0 && count > 0)
+
+    // On a Unix domain socket, the first bytes of a call begin a record, which carries the
+    // descriptors.
+    if done == 0
+        && count > 0
+        && let Some(receiver) = caller.files().unix_peer(id)
     {
-        let attachment = (!request.descriptors.is_empty())
-            .then(|| caller.attach_descriptors(&request.descriptors, receiver))
-            .transpose()?;
+        let attachment = if request.descriptors.is_empty() {
+            None
+        } else {
+            Some(caller.attach_descriptors(&request.descriptors, receiver)?)
+        };
         caller.files().announce_record(receiver, count, attachment);
     }
+
     caller.progress().transferred += count;
     let is_over = done + count >= total || !caller.may_block(id, request.flags);
     let result = is_over.then_some((done + count) as i64);

@@ -25,7 +25,9 @@ fn output_when_preloaded(program: &Path, directory: &Path, watch_files: bool) ->
     })
     .unwrap();
     kernel.enable_preemption();
-    let (mut log, mut now) = (String::new(), Time::ZERO);
+
+    let mut log = String::new();
+    let mut now = Time::ZERO;
     while now != Time::NEVER {
         kernel.run(now, &mut |_| Duration::ZERO).unwrap();
         for output in std::mem::take(&mut kernel.files.output) {
@@ -71,7 +73,9 @@ fn output_when_traced(program: &Path, directory: &Path) -> String {
         intercepted_programs: &[],
     })
     .unwrap();
-    let (mut log, mut now) = (Vec::new(), Time::ZERO);
+
+    let mut log = Vec::new();
+    let mut now = Time::ZERO;
     while now != Time::NEVER {
         for output in kernel.run(now).unwrap() {
             if let TracedOutput::Line { bytes, .. } = output {
@@ -105,6 +109,7 @@ fn addresses_are_fixed_however_a_program_is_linked() {
     if archive.unwrap().stdout.starts_with(b"/") {
         linkages.extend(["-static", "-fPIE -static-pie"]);
     }
+
     for flags in linkages {
         let program = compile(include_str!("addresses.c"), flags, directory);
         let [first, second] = [
@@ -121,6 +126,7 @@ fn addresses_are_fixed_however_a_program_is_linked() {
             }
             outputs
         });
+
         assert!(
             first.iter().all(|output| output.ends_with("done\n")),
             "{flags}: {first:?}"

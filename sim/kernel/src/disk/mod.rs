@@ -189,9 +189,13 @@ impl EmulatedDisk {
         count: u64,
     ) -> Option<u64> {
         let appends = (self.open_files.get(&descriptor)).is_some_and(|file| file.end.is_some());
-        let Some(free) = self.free_bytes.as_mut().filter(|_| appends && count > 0) else {
+        if !appends || count == 0 {
+            return Some(count);
+        }
+        let Some(free) = &mut self.free_bytes else {
             return Some(count);
         };
+
         let admitted = count.min(*free);
         *free -= admitted;
         self.has_refused_write |= admitted < count;
@@ -204,9 +208,14 @@ impl EmulatedDisk {
         descriptor: ProcessDescriptor,
         length: u64,
     ) -> Option<DiskEvent> {
-        let file = self.open_files.get(&descriptor).filter(|_| length > 0)?;
+        if length == 0 {
+            return None;
+        }
+        let file = self.open_files.get(&descriptor)?;
         let offset = file.end?;
-        let (inode, path) = (file.inode, Arc::clone(&file.path));
+        let inode = file.inode;
+        let path = Arc::clone(&file.path);
+
         self.set_end(inode, offset + length);
         let kind = DiskChangeKind::Append { offset, length };
         let change = self.cache.record(now, inode, Arc::clone(&path), kind);
@@ -289,11 +298,20 @@ impl EmulatedDisk {
         {
             file.path = Arc::clone(&to);
         }
+
+        // The event carries the old and the new contents, if they are small.
         let old = (replaced.as_ref()).filter(|file| file.contents.len() as u64 <= SMALL_FILE);
-        let new = (self.length(&to) <= SMALL_FILE).then(|| self.contents(&to));
-        let versions = [old.map(|file| file.contents.clone()), new.flatten()];
-        let mut events =
-            Vec::from_iter(replaced.as_ref().map(|file| DiskEvent::Closed(file.inode)));
+        let new = if self.length(&to) <= SMALL_FILE {
+            self.contents(&to)
+        } else {
+            None
+        };
+        let versions = [old.map(|file| file.contents.clone()), new];
+
+        let mut events = Vec::new();
+        if let Some(file) = &replaced {
+            events.push(DiskEvent::Closed(file.inode));
+        }
         let kind = DiskChangeKind::Rename { from, replaced };
         events.push(DiskEvent::Renamed(Box::new(RenamedFile {
             was_synced: !self.cache.has_unsynced_data(inode),

@@ -174,16 +174,18 @@ impl PageCache {
     pub(crate) fn sync(&mut self, file: Option<InodeNumber>, end: DiskChangeId) {
         // From the newest change to the oldest, since a durable change drags only older ones along.
         let mut covers_names = file.is_none();
-        let mut covered_files = Vec::from_iter(file);
-        let mut kept = VecDeque::new();
+        let mut covered_files: Vec<_> = file.into_iter().collect();
+        let mut still_unsynced = VecDeque::new();
+
         while let Some(change) = self.unsynced.pop_back() {
-            let is_covered = change.id < end
-                && (covered_files.contains(&change.inode)
-                    || (covers_names && !change.changes_data()));
+            let is_covered_name = covers_names && !change.changes_data();
+            let is_covered =
+                change.id < end && (covered_files.contains(&change.inode) || is_covered_name);
             if !is_covered {
-                kept.push_front(change);
+                still_unsynced.push_front(change);
                 continue;
             }
+
             covers_names |= !change.changes_data();
             self.mark_durable(&change);
             // The data of a file that is gone for good can no longer be lost.
@@ -208,7 +210,7 @@ impl PageCache {
                 | DiskChangeKind::Create => {}
             }
         }
-        self.unsynced = kept;
+        self.unsynced = still_unsynced;
     }
 
     /// Takes back the changes that a power loss at `now` destroys. `draw` decides how many of the
@@ -220,17 +222,20 @@ impl PageCache {
         draw: u32,
     ) -> io::Result<PowerLossDamage> {
         self.expire(now);
+
         // Bit 0 of `choices` lets some changes survive, and bit 1 tears a write.
         let [choices, tear, high, low] = draw.to_le_bytes();
         let mut damage = PowerLossDamage {
             unsynced_changes: self.unsynced.len(),
             ..PowerLossDamage::default()
         };
+
         // The worst case finds the most, so it gets half of the draws.
         let survivors = usize::from(choices & 1) * usize::from(u16::from_be_bytes([high, low]));
         let lost = self
             .unsynced
             .split_off(survivors % (damage.unsynced_changes + 1));
+
         for (index, change) in lost.iter().enumerate().rev() {
             // Only the last write to reach the disk can have been interrupted.
             let tears = index == 0 && choices & 2 != 0 && self.newest_durable < Some(change.id);
@@ -253,6 +258,7 @@ impl PageCache {
                 Ok(()) | Err(_) => {}
             }
         }
+
         damage.lost_changes.reverse();
         self.write_back();
         Ok(damage)

@@ -29,7 +29,8 @@ pub(crate) enum SocketDestination {
 
 /// Returns the first eight bytes of a `struct sockaddr_in`. The other eight are zero.
 pub(crate) fn encode_address(address: SocketAddrV4) -> u64 {
-    let (port, ip) = (address.port().to_be(), address.ip().to_bits().to_be());
+    let port = address.port().to_be();
+    let ip = address.ip().to_bits().to_be();
     libc::AF_INET as u64 | u64::from(port) << 16 | u64::from(ip) << 32
 }
 
@@ -137,7 +138,8 @@ impl OpenFileTable {
         self.check_available(id, address)?;
         self.ports.insert((address.port(), id));
         let file = self.get(id);
-        (file.local, file.is_bound) = (address, true);
+        file.local = address;
+        file.is_bound = true;
         Ok(())
     }
 

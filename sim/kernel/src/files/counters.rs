@@ -38,10 +38,10 @@ impl OpenFileTable {
 
     /// Serves a write to an eventfd.
     pub(crate) fn write_counter(&mut self, id: FileId, amount: u64) -> Result<usize, Errno> {
-        let counter = self
-            .counter(id)
-            .filter(|_| amount <= MAX_COUNT)
-            .ok_or(Errno::INVAL)?;
+        if amount > MAX_COUNT {
+            return Err(Errno::INVAL);
+        }
+        let counter = self.counter(id).ok_or(Errno::INVAL)?;
         if counter.value > MAX_COUNT - amount {
             return Err(Errno::AGAIN);
         }

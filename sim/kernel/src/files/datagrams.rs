@@ -98,12 +98,15 @@ impl OpenFileTable {
         }
     }
 
+    /// Sends a datagram to a socket of this machine or to the resolver. Any other is lost.
     fn send_udp(&mut self, id: FileId, to: SocketAddrV4, bytes: &[u8]) -> Result<(), Errno> {
         if bytes.len() > MAX_UDP_BYTES {
             return Err(Errno::MSGSIZE);
         }
         self.bind_if_unbound(id)?;
-        let (source, is_local) = (self.source_address(id, *to.ip()), self.is_local(*to.ip()));
+
+        let source = self.source_address(id, *to.ip());
+        let is_local = self.is_local(*to.ip());
         let receiver = self
             .bound_to(to.port(), libc::SOCK_DGRAM)
             .find(|(other, file)| {
@@ -112,6 +115,7 @@ impl OpenFileTable {
                     && self.peer(*other).is_none_or(|peer| peer == source)
             })
             .map(|(other, _)| other);
+
         let socket = self.datagram_socket(id).ok_or(Errno::NOTSOCK)?;
         if let Some(receiver) = receiver {
             // UDP drops what a full receive buffer cannot hold.

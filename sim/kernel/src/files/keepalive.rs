@@ -63,6 +63,6 @@ impl KeepaliveSocketOptions {
 
     /// Returns the timers if keepalive is on.
     pub(crate) fn timers_if_enabled(self) -> Option<TcpKeepalive> {
-        self.timers().filter(|_| self.enabled)
+        if self.enabled { self.timers() } else { None }
     }
 }

@@ -64,11 +64,14 @@ impl OpenFileTable {
         let EmulatedFileKind::Listener(backlog) = &mut file.kind else {
             return;
         };
-        let (backlog, port) = (std::mem::take(backlog), file.local.port());
+
+        let backlog = std::mem::take(backlog);
+        let port = file.local.port();
         file.kind = EmulatedFileKind::Socket;
         if file.family == libc::AF_INET {
             self.report_if_no_listener(port, false);
         }
+
         for socket in backlog {
             self.output.push(KernelOutput::Reset(socket));
             self.release(socket);
@@ -121,22 +124,21 @@ impl OpenFileTable {
         if let EmulatedFileKind::Listener(backlog) = &mut parent.kind {
             backlog.push_back(id);
         }
-        let inherited = (
-            parent.family,
-            parent.socket_type,
-            parent.keepalive,
-            parent.options.clone(),
-            parent.unix.name.clone(),
-        );
+
+        let family = parent.family;
+        let socket_type = parent.socket_type;
+        let keepalive = parent.keepalive;
+        let options = parent.options.clone();
+        let name = parent.unix.name.clone();
+
         let file = self.get(id);
-        (
-            file.family,
-            file.socket_type,
-            file.keepalive,
-            file.options,
-            file.unix.name,
-        ) = inherited;
+        file.family = family;
+        file.socket_type = socket_type;
+        file.keepalive = keepalive;
+        file.options = options;
+        file.unix.name = name;
         file.local = local;
+
         self.notify(listener);
         id
     }

@@ -19,7 +19,11 @@ impl OpenFileTable {
         if to.ip().is_unspecified() {
             to.set_ip(Ipv4Addr::LOCALHOST);
         }
-        let listener = self.listener_for(to).filter(|_| self.is_local(*to.ip()))?;
+        if !self.is_local(*to.ip()) {
+            return None;
+        }
+
+        let listener = self.listener_for(to)?;
         let accepted = self.queue_at(listener, to, Some(self.open(socket)?.local));
         self.link([socket, accepted]);
         self.complete_connect(socket);

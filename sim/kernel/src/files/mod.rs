@@ -347,7 +347,11 @@ impl OpenFileTable {
             return Some(peer);
         }
         let stream = self.stream(id)?;
-        stream.peer.filter(|_| !stream.connecting && !stream.failed)
+        if stream.connecting || stream.failed {
+            None
+        } else {
+            stream.peer
+        }
     }
 
     /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
@@ -419,12 +423,18 @@ impl OpenFileTable {
         if stream.readable_bytes() > 0 {
             return Ok(stream.peek(capacity.min(stream.readable_bytes())).concat());
         }
+
         // A FIN hides a later error from the reader.
-        let (peer_closed, ended) = (stream.peer_closed, stream.input_ended);
-        match (!peer_closed).then(|| self.take_error(id)).flatten() {
-            Some(error) => Err(error),
-            None if ended => Ok(Vec::new()),
-            None => Err(Errno::AGAIN),
+        let input_ended = stream.input_ended;
+        if !stream.peer_closed
+            && let Some(error) = self.take_error(id)
+        {
+            return Err(error);
+        }
+        if input_ended {
+            Ok(Vec::new())
+        } else {
+            Err(Errno::AGAIN)
         }
     }
 
@@ -451,11 +461,12 @@ impl OpenFileTable {
                 .is_some_and(|end| end.access != libc::O_RDONLY)
                 && self.poll(id, WRITABLE) == 0;
         };
-        let is_atomic = stream
-            .pipe
-            .map_or(file.socket_type == libc::SOCK_SEQPACKET, |_| {
-                total <= libc::PIPE_BUF
-            });
+
+        let is_atomic = if stream.pipe.is_some() {
+            total <= libc::PIPE_BUF
+        } else {
+            file.socket_type == libc::SOCK_SEQPACKET
+        };
         let needed = if is_atomic {
             total.clamp(1, SOCKET_WINDOW)
         } else {
@@ -527,53 +538,71 @@ impl OpenFileTable {
         if let Some(end) = self.named_pipe_end(id) {
             return self.write_named_pipe(end, bytes);
         }
+
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
-        let (pipe, failed) = (stream.pipe, stream.failed);
-        let over = failed || stream.peer_closed;
-        if stream.shut_down || (stream.output_ended && !failed) || (over && pipe.is_some()) {
+        let pipe = stream.pipe;
+        let failed = stream.failed;
+        let is_peer_gone = failed || stream.peer_closed;
+        let is_output_closed = stream.shut_down || (stream.output_ended && !failed);
+        let is_broken_pipe = is_peer_gone && pipe.is_some();
+        if is_output_closed || is_broken_pipe {
             return Err(Errno::PIPE);
         }
-        if !over && (stream.connecting || stream.free_capacity() == 0) {
+        if !is_peer_gone && (stream.connecting || stream.free_capacity() == 0) {
             return Err(Errno::AGAIN);
         }
-        let room = if over {
+
+        let room = if is_peer_gone {
             bytes.len()
         } else {
             stream.free_capacity()
         };
         let bytes = &bytes[..bytes.len().min(room)];
-        let error = failed.then(|| self.take_error(id).unwrap_or(Errno::PIPE));
+        let error = if failed {
+            Some(self.take_error(id).unwrap_or(Errno::PIPE))
+        } else {
+            None
+        };
         self.update(id, |stream| {
             stream.unread_bytes += bytes.len();
-            if over {
+            if is_peer_gone {
                 // The closed peer answers the first write with a reset, which fails the next.
                 stream.fail(Errno::PIPE);
             }
         });
-        let nodelay = self.get(id).nodelay;
-        if let Some(error) = error.filter(|_| !self.reports_failed_writes) {
+
+        if !self.reports_failed_writes
+            && let Some(error) = error
+        {
             return Err(error);
         }
-        if let Some(reader) = pipe {
-            self.receive(reader, bytes, None);
-        } else if let Some(KernelOutput::Wrote {
+
+        match pipe {
+            Some(reader) => self.receive(reader, bytes, None),
+            None => self.report_write(id, bytes),
+        }
+        error.map_or(Ok(bytes.len()), Err)
+    }
+
+    /// Adds a socket's write to the output. Consecutive writes with `TCP_NODELAY` are merged.
+    fn report_write(&mut self, id: FileId, bytes: &[u8]) {
+        let nodelay = self.get(id).nodelay;
+        if let Some(KernelOutput::Wrote {
             socket,
-            bytes: all,
+            bytes: previous,
             nodelay: true,
         }) = self.output.last_mut()
             && *socket == id
             && nodelay
         {
-            all.extend_from_slice(bytes);
+            previous.extend_from_slice(bytes);
         } else {
-            let (socket, bytes) = (id, bytes.to_vec());
             self.output.push(KernelOutput::Wrote {
-                socket,
-                bytes,
+                socket: id,
+                bytes: bytes.to_vec(),
                 nodelay,
             });
         }
-        error.map_or(Ok(bytes.len()), Err)
     }
 
     /// Ends one or both directions of a connection, even if a forked child still has it open.
@@ -607,22 +636,26 @@ impl OpenFileTable {
         if file.references > 0 {
             return;
         }
+
         for (epoll, fd) in file.watchers.clone() {
             self.watch(epoll, fd, id, None);
         }
         self.stop_listening(id);
-        let (index, aborts) = (self.index(id), self.linger_seconds(id) == Some(0));
+
+        let index = self.index(id);
+        let aborts = self.linger_seconds(id) == Some(0);
         let file = self.files[index].take().expect("it was open");
         self.ports.remove(&(file.local.port(), id));
+
         match file.kind {
             EmulatedFileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
                 None if stream.shut_down => {}
                 None => {
                     // Linux resets a connection that is closed with unread input.
-                    let reset =
-                        (aborts || !stream.inbox.is_empty()).then_some(KernelOutput::Reset(id));
-                    self.output.extend(reset);
+                    if aborts || !stream.inbox.is_empty() {
+                        self.output.push(KernelOutput::Reset(id));
+                    }
                     self.output.push(KernelOutput::Closed(id));
                 }
             },
@@ -661,9 +694,12 @@ impl OpenFileTable {
             && self.priority_socket != Some(id)
             && self.open(id).is_some_and(|file| file.local.port() == port)
         {
-            let (socket, bytes) = (id, bytes.to_vec());
-            self.output.push(KernelOutput::Received { socket, bytes });
+            self.output.push(KernelOutput::Received {
+                socket: id,
+                bytes: bytes.to_vec(),
+            });
         }
+
         self.update(id, |stream| {
             let split = split.filter(|at| (1..bytes.len()).contains(at));
             stream.split = stream.split.or(split.map(|at| stream.inbox.len() + at));
@@ -684,7 +720,8 @@ impl OpenFileTable {
     /// Records that the peer has closed the connection.
     pub fn finish(&mut self, id: FileId) {
         self.update(id, |stream| {
-            (stream.peer_closed, stream.input_ended) = (true, true)
+            stream.peer_closed = true;
+            stream.input_ended = true;
         });
     }
 

@@ -143,7 +143,7 @@ impl OpenFileTable {
         if pipe.bytes.is_empty() && pipe.has_writer() {
             return Err(Errno::AGAIN);
         }
-        let bytes = Vec::from_iter(pipe.bytes.iter().take(capacity).copied());
+        let bytes: Vec<u8> = pipe.bytes.iter().take(capacity).copied().collect();
         if !peeks && !bytes.is_empty() {
             self.change_named_pipe(end.inode, |pipe| drop(pipe.bytes.drain(..bytes.len())));
         }

@@ -73,6 +73,8 @@ impl OpenFileTable {
         if let Some(end) = self.named_pipe_end(id) {
             return self.read_named_pipe(end, capacity, peeks).map(Into::into);
         }
+
+        // A read stops at the end of the first record. `SOCK_SEQPACKET` discards what does not fit.
         let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
         let boundary = stream
             .records
@@ -80,15 +82,18 @@ impl OpenFileTable {
             .map(|record| record.range.end - stream.consumed_bytes);
         let mut message =
             ReceivedMessage::from(self.peek(id, capacity.min(boundary.unwrap_or(capacity)))?);
-        if let Some(length) = boundary.filter(|_| self.get(id).socket_type == libc::SOCK_SEQPACKET)
+        if let Some(length) = boundary
+            && self.get(id).socket_type == libc::SOCK_SEQPACKET
         {
             message.truncated_bytes = length - message.bytes.len();
         }
+
         let count = message.bytes.len() + message.truncated_bytes;
         if !peeks && count > 0 {
             self.consume(id, count);
         }
         if !peeks && boundary.is_some() {
+            // A record's descriptors are delivered with the first read that reaches into it.
             let attachment = self.update(id, |stream| {
                 stream
                     .records

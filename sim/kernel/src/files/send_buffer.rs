@@ -37,12 +37,15 @@ impl OpenFileTable {
         let EmulatedFileKind::Stream(stream) = &mut file.kind else {
             return;
         };
+
         let was_full = !stream.is_writable();
         stream.unread_bytes = stream.unread_bytes.saturating_sub(count);
         if was_full {
             // The buffer follows the congestion window, which grows by what is acknowledged while
             // the sender has more to send (`tcp_sndbuf_expand`). `SO_SNDBUF` turns that off.
-            if let (Some(capacity), None) = (&mut stream.send_buffer, file.options.send_buffer) {
+            if file.options.send_buffer.is_none()
+                && let Some(capacity) = &mut stream.send_buffer
+            {
                 *capacity = (*capacity + count).min(SOCKET_WINDOW);
             }
             self.notify(id);

@@ -97,7 +97,9 @@ impl EmulatedStreamEnd {
         if !std::mem::replace(&mut self.failed, true) {
             self.error = Some(error);
         }
-        (self.connecting, self.input_ended, self.output_ended) = (false, true, true);
+        self.connecting = false;
+        self.input_ended = true;
+        self.output_ended = true;
     }
 
     /// Returns how many bytes a read can return now.

@@ -34,7 +34,8 @@ impl OpenFileTable {
         }
         self.unix_names.insert(key, id);
         let file = self.get(id);
-        (file.unix.name, file.is_bound) = (name, true);
+        file.unix.name = name;
+        file.is_bound = true;
         Ok(())
     }
 
@@ -68,9 +69,11 @@ impl OpenFileTable {
 
     pub(crate) fn connect_unix(&mut self, id: FileId, listener: FileId) -> Result<(), Errno> {
         let file = self.get(listener);
-        let (EmulatedFileKind::Listener(_), local) = (&file.kind, file.local) else {
+        if !matches!(file.kind, EmulatedFileKind::Listener(_)) {
             return Err(Errno::CONNREFUSED);
-        };
+        }
+
+        let local = file.local;
         let accepted = self.queue_at(listener, local, None);
         self.pair_unix_sockets([id, accepted]);
         Ok(())

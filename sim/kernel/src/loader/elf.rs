@@ -63,9 +63,12 @@ impl ElfImage {
             entry: bias + file_header.e_entry.get(LE),
             ..ElfImage::default()
         };
-        let (table, count) = (file_header.e_phoff.get(LE), file_header.e_phnum.get(LE));
+
+        let table = file_header.e_phoff.get(LE);
+        let count = file_header.e_phnum.get(LE);
         for header in read_array::<ProgramHeader64<LE>>(file, table, count.into())? {
-            let (file_offset, file_bytes) = (header.p_offset.get(LE), header.p_filesz.get(LE));
+            let file_offset = header.p_offset.get(LE);
+            let file_bytes = header.p_filesz.get(LE);
             let protection = protection_of(&header);
             match header.p_type.get(LE) {
                 elf::PT_LOAD => {

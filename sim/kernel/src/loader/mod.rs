@@ -70,6 +70,7 @@ pub(crate) fn reload(
         remote_call,
     };
     loader.clear_address_space()?;
+
     let stack_bytes = stack_limit
         .clamp(STACK_BYTES, MAX_STACK_BYTES)
         .next_multiple_of(PAGE);
@@ -79,6 +80,7 @@ pub(crate) fn reload(
         READ_WRITE,
         libc::MAP_GROWSDOWN | libc::MAP_STACK,
     )?;
+
     // Whole huge pages keep the alignment of every segment.
     let shift = salt % 1_024 * (2 << 20);
     if shift > 0 {
@@ -86,6 +88,7 @@ pub(crate) fn reload(
         loader.reserve(ALLOCATION_AREA.range())?;
         loader.reserve(stack_start - shift..stack_start)?;
     }
+
     let executable = loader.map_image(b"/proc/self/exe\0", EXECUTABLE + shift)?;
     let interpreter = (executable.interpreter.as_ref())
         .map(|path| loader.map_image(path, INTERPRETER))
@@ -94,11 +97,13 @@ pub(crate) fn reload(
         let protection = (READ_WRITE | libc::PROT_EXEC) as u64;
         loader.call(Sysno::mprotect, &[stack_start, stack_bytes, protection])?;
     }
+
     let stack = InitialStack::build(real_pid, &executable, interpreter.as_ref(), values)
         .map_err(KernelError::Inspection)?;
     loader.write(stack.pointer, &stack.vectors)?;
     loader.write(stack.arguments.start, &stack.strings)?;
     loader.register_layout(&executable, &stack)?;
+
     let program_entry = executable.entry;
     Ok(EntryRegisters {
         instruction: interpreter.unwrap_or(executable).entry,
@@ -208,7 +213,8 @@ impl ProgramLoader<'_> {
         let mut next_page = segment.addresses.start - lead;
         if segment.file_bytes > 0 {
             let flags = (libc::MAP_PRIVATE | libc::MAP_FIXED) as u64;
-            let (length, offset) = (lead + segment.file_bytes, segment.file_offset - lead);
+            let length = lead + segment.file_bytes;
+            let offset = segment.file_offset - lead;
             self.call(
                 Sysno::mmap,
                 &[
@@ -220,12 +226,15 @@ impl ProgramLoader<'_> {
                     offset,
                 ],
             )?;
+
+            // The part of the segment beyond the file's bytes must be zero, even in their page.
             let data_end = next_page + length;
             next_page = data_end.next_multiple_of(PAGE);
             if data_end < segment.addresses.end {
                 self.write(data_end, &vec![0; (next_page - data_end) as usize])?;
             }
         }
+
         self.map_zeros(
             next_page..segment.addresses.end,
             segment.protection | READ_WRITE,
@@ -246,6 +255,7 @@ impl ProgramLoader<'_> {
             .iter()
             .map(|segment| segment.addresses.end);
         let heap = ends.fold(0, u64::max).next_multiple_of(PAGE);
+
         let vector = &stack.auxiliary_vector;
         // `struct prctl_mm_map`. Linux uses the bounds of the code and the data only for accounting.
         let fields = [
@@ -258,7 +268,9 @@ impl ProgramLoader<'_> {
         ];
         let map = words_to_bytes(&fields.concat());
         self.write(SCRATCH, &map)?;
-        let [option, operation] = [libc::PR_SET_MM as u64, libc::PR_SET_MM_MAP as u64];
+
+        let option = libc::PR_SET_MM as u64;
+        let operation = libc::PR_SET_MM_MAP as u64;
         self.call(
             Sysno::prctl,
             &[option, operation, SCRATCH, map.len() as u64],

@@ -41,7 +41,10 @@ impl InitialStack {
         values: &AuxiliaryValues<'_>,
     ) -> io::Result<InitialStack> {
         let read = |name: &str| fs::read(format!("/proc/{real_pid}/{name}"));
-        let (argument_text, environment_text) = (read("cmdline")?, read("environ")?);
+        let argument_text = read("cmdline")?;
+        let environment_text = read("environ")?;
+
+        // The strings are at the top of the stack.
         let program = [values.program, b"\0"].concat();
         let parts = [
             &argument_text,
@@ -58,16 +61,16 @@ impl InitialStack {
             start..next
         });
 
+        // Below them are `argc`, `argv`, `envp` and the auxiliary vector.
         let argv = string_addresses(&argument_text, arguments.start);
         let envp = string_addresses(&environment_text, environment.start);
         let mut words = [&[argv.len() as u64], &argv[..], &[0], &envp, &[0]].concat();
         let auxiliary_offset = size_of_val(&words[..]) as u64;
-        words.extend(
-            values
-                .vdso
-                .iter()
-                .flat_map(|vdso| [libc::AT_SYSINFO_EHDR, *vdso]),
-        );
+        if let Some(vdso) = values.vdso {
+            words.extend([libc::AT_SYSINFO_EHDR, vdso]);
+        }
+
+        // Linux's entries are copied, with the addresses of the new layout.
         for entry in read("auxv")?.as_chunks::<8>().0.as_chunks::<2>().0 {
             let [key, original] = entry.map(u64::from_le_bytes);
             let value = match key {
@@ -82,6 +85,7 @@ impl InitialStack {
             };
             words.extend([key, value]);
         }
+
         let vectors = words_to_bytes(&words);
         let pointer = arguments.start - (vectors.len() as u64).next_multiple_of(BLOCK_BYTES);
         Ok(InitialStack {

@@ -133,7 +133,8 @@ impl Caller for EmulatedKernel {
     fn wake_thread(&mut self, id: u32) -> Result<(), KernelError> {
         for (slot, thread) in (0..).zip(&mut self.threads) {
             if let Some(thread) = thread.as_mut().filter(|thread| thread.pid + slot == id) {
-                (thread.wait, thread.deadline) = (ThreadWait::Done(0), 0);
+                thread.wait = ThreadWait::Done(0);
+                thread.deadline = 0;
             }
         }
         Ok(())

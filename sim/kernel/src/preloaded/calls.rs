@@ -120,6 +120,7 @@ impl EmulatedKernel {
         }
     }
 
+    /// Serves a request of the preloaded library that is not a Linux system call.
     fn serve_request(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> CallResult {
         let [first, second, ..] = call.arguments;
         match call.number {
@@ -137,8 +138,12 @@ impl EmulatedKernel {
                     .process(pid)
                     .file_name_and_size(first)
                     .unwrap_or_default();
-                let (name, bytes) = (name.as_str(), second);
-                Ok(self.return_after(delays(ServerDiskOrLogEvent::Read { name, bytes, size }), 0))
+                let event = ServerDiskOrLogEvent::Read {
+                    name: name.as_str(),
+                    bytes: second,
+                    size,
+                };
+                Ok(self.return_after(delays(event), 0))
             }
             request::KILLED => Ok(self.exit(pid, ProcessExit::Signal(first as i32))),
             request::EXHAUSTED => {
@@ -207,17 +212,20 @@ impl EmulatedKernel {
         for id in descriptors.iter().flatten() {
             self.files.get(*id).references += 1;
         }
+
         // `gettid` adds a slot below `MAX_THREADS` to the process ID, so the gap keeps IDs distinct.
         self.last_pid += 100;
-        let (pid, slot) = (self.last_pid, self.free_slot()?);
+        let pid = self.last_pid;
+        let slot = self.free_slot()?;
         self.processes
             .insert(pid, SandboxedServerProcess::attach(real_pid, descriptors)?);
+
         self.child_deadline = self.clock() + self.fork_delay.as_nanos();
-        let starts = match self.child_output_bytes {
+        let starts_at = match self.child_output_bytes {
             Some(_) => self.clock(),
             None => self.child_deadline,
         };
-        self.threads[slot] = Some(SuspendedThread::new(pid, ThreadWait::Done(0), starts));
+        self.threads[slot] = Some(SuspendedThread::new(pid, ThreadWait::Done(0), starts_at));
         Ok(CallDisposition::Return(pid.into()))
     }
 

@@ -35,7 +35,8 @@ impl EmulatedKernel {
     }
 
     pub(super) fn close(&mut self, fd: RawFd) -> CallResult {
-        let (id, fd) = (self.file_at(fd)?, fd as usize);
+        let id = self.file_at(fd)?;
+        let fd = fd as usize;
         self.process(self.current_pid).descriptors[fd - FIRST_VIRTUAL_FD] = None;
         if self.current_pid == self.server_pid {
             self.files.get(id).server_fd = None;

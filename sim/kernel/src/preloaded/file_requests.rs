@@ -35,7 +35,9 @@ impl EmulatedKernel {
         delays: Delays<'_>,
     ) -> Option<CallResult> {
         let [first, second, third, ..] = call.arguments;
-        let (now, descriptor) = (self.now(), (pid, first as u32));
+        let now = self.now();
+        let descriptor = (pid, first as u32);
+
         match call.number {
             request::FILE_WRITE => return Some(self.write_file(pid, call, delays)),
             request::FILE_RENAME => return Some(self.rename_file(pid, call, delays)),
@@ -103,18 +105,24 @@ impl EmulatedKernel {
         relative_path(&self.memory().read_path(address).ok()?)
     }
 
+    /// Serves the two reports of a write: the first asks how many bytes the disk admits, and the
+    /// second says how many were written.
     fn write_file(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> CallResult {
         let [fd, is_done, count, ..] = call.arguments;
         let descriptor = (pid, fd as u32);
         let path = (self.disk.open_files.get(&descriptor)).map(|file| Arc::clone(&file.path));
         let name = path.as_deref().map_or("", file_name);
+
         if is_done == 0 {
             let admitted = self.disk.writable_bytes(descriptor, count);
             let result = admitted.map_or(errno_result(Errno::NOSPC), |count| count as i64);
             return Ok(self.return_after(delays(ServerDiskOrLogEvent::Writing(name)), result));
         }
+
         let event = self.disk.on_written(self.now(), descriptor, count);
-        self.report(event.filter(|_| pid == self.server_pid));
+        if pid == self.server_pid {
+            self.report(event);
+        }
         Ok(self.return_after(delays(ServerDiskOrLogEvent::Wrote(name)), 0))
     }
 
@@ -161,8 +169,13 @@ impl EmulatedKernel {
                 return self.disk.cache.sync(None, end);
             }
             let root = self.disk.directory.canonicalize().unwrap_or_default();
-            let own = path.strip_prefix(root).ok().and_then(|own| own.to_str());
-            inode = own.and_then(|own| self.disk.inodes.get(own)).copied();
+            let relative = path
+                .strip_prefix(root)
+                .ok()
+                .and_then(|relative| relative.to_str());
+            inode = relative
+                .and_then(|relative| self.disk.inodes.get(relative))
+                .copied();
         }
         let event = inode.map(|inode| self.disk.on_synced(inode, end));
         self.report(event);

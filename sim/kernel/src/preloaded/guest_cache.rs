@@ -45,17 +45,21 @@ impl EmulatedKernel {
     pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Syscall) -> i64 {
         self.end_read_ahead();
         self.files.list_events(epoll, &mut self.events);
+
         let ready = &self.events;
-        let (events, read_ahead) = (&self.channel.events, &self.channel.read_ahead);
+        let events = &self.channel.events;
+        let read_ahead = &self.channel.read_ahead;
         events.clear();
         if pid == self.server_pid {
             self.channel.epoll.store(call.arguments[0] as u32, Relaxed);
         }
+
         let capacity = (call.arguments[2] as u32 as usize).min(events.free() / EPOLL_EVENT_BYTES);
         for (fd, interest) in ready.iter().take(capacity) {
             self.files.consume_edge(epoll, *fd);
             events.append(&interest.events.to_le_bytes());
             events.append(&interest.data.to_le_bytes());
+
             // Either all that a read can return is copied or nothing, so that the cache never
             // changes the length of a read.
             if pid == self.server_pid
@@ -84,26 +88,34 @@ impl EmulatedKernel {
         journal.resize(used.max(journal.len()), 0);
         self.channel.journal.read(0, &mut journal[..used]);
         self.channel.journal.clear();
+
         let mut rest = &journal[..used];
         while let Some((header, tail)) = rest.split_first_chunk() {
+            // A header has the descriptor, and a length whose flag bits give the kind of call.
             let header = u64::from_le_bytes(*header);
-            let (fd, length) = (header as u32, (header >> 32) as u32);
+            let fd = header as u32;
+            let length = (header >> 32) as u32;
             if length & JOURNAL_FILE != 0 {
                 self.replay_file_call(pid, fd, (length & !JOURNAL_FILE).into());
                 rest = tail;
                 continue;
             }
+
             let is_read = length & JOURNAL_READ != 0;
+            let is_epoll_change = length & JOURNAL_EPOLL != 0;
             let count = (length & !(JOURNAL_READ | JOURNAL_EPOLL)) as usize;
-            let payload;
-            (payload, rest) = tail.split_at(if is_read { 0 } else { count.min(tail.len()) });
-            if self.call_log.is_some() && length & JOURNAL_EPOLL == 0 {
+            let payload_bytes = if is_read { 0 } else { count.min(tail.len()) };
+            let (payload, next_entries) = tail.split_at(payload_bytes);
+            rest = next_entries;
+
+            if self.call_log.is_some() && !is_epoll_change {
                 let number = if is_read { Sysno::read } else { Sysno::write };
                 self.log_call(number, &[fd.into()], &returning(count as i64))?;
             }
+
             match self.file_at(fd as i32) {
                 Ok(id) if is_read => self.files.consume(id, count),
-                Ok(id) if length & JOURNAL_EPOLL != 0 => self.modify_interest(fd, id, payload),
+                Ok(id) if is_epoll_change => self.modify_interest(fd, id, payload),
                 Ok(id) => {
                     // The read-ahead of the pipe's other end would lack these bytes.
                     if self.files.stream(id).is_some_and(|end| end.pipe.is_some()) {
@@ -115,6 +127,7 @@ impl EmulatedKernel {
                 Err(_) => {}
             }
         }
+
         self.journal = journal;
         Ok(())
     }
@@ -133,7 +146,8 @@ impl EmulatedKernel {
     /// Applies a journaled `EPOLL_CTL_MOD` with its `struct epoll_event`.
     fn modify_interest(&mut self, fd: u32, file: FileId, event: &[u8]) {
         if let Ok(epoll) = self.file_at(self.channel.epoll.load(Relaxed) as i32)
-            && let (Some(events), Some(data)) = (event.first_chunk(), event.last_chunk())
+            && let Some(events) = event.first_chunk()
+            && let Some(data) = event.last_chunk()
         {
             let interest = (u32::from_le_bytes(*events), u64::from_le_bytes(*data));
             self.files.watch(epoll, fd, file, Some(interest));

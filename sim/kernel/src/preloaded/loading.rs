@@ -27,10 +27,14 @@ impl EmulatedKernel {
         if MappingBase::of_children() == MappingBase::Lowered {
             // The C library sizes the stacks of threads by the real limit. The call fails if a
             // wrapper script has set a smaller one, which then stays.
-            let [current, maximum] = [Some(STACK_BYTES); 2];
             let pid = Pid::from_raw(real_pid as i32);
-            let _ = prlimit(pid, Resource::Stack, Rlimit { current, maximum });
+            let limit = Rlimit {
+                current: Some(STACK_BYTES),
+                maximum: Some(STACK_BYTES),
+            };
+            let _ = prlimit(pid, Resource::Stack, limit);
         }
+
         let values = AuxiliaryValues {
             program: program.as_os_str().as_bytes(),
             random_bytes: &SeededEntropy::new(seed).next_bytes(16),
@@ -47,6 +51,7 @@ impl EmulatedKernel {
                 Ok(result as i64)
             },
         )?;
+
         self.instruct_guest(ENTER, &[entry.instruction, entry.stack]);
         self.await_request(HELLO, directory)
     }

@@ -59,7 +59,8 @@ impl EmulatedKernel {
             && arrival < thread.deadline
         {
             let result = address.map_or(errno_result(Errno::NOENT), |ip| ip.to_bits().into());
-            (thread.wait, thread.deadline) = (ThreadWait::Done(result), arrival);
+            thread.wait = ThreadWait::Done(result);
+            thread.deadline = arrival;
         }
     }
 }

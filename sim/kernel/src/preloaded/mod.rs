@@ -125,9 +125,11 @@ impl EmulatedKernel {
         let (spawned, channel) = process::spawn(&options).map_err(KernelError::Spawn)?;
         let mut disk = EmulatedDisk::default();
         disk.mount(options.directory);
+
         let mut entropy = SeededEntropy::new(options.seed);
         // Valkey seeds `rand` from the time and its process ID, so the ID must vary by seed.
         let server_pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
+
         let mut kernel = EmulatedKernel {
             files: options.files,
             disk,
@@ -162,6 +164,7 @@ impl EmulatedKernel {
             child_deadline: 0,
             may_be_debugged: false,
         };
+
         let [real_pid, code_address, ..] = kernel.load_server(
             options.program,
             options.directory,

@@ -98,14 +98,19 @@ impl EmulatedKernel {
         if self.preemption.is_none() {
             return ready.next();
         }
-        let (expired_slices, threads) = (self.preemption.as_ref()?.expired_slices, &self.threads);
+
+        let expired_slices = self.preemption.as_ref()?.expired_slices;
+        let threads = &self.threads;
         // Finding a spin again is slow, so a spinning thread waits for all the others.
         let rank = |slot: usize| {
             let spins =
                 matches!(&threads[slot], Some(thread) if thread.wait == ThreadWait::Spinning);
-            (spins, expired_slices >> slot & 1 == 1)
+            let has_used_slice = expired_slices >> slot & 1 == 1;
+            (spins, has_used_slice)
         };
-        let mut ready = Vec::from_iter(ready);
+
+        // Draw one of the threads with the lowest rank.
+        let mut ready: Vec<usize> = ready.collect();
         let first_rank = ready.iter().map(|slot| rank(*slot)).min()?;
         ready.retain(|slot| rank(*slot) == first_rank);
         let index = self.preemption.as_mut()?.random.below(ready.len() as u64);
@@ -157,15 +162,15 @@ impl EmulatedKernel {
             return;
         };
         if has_made_call && self.current_slot == 0 {
-            (
-                preemption.main_spins,
-                preemption.main_slices,
-                preemption.loop_began,
-            ) = (0, 0, None);
+            preemption.main_spins = 0;
+            preemption.main_slices = 0;
+            preemption.loop_began = None;
         }
+
         let has_acted = has_made_call || self.current_slot == 0;
         // An idle poll restores only the main thread's priority. Any progress restores that of all.
         preemption.expired_slices &= if has_acted { 0 } else { !1 };
+
         if has_made_call {
             self.thread().polled_readings = 0;
         }
@@ -173,7 +178,8 @@ impl EmulatedKernel {
             if thread.wait == ThreadWait::Spinning
                 || (has_acted && thread.wait == ThreadWait::Preempted)
             {
-                (thread.deadline, thread.polled_readings) = (0, 0);
+                thread.deadline = 0;
+                thread.polled_readings = 0;
             }
         }
     }
@@ -183,7 +189,9 @@ impl EmulatedKernel {
     /// # Errors
     /// If the main thread is in an endless loop that reads the clock.
     pub(super) fn preempt(&mut self) -> CallResult {
-        if let (0, Some(preemption)) = (self.current_slot, &mut self.preemption) {
+        if self.current_slot == 0
+            && let Some(preemption) = &mut self.preemption
+        {
             preemption.main_slices += 1;
             if preemption.main_slices > ORDINARY_SLICES
                 && let Some(seconds) =
@@ -193,10 +201,13 @@ impl EmulatedKernel {
                 return Err(KernelError::Spinning(SPIN_SECONDS).into());
             }
         }
-        let slice = self.preemption.as_mut().map_or(0, |preemption| {
+
+        let mut slice = 0;
+        if let Some(preemption) = &mut self.preemption {
             preemption.expired_slices |= 1 << self.current_slot;
-            preemption.slice
-        });
+            slice = preemption.slice;
+        }
+
         let thread = self.thread();
         thread.polled_readings = thread.polled_readings.saturating_add(slice);
         let is_idle = thread.polled_readings >= IDLE_READINGS && self.current_slot != 0;
@@ -208,13 +219,16 @@ impl EmulatedKernel {
     /// # Errors
     /// If the main thread keeps spinning whatever the others do, which is an endless loop.
     pub(super) fn suspend_spinning_thread(&mut self) -> CallResult {
-        if let (0, Some(preemption)) = (self.current_slot, &mut self.preemption) {
+        if self.current_slot == 0
+            && let Some(preemption) = &mut self.preemption
+        {
             preemption.main_spins += 1;
             // Each spin lasted at least until the next check.
             if preemption.main_spins > SPIN_SECONDS * CHECKS_PER_SECOND {
                 return Err(KernelError::Spinning(SPIN_SECONDS).into());
             }
         }
+
         // If no other thread will ever run, the main thread must go on until it reaches that limit.
         let mut others = self.threads.iter().skip(1).flatten();
         let is_alone = self.current_slot == 0

@@ -98,7 +98,8 @@ impl EmulatedKernel {
     pub fn interrupt(&mut self) {
         for thread in self.threads.iter_mut().flatten() {
             if let ThreadWait::Epoll(_) = thread.wait {
-                (thread.wait, thread.deadline) = (ThreadWait::Done(errno_result(Errno::INTR)), 0);
+                thread.wait = ThreadWait::Done(errno_result(Errno::INTR));
+                thread.deadline = 0;
             }
         }
     }
@@ -185,7 +186,8 @@ impl EmulatedKernel {
                 wait,
                 ThreadWait::Epoll(_) | ThreadWait::Sleep | ThreadWait::Done(_) | ThreadWait::Repeat
             );
-        (thread.wait, thread.deadline) = (wait, deadline);
+        thread.wait = wait;
+        thread.deadline = deadline;
         CallDisposition::Reschedule
     }
 
@@ -254,9 +256,12 @@ impl EmulatedKernel {
     /// Finishes the call in which a ready thread is suspended.
     fn complete_call(&mut self, delays: Delays<'_>) -> Result<Option<i64>, KernelError> {
         let thread = self.thread();
-        let (pid, call) = (thread.pid, thread.call);
+        let pid = thread.pid;
+        let call = thread.call;
         let wait = std::mem::replace(&mut thread.wait, ThreadWait::Sleep);
         let written = thread.progress.transferred as i64;
+
+        // A pending signal ends the wait. The call then keeps its result, fails, or is restarted.
         if let Some(signal) = self.pending_signal_for(self.current_slot, pid) {
             let tid = self.thread_id();
             self.futex_waiters.retain(|waiter| waiter.tid != tid);
@@ -273,6 +278,7 @@ impl EmulatedKernel {
                 | ThreadWait::Child => RESTART,
             }));
         }
+
         match wait {
             ThreadWait::Done(result) => Ok(Some(result)),
             ThreadWait::Sleep | ThreadWait::Preempted | ThreadWait::Spinning => Ok(Some(0)),
@@ -289,9 +295,11 @@ impl EmulatedKernel {
 
     /// Lets a thread run from the end of one call to the start of the next, and serves that.
     fn resume(&mut self, result: i64, delays: Delays<'_>) -> Result<Option<i64>, KernelError> {
-        let (slot, pid) = (self.current_slot, self.current_pid);
+        let slot = self.current_slot;
+        let pid = self.current_pid;
         self.publish_descriptors();
         self.begin_slice();
+
         let channel = &self.channel;
         channel.thread.store(slot as u32, Relaxed);
         channel.pid.store(pid, Relaxed);
@@ -299,24 +307,28 @@ impl EmulatedKernel {
         let has_children = pid == self.server_pid && self.processes.len() > 1;
         channel.has_children.store(has_children, Relaxed);
         channel.result.store(result, Relaxed);
+
         self.grant_turn(slot);
         let call = self.await_call(Some(pid))?;
-        self.end_slice(
-            self.channel.journal.used() > 0
-                || !matches!(
-                    call,
-                    Some(Syscall {
-                        number: request::PREEMPTED | request::SPINNING,
-                        ..
-                    })
-                ),
+        let was_interrupted = matches!(
+            call,
+            Some(Syscall {
+                number: request::PREEMPTED | request::SPINNING,
+                ..
+            })
         );
+        self.end_slice(self.channel.journal.used() > 0 || !was_interrupted);
+
         // The journaled calls came before this one, and count even if the process has died since.
         self.replay_journal(pid)?;
         let Some(call) = call else {
             // Only the spawned program is a real child of the simulator, and has an exit status here.
-            let direct = (pid == self.server_pid).then(|| process::exit_of(self.spawned_pid));
-            return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
+            let real_exit = if pid == self.server_pid {
+                process::exit_of(self.spawned_pid)
+            } else {
+                None
+            };
+            return match real_exit.unwrap_or(ProcessExit::Unknown) {
                 // A simulated `SIGKILL` goes through `exit`, so this one is real.
                 ProcessExit::Signal(9) => Err(KernelError::Killed),
                 exit @ (ProcessExit::Signal(_)
@@ -328,8 +340,10 @@ impl EmulatedKernel {
                 }
             };
         };
+
         let thread = self.thread();
-        (thread.call, thread.progress) = (call, BlockedCallProgress::default());
+        thread.call = call;
+        thread.progress = BlockedCallProgress::default();
         self.serve(delays)
     }
 
@@ -349,13 +363,17 @@ impl EmulatedKernel {
             tv_sec: 0,
             tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
         };
+
         let hand_off = &self.channel.to_simulator;
         // The server shares this processor. Yielding to it saves a sleep and a wake-up.
         if !hand_off.is_granted() {
             sched_yield();
         }
+
         // Checks are counted instead of timed, so that suspending Rebound does not end the run.
-        let (mut checks, mut checks_asleep, mut first_seconds) = (0, 0, None);
+        let mut checks = 0;
+        let mut checks_asleep = 0;
+        let mut first_seconds = None;
         let mut probe_error = None;
         while !hand_off.try_take() {
             let flags = futex::Flags::empty();
@@ -363,6 +381,8 @@ impl EmulatedKernel {
             if waited != Err(Errno::TIMEDOUT) {
                 continue;
             }
+
+            // No call has come for a whole interval: check for a dead, spinning or stalled process.
             let (dead, real_pid) = match pid.map(|pid| &self.processes[&pid]) {
                 Some(running) => (running.is_dead(), running.real_pid()),
                 None => (
@@ -376,23 +396,25 @@ impl EmulatedKernel {
             if pid.is_none() {
                 process::check_early_output(self.spawned_pid)?;
             }
+
             // A failed probe matters only if the thread never calls back.
-            let probed = if checks < 4 || checks % 8 == 0 {
-                self.interrupt_if_spinning()
-            } else {
-                Ok(())
-            };
-            probe_error = probed.err().or(probe_error);
+            let is_probe_due = checks < 4 || checks % 8 == 0;
+            if is_probe_due && let Err(error) = self.interrupt_if_spinning() {
+                probe_error = Some(error);
+            }
+
             checks += u64::from(!self.may_be_debugged);
             if checks > STALL_SECONDS * CHECKS_PER_SECOND {
                 return Err(KernelError::Stalled(STALL_SECONDS));
             }
+
             // Until the server is hosted, a wrapper script may be waiting for its own children.
             let sleeps = checks > 0 && pid.is_some() && procfs::is_asleep(real_pid);
             checks_asleep = if sleeps { checks_asleep + 1 } else { 0 };
             if checks_asleep > SLEEP_SECONDS * CHECKS_PER_SECOND {
                 return Err(KernelError::Asleep);
             }
+
             if checks > 0
                 && let Some(seconds) = procfs::processor_seconds(real_pid)
                 && seconds > *first_seconds.get_or_insert(seconds) + SPIN_SECONDS
@@ -400,6 +422,7 @@ impl EmulatedKernel {
                 return Err(probe_error.unwrap_or(KernelError::Spinning(SPIN_SECONDS)));
             }
         }
+
         Ok(Some(Syscall {
             number: self.channel.call.load(Relaxed),
             arguments: (self.channel.arguments.each_ref()).map(|register| register.load(Relaxed)),

@@ -116,9 +116,10 @@ pub(crate) fn classify(
     registers: [u64; 6],
     mut visit: impl FnMut(&'static str, Support) -> Result<(), CallError>,
 ) -> Result<(), CallError> {
-    let own = of_call(number)
+    let call_support = of_call(number)
         .ok_or_else(|| CallError::Unsupported(number.name().into(), Errno::NOSYS))?;
-    visit(number.name(), own)?;
+    visit(number.name(), call_support)?;
+
     for (section, index) in &BY_NUMBER[number.id() as usize].arguments {
         let argument = registers[*index] as u32;
         let mut look_up = |wanted: u32, describe: &dyn Fn() -> String| match section
@@ -131,6 +132,7 @@ pub(crate) fn classify(
                 section.otherwise,
             )),
         };
+
         match section.selector {
             Selector::Number => {}
             Selector::Value(_, mask) => {

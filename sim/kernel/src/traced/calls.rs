@@ -57,7 +57,8 @@ impl TracedKernel {
     /// Chooses the address of a mapped file or a large allocation. No other `mmap` is trapped.
     fn place_mapping(&mut self) -> CallResult {
         let mut arguments = self.thread().registers.arguments();
-        let ([_, length, _, flags, ..], process) = (arguments, self.process_mut());
+        let [_, length, _, flags, ..] = arguments;
+        let process = self.process_mut();
         arguments[0] = if flags & libc::MAP_ANONYMOUS as u64 == 0 {
             LIBRARY_AREA.next_hint(&mut process.library_offset, length)
         } else {

@@ -74,20 +74,19 @@ impl Credentials {
     }
 
     fn set(&mut self, kind: IdKind, wanted: [u32; 3]) -> CallResult {
-        let (is_root, ids) = (self.is_root(), &mut self.ids[kind as usize]);
-        if !is_root
-            && wanted
-                .iter()
-                .any(|id| *id != UNCHANGED && !ids.contains(id))
-        {
+        let is_root = self.is_root();
+        let ids = &mut self.ids[kind as usize];
+        let wants_foreign_id = wanted
+            .iter()
+            .any(|id| *id != UNCHANGED && !ids.contains(id));
+        if !is_root && wants_foreign_id {
             return Err(Errno::PERM.into());
         }
-        for (id, new) in ids
-            .iter_mut()
-            .zip(wanted)
-            .filter(|(_, new)| *new != UNCHANGED)
-        {
-            *id = new;
+
+        for (id, new) in ids.iter_mut().zip(wanted) {
+            if new != UNCHANGED {
+                *id = new;
+            }
         }
         SUCCESS
     }

@@ -66,7 +66,8 @@ impl SharedProgramMemory {
 
     /// Stores the path and the argument vector of an `execve`, and returns their addresses.
     fn stage_exec(&self, path: &Path, arguments: &[OsString]) -> io::Result<[u64; 2]> {
-        let (mut bytes, mut pointers) = (path.as_os_str().as_bytes().to_vec(), Vec::new());
+        let mut bytes = path.as_os_str().as_bytes().to_vec();
+        let mut pointers = Vec::new();
         for argument in arguments {
             bytes.push(0);
             pointers.push(SCRATCH_ADDRESS + bytes.len() as u64);
@@ -74,6 +75,7 @@ impl SharedProgramMemory {
         }
         bytes.push(0);
         pointers.push(0);
+
         let vector = SCRATCH_ADDRESS + bytes.len() as u64;
         bytes.extend(words_to_bytes(&pointers));
         Ok([self.stage_string(&bytes)?, vector])
@@ -129,6 +131,7 @@ pub(super) fn find_image(
         }
         access(&file.real_path, Access::EXEC_OK)?;
         filesystem.on_opened(&file);
+
         let mut head = Vec::new();
         File::open(&file.real_path)?
             .take(256)
@@ -141,6 +144,7 @@ pub(super) fn find_image(
                 script_arguments,
             });
         }
+
         let interpreter = parse_shebang(&head).filter(|words| !words.is_empty());
         command.splice(..0, interpreter.ok_or(Errno::NOEXEC)?);
     }
@@ -157,19 +161,23 @@ fn read_pointers(memory: &ProcessMemory, address: u64) -> io::Result<Vec<u64>> {
 }
 
 impl TracedKernel {
+    /// Serves `execve`. An intercepted program is only reported, and its caller is suspended. Any
+    /// other is executed by Linux and then moved to fixed addresses.
     pub(super) fn execve(
         &mut self,
         path: Address,
         arguments: Address,
         environment: Address,
     ) -> CallResult {
-        let (memory, pid) = (self.memory(), self.current_pid);
+        let memory = self.memory();
+        let pid = self.current_pid;
         let read = |address| memory.read_string(address).map(OsString::from_vec);
         let arguments: Vec<OsString> = read_pointers(memory, arguments)?
             .into_iter()
             .map(read)
             .collect::<io::Result<_>>()?;
         let program = self.substitute_own_executable(read(path)?.into());
+
         if self
             .intercepted_programs
             .iter()
@@ -182,6 +190,7 @@ impl TracedKernel {
             self.thread().state = TracedThreadState::SuspendedFor(pid);
             return Ok(CallDisposition::Reschedule);
         }
+
         let (chosen, role) = self.choose_image(&program);
         let image = find_image(&self.filesystem, &self.process().working_directory, &chosen)?;
         let [path, staged] = self
@@ -191,6 +200,7 @@ impl TracedKernel {
         if status != TraceeStatus::Executed {
             return self.result_from_linux(status).map(CallDisposition::Return);
         }
+
         self.output.push(TracedOutput::Process(
             pid,
             ProcessChange::Executed(arguments),
@@ -203,15 +213,21 @@ impl TracedKernel {
 
     /// Drops the state that does not survive a successful `execve`.
     fn discard_old_image(&mut self) -> Result<(), KernelError> {
-        let (pid, leader) = (self.current_pid, self.process().leader);
+        let pid = self.current_pid;
+        let leader = self.process().leader;
         self.tracer.continue_call(leader)?;
+
+        // The calling thread becomes the process's only one, and takes over the leader's ID.
         let mut thread = self
             .threads
             .remove(&self.current_tid)
             .expect("the caller is alive");
-        (thread.tracee, thread.clear_child_tid, self.current_tid) = (leader, 0, pid);
+        thread.tracee = leader;
+        thread.clear_child_tid = 0;
+        self.current_tid = pid;
         self.threads.retain(|_, other| other.pid != pid);
         self.threads.insert(pid, thread);
+
         self.futex_waiters.retain(|waiter| waiter.pid != pid);
         self.timers
             .retain(|id, _| !id.belongs_to(pid) || *id == KernelTimerId::Alarm(pid));
@@ -235,6 +251,7 @@ impl TracedKernel {
         // The loader may unmap the entry point.
         registers.rip = self.shared.stage_string(SYSCALL_THEN_BREAKPOINT)?;
         self.exposes_rdrand |= self.inject(registers, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])? < 0;
+
         let values = AuxiliaryValues {
             program: program.as_os_str().as_bytes(),
             random_bytes: &self.entropy().next_bytes(16),
@@ -247,14 +264,14 @@ impl TracedKernel {
             self.process().limits.stack_bytes(),
             &mut |number, arguments| self.inject(registers, number, arguments),
         )?;
-        (registers.rip, registers.rsp) = (entry.instruction, entry.stack);
+        registers.rip = entry.instruction;
+        registers.rsp = entry.stack;
         tracee.set_registers(&registers)?;
+
         let process = self.process_mut();
-        (
-            process.executable,
-            process.library_offset,
-            process.allocation_offset,
-        ) = (executable, 0, 0);
+        process.executable = executable;
+        process.library_offset = 0;
+        process.allocation_offset = 0;
         self.watch_image(entry.program_entry)
     }
 

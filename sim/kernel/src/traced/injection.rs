@@ -16,10 +16,8 @@ impl TracedKernel {
         arguments: [u64; N],
     ) -> Result<TraceeStatus, KernelError> {
         let thread = self.thread();
-        let (tracee, call) = (
-            thread.tracee,
-            thread.registers.with_call(number.id() as u64, arguments),
-        );
+        let tracee = thread.tracee;
+        let call = thread.registers.with_call(number.id() as u64, arguments);
         if std::mem::replace(&mut thread.has_left_call, true) {
             // The filter need not trap `call`, so the thread enters one that it does trap.
             self.tracer

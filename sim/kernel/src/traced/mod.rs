@@ -195,6 +195,7 @@ impl TracedKernel {
         let filesystem = OverlayFileSystem::create(options)?;
         let wall_offset = options.wall_clock.as_nanos().saturating_sub(UPTIME);
         let shared = SharedProgramMemory::create(wall_offset).map_err(KernelError::Spawn)?;
+
         let image = exec::find_image(&filesystem, WORKING_DIRECTORY.as_ref(), options.program)
             .map_err(KernelError::of_spawn)?;
         let arguments = image.arguments(options.arguments);
@@ -204,6 +205,7 @@ impl TracedKernel {
             options.environment,
             options.memory_limit,
         )?;
+
         let mut entropy = SeededEntropy::new(options.seed);
         // Programs use their ID to seed generators and to name themselves, so it varies by seed.
         let pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
@@ -214,6 +216,7 @@ impl TracedKernel {
         let (standard_output, descriptors) = StandardOutputReader::create(&mut files);
         let first = TracedProcess::first(pid, tracee, descriptors, schedule.draw_slowness())
             .map_err(KernelError::Lost)?;
+
         let mut kernel = TracedKernel {
             tracer,
             files,
@@ -250,6 +253,7 @@ impl TracedKernel {
             exposes_rdrand: false,
             _pin: pin,
         };
+
         if let Some(container) = options.container {
             kernel.start_in(&container.working_directory);
         }

@@ -25,6 +25,7 @@ pub(super) struct PassedFiles {
 }
 
 impl TracedKernel {
+    /// Keeps the files behind `descriptors` open while they are in transit to `receiver`.
     pub(super) fn hold_passed_files(
         &mut self,
         descriptors: &[RawFd],
@@ -46,6 +47,7 @@ impl TracedKernel {
                 }
             });
         }
+
         let id = AttachmentId(
             self.passed_files
                 .last_key_value()

@@ -32,8 +32,10 @@ pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
         getsid(pid) => returning(kernel.process_or_caller(pid)?.session),
         setpgid(pid, group) => kernel.set_group(pid, group),
         setsid() => {
-            let (pid, process) = (kernel.current_pid, kernel.process_mut());
-            (process.session, process.group) = (pid, pid);
+            let pid = kernel.current_pid;
+            let process = kernel.process_mut();
+            process.session = pid;
+            process.group = pid;
             returning(pid)
         },
         set_tid_address(address) => {
@@ -194,6 +196,7 @@ impl TracedKernel {
         }
     }
 
+    /// Serves `clone`, `fork` and `vfork`. Linux creates the real task, which gets a virtual ID.
     fn clone_task(
         &mut self,
         flags: i32,
@@ -219,33 +222,24 @@ impl TracedKernel {
             THREAD_FLAGS => true,
             other => return unsupported(format!("clone with the flags {other:#x}")),
         };
+
         let real_flags = flags & !EMULATED_FLAGS | if is_thread { 0 } else { libc::CLONE_PARENT };
         let status =
             self.start_on_linux(Sysno::clone, [real_flags as u64, stack, 0, child_tid, tls])?;
         if status != TraceeStatus::Cloned {
             return self.result_from_linux(status).map(CallDisposition::Return);
         }
-        let (parent, call) = (self.thread().tracee, self.thread().registers);
+
+        let parent = self.thread().tracee;
+        let call = self.thread().registers;
         let tracee = self.tracer.adopt_child_of(parent)?;
         self.last_id += 1;
         let id = self.last_id;
         if !is_thread {
-            let slowness = self.schedule.draw_slowness();
-            let child = self
-                .process()
-                .fork(self.current_pid, tracee, slowness)
-                .map_err(KernelError::Lost)?;
-            for target in child.descriptors.values() {
-                self.retain(target);
-            }
-            self.processes.insert(id, child);
-            self.output.push(TracedOutput::Process(
-                id,
-                ProcessChange::Forked {
-                    parent: self.current_pid,
-                },
-            ));
+            self.register_forked_process(id, tracee)?;
         }
+
+        // The child returns from the same call, with the result 0.
         let mut thread = TracedThread::new(
             if is_thread { self.current_pid } else { id },
             tracee,
@@ -256,6 +250,7 @@ impl TracedKernel {
             .registers()?
             .with_call(call.orig_rax, call.arguments());
         thread.finish_call(0)?;
+
         let child_memory = &self.processes[&thread.pid].memory;
         self.threads.insert(id, thread);
         child_memory.write(
@@ -270,12 +265,31 @@ impl TracedKernel {
             let fd = self.open_pidfd(id, 0)?;
             self.memory().write(parent_tid, &fd.to_le_bytes())?;
         }
+
         self.check_task_limits()?;
         self.thread().finish_call(id.into())?;
         if flags & libc::CLONE_VFORK != 0 {
             self.thread().state = TracedThreadState::SuspendedFor(id);
         }
         Ok(CallDisposition::Reschedule)
+    }
+
+    /// Adds the process `pid`, a copy of the current one with the same open files.
+    fn register_forked_process(&mut self, pid: u32, tracee: Tracee) -> Result<(), KernelError> {
+        let parent = self.current_pid;
+        let slowness = self.schedule.draw_slowness();
+        let child = self
+            .process()
+            .fork(parent, tracee, slowness)
+            .map_err(KernelError::Lost)?;
+        for target in child.descriptors.values() {
+            self.retain(target);
+        }
+
+        self.processes.insert(pid, child);
+        self.output
+            .push(TracedOutput::Process(pid, ProcessChange::Forked { parent }));
+        Ok(())
     }
 
     /// Continues the thread that has created the process `child` with `vfork`.
@@ -289,22 +303,20 @@ impl TracedKernel {
 
     fn exit_thread(&mut self, wait_status: i32) -> CallResult {
         let pid = self.current_pid;
-        if self
-            .threads
-            .values()
-            .filter(|thread| thread.pid == pid)
-            .count()
-            == 1
-        {
+        let threads = self.threads.values().filter(|thread| thread.pid == pid);
+        if threads.count() == 1 {
             return self.exit_process(wait_status);
         }
-        let (tracee, futex) = (self.thread().tracee, self.thread().clear_child_tid);
+
+        let tracee = self.thread().tracee;
+        let futex = self.thread().clear_child_tid;
         if tracee == self.process().leader {
             // The real thread stays stopped, because the process's files in `/proc` need it.
             self.memory().write(futex, &[0; 4])?;
         } else {
             self.tracer.resume(tracee, 0)?;
         }
+
         self.threads.remove(&self.current_tid);
         futex::wake(self, futex, u32::MAX, false)?;
         Ok(CallDisposition::Reschedule)
@@ -344,13 +356,14 @@ impl TracedKernel {
             .processes
             .iter()
             .filter(|(_, child)| child.parent == pid);
-        let death_signals = Vec::from_iter(
-            children.filter_map(|(id, child)| Some((*id, child.parent_death_signal?))),
-        );
+        let death_signals: Vec<_> = children
+            .filter_map(|(id, child)| Some((*id, child.parent_death_signal?)))
+            .collect();
         let Some(ended) = self.remove_process(pid) else {
             return Ok(());
         };
         let TracedProcess { parent, group, .. } = ended;
+
         if pid != self.first_pid {
             let now = simulated_time(self.clock());
             let is_foreground = self
@@ -366,6 +379,7 @@ impl TracedKernel {
                 },
             ));
         }
+
         let is_terminated =
             wait_status == libc::SIGTERM && self.timers.contains_key(&KernelTimerId::Termination);
         if pid == self.first_pid
@@ -396,9 +410,11 @@ impl TracedKernel {
             self.wake_threads_of(parent);
             self.signal_process(parent, QueuedSignal::of_child(pid, wait_status))?;
         }
-        death_signals
-            .into_iter()
-            .try_for_each(|(child, signal)| self.signal_process(child, signal))
+
+        for (child, signal) in death_signals {
+            self.signal_process(child, signal)?;
+        }
+        Ok(())
     }
 
     /// Replaces the selector zero, which stands for the caller's process group.

@@ -7,37 +7,44 @@ use crate::error::KernelError;
 use crate::files::{EmulatedFileKind, KernelOutput};
 
 impl TracedKernel {
+    /// Delivers the pending outputs that stay on this machine, and reports the others.
     pub(super) fn route_output(&mut self) -> Result<(), KernelError> {
         let mut outputs = std::mem::take(&mut self.deferred_connects);
         outputs.append(&mut self.files.output);
+
         for output in outputs {
             if let KernelOutput::Connect { socket, to } = output {
-                if !self
+                let is_connecting = self
                     .files
                     .stream(socket)
-                    .is_some_and(|stream| stream.connecting)
-                {
+                    .is_some_and(|stream| stream.connecting);
+                if !is_connecting {
                     continue;
-                } else if self.files.is_local(*to.ip()) && self.files.is_backlog_full(to.port()) {
+                }
+                // A local connection attempt is repeated until the listener's backlog has room.
+                if self.files.is_local(*to.ip()) && self.files.is_backlog_full(to.port()) {
                     self.deferred_connects.push(output);
                     continue;
                 }
             }
+
             self.report_local_write(&output);
             if self.files.deliver_locally(&output).is_some() {
                 continue;
             }
-            if let (KernelOutput::Connect { socket, .. }, true) = (&output, self.is_isolated) {
+            if self.is_isolated
+                && let KernelOutput::Connect { socket, .. } = &output
+            {
                 self.files.fail(*socket, Errno::CONNREFUSED);
             } else {
-                let (process, thread) = (self.current_pid, self.current_tid);
                 self.output.push(TracedOutput::Socket {
-                    process,
-                    thread,
+                    process: self.current_pid,
+                    thread: self.current_tid,
                     output,
                 });
             }
         }
+
         self.refresh_derived_files();
         // Only a server's guest caches the state of files.
         self.files.changed_files.clear();

@@ -1,7 +1,7 @@
 //! Runs a traced program's threads one at a time, and charges virtual time for their calls.
 
 use rebound_engine::Time;
-use rebound_preload::traced::TraceeStatus;
+use rebound_preload::traced::{Tracee, TraceeStatus};
 use syscalls::Sysno;
 
 use super::threads::{TracedThread, TracedThreadState};
@@ -108,7 +108,8 @@ impl TracedKernel {
                 self.tracer.watchdog.note_idle();
                 break;
             };
-            (self.current_tid, self.current_pid) = (tid, pid);
+            self.current_tid = tid;
+            self.current_pid = pid;
             self.run_thread(end)?;
         }
         self.report_appended_lines();
@@ -127,20 +128,18 @@ impl TracedKernel {
 
     /// Keeps a thread that has become ready off the processor for a moment. Returns whether it does.
     pub(super) fn delay_wake_up(&mut self, tid: u32) -> bool {
-        let (now, thread) = (
-            self.clock(),
-            self.threads.get_mut(&tid).expect("the thread is alive"),
-        );
-        thread.not_before = now
-            + self
-                .schedule
-                .draw_wake_up_delay(self.processes[&thread.pid].slowness);
+        let now = self.clock();
+        let thread = self.threads.get_mut(&tid).expect("the thread is alive");
+        let slowness = self.processes[&thread.pid].slowness;
+        thread.not_before = now + self.schedule.draw_wake_up_delay(slowness);
         thread.not_before > now
     }
 
     /// Decides whether the current thread loses the processor after a call that others can notice.
     fn is_preempted(&mut self) -> bool {
-        let (now, thread) = (self.clock(), self.thread());
+        let now = self.clock();
+        let thread = self.thread();
+
         // The calls that load code must not count, because their number varies between installations.
         let is_noticeable = matches!(
             Sysno::new(thread.registers.orig_rax as usize),
@@ -160,18 +159,25 @@ impl TracedKernel {
         if !is_noticeable {
             return false;
         }
+
         thread.calls_without_waiting += 1;
-        let (may_stall, calls) = (now >= thread.no_stall_before, thread.calls_without_waiting);
+        let calls = thread.calls_without_waiting;
+        let may_stall = now >= thread.no_stall_before;
+
         // A server generates no load, and a test waits only seconds for it to write a snapshot.
-        let pause =
-            Some(self.schedule.throttle(calls)).filter(|pause| *pause > 0 && !self.is_in_server());
-        let Some(stall) = pause.or_else(|| self.schedule.draw_preemption(may_stall)) else {
+        let pause = self.schedule.throttle(calls);
+        let stall = if pause > 0 && !self.is_in_server() {
+            pause
+        } else if let Some(stall) = self.schedule.draw_preemption(may_stall) {
+            stall
+        } else {
             return false;
         };
+
         // Stalls take at most a fifth of a thread's time, so that it still makes progress.
         let thread = self.thread();
-        (thread.not_before, thread.no_stall_before) =
-            (now + stall, thread.no_stall_before.max(now + 5 * stall));
+        thread.not_before = now + stall;
+        thread.no_stall_before = thread.no_stall_before.max(now + 5 * stall);
         true
     }
 
@@ -181,17 +187,20 @@ impl TracedKernel {
         if self.threads.len() == 1 && self.next_timer() == NEVER {
             return self.tracer.resume(tracee, signal).map(Some);
         }
+
         let status = self.tracer.resume_unless_spinning(
             tracee,
             signal,
             &self.processes[&self.current_pid].memory,
         )?;
         if status.is_none() {
-            let (now, thread) = (self.clock(), self.thread());
+            let now = self.clock();
+            let thread = self.thread();
             // Each probe takes real time, so a long wait is looked at less and less often.
             thread.not_before = now + (10_000 << thread.spins.min(14));
-            (thread.state, thread.is_woken, thread.spins) =
-                (TracedThreadState::Spinning, false, thread.spins + 1);
+            thread.state = TracedThreadState::Spinning;
+            thread.is_woken = false;
+            thread.spins += 1;
         }
         Ok(status)
     }
@@ -227,11 +236,14 @@ impl TracedKernel {
     fn run_to_next_call(&mut self) -> Result<bool, KernelError> {
         /// The faults in a row that show a handler which does not remove their cause.
         const MAX_TRAPS: u64 = 400_000;
-        let (tracee, mut signal) = (self.thread().tracee, 0);
+
+        let tracee = self.thread().tracee;
+        let mut signal = 0;
         let start = self.clock();
         self.shared
             .clock
             .yield_after(self.schedule.readings_per_switch);
+
         for traps in 0.. {
             // A loop that polls `rdtsc` yields as one that polls the clock does.
             if traps >= self.schedule.readings_per_switch && signal == 0 && self.clock() > start {
@@ -240,6 +252,7 @@ impl TracedKernel {
                     .advance(self.costs.charge(Sysno::sched_yield));
                 break;
             }
+
             let mut status = self.resume_thread(signal)?;
             // A breakpoint must not count as a trap, which would change the schedule.
             while self.step_over_breakpoint(status)? {
@@ -248,26 +261,10 @@ impl TracedKernel {
             let Some(status) = status else {
                 break;
             };
+
             match status {
                 TraceeStatus::CallEntry => {
-                    let (thread, registers) = (self.thread(), tracee.registers()?);
-                    (thread.registers, thread.progress) =
-                        (registers, BlockedCallProgress::default());
-                    (thread.has_left_call, thread.spins) = (false, 0);
-                    let number = Sysno::new(registers.orig_rax as usize);
-                    let charged = match number {
-                        // A server polls like this between two slices of a busy script. At the usual
-                        // cost, a test that waits for 200 ms would compute for many real seconds.
-                        Some(Sysno::epoll_wait)
-                            if registers.arguments()[3] as i32 == 0 && self.is_in_server() =>
-                        {
-                            Sysno::sched_yield
-                        }
-                        number => number.unwrap_or(Sysno::getpid),
-                    };
-                    self.shared.clock.advance(self.costs.charge(charged));
-                    self.process_mut().processor_time += self.clock() - start;
-                    self.report_log_line();
+                    self.enter_call(tracee, start)?;
                     return Ok(true);
                 }
                 TraceeStatus::Signal(_) if traps > MAX_TRAPS => {
@@ -289,10 +286,39 @@ impl TracedKernel {
         Ok(false)
     }
 
+    /// Records the call at whose entry the current thread has stopped, and charges virtual time for
+    /// it. The thread has been running since `start`.
+    fn enter_call(&mut self, tracee: Tracee, start: u64) -> Result<(), KernelError> {
+        let thread = self.thread();
+        let registers = tracee.registers()?;
+        thread.registers = registers;
+        thread.progress = BlockedCallProgress::default();
+        thread.has_left_call = false;
+        thread.spins = 0;
+
+        let charged = match Sysno::new(registers.orig_rax as usize) {
+            // A server polls like this between two slices of a busy script. At the usual cost, a
+            // test that waits for 200 ms would compute for many real seconds.
+            Some(Sysno::epoll_wait)
+                if registers.arguments()[3] as i32 == 0 && self.is_in_server() =>
+            {
+                Sysno::sched_yield
+            }
+            number => number.unwrap_or(Sysno::getpid),
+        };
+        self.shared.clock.advance(self.costs.charge(charged));
+        self.process_mut().processor_time += self.clock() - start;
+
+        self.report_log_line();
+        Ok(())
+    }
+
     /// Tries the call of the current thread. Returns whether the thread keeps the processor.
     fn attempt_call(&mut self, end: u64) -> Result<bool, KernelError> {
         let thread = self.thread();
-        (thread.state, thread.is_woken) = (TracedThreadState::Runnable, false);
+        thread.state = TracedThreadState::Runnable;
+        thread.is_woken = false;
+
         let (result, yields) = match self.serve_call() {
             Ok(CallDisposition::Return(result)) => (result, false),
             Ok(CallDisposition::Yield(result)) => (result, true),
@@ -315,6 +341,7 @@ impl TracedKernel {
             }
             Err(CallError::Fatal(error)) => return Err(error),
         };
+
         // The call may have killed its own process.
         if !self.threads.contains_key(&self.current_tid) {
             return Ok(false);

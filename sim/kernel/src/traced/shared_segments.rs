@@ -66,28 +66,32 @@ fn attachments(process: &TracedProcess) -> Vec<(Address, i32)> {
 impl TracedKernel {
     /// Frees the removed segments that are no longer attached. Returns the ID of each attachment.
     fn collect_segments(&mut self) -> Vec<i32> {
-        let attached = Vec::from_iter(
-            self.processes
-                .values()
-                .flat_map(attachments)
-                .map(|(_, id)| id),
-        );
+        let attached: Vec<i32> = self
+            .processes
+            .values()
+            .flat_map(attachments)
+            .map(|(_, id)| id)
+            .collect();
         self.segments
             .by_id
             .retain(|id, segment| segment.mode & SHM_DEST == 0 || attached.contains(id));
         attached
     }
 
+    /// Serves `shmget`: returns the ID of the segment with `key`, or creates one.
     fn get_segment(&mut self, key: i32, size: u64, flags: i32) -> CallResult {
         self.collect_segments();
-        let (owner, segments) = (self.credentials().effective(), &mut self.segments);
-        let (is_private, creates) = (key == libc::IPC_PRIVATE, flags & libc::IPC_CREAT != 0);
+        let owner = self.credentials().effective();
+        let segments = &mut self.segments;
+        let is_private = key == libc::IPC_PRIVATE;
+        let creates = flags & libc::IPC_CREAT != 0;
         let used: u64 = segments.by_id.values().map(|segment| segment.size).sum();
-        match segments
+
+        let existing = segments
             .by_id
             .iter()
-            .find(|(_, segment)| !is_private && segment.key == key)
-        {
+            .find(|(_, segment)| !is_private && segment.key == key);
+        match existing {
             Some(_) if creates && flags & libc::IPC_EXCL != 0 => Err(Errno::EXIST.into()),
             Some((_, segment)) if size > segment.size => Err(Errno::INVAL.into()),
             Some((id, _)) => returning(*id),
@@ -117,6 +121,7 @@ impl TracedKernel {
         }
     }
 
+    /// Serves `shmat`: makes the program open the segment's memfd through `/proc`, and map it.
     fn attach_segment(&mut self, id: i32, address: Address, flags: i32) -> CallResult {
         // A mapping of a read-only descriptor cannot be made writable later.
         let (protection, access) = match flags {
@@ -124,16 +129,16 @@ impl TracedKernel {
             libc::SHM_RDONLY => (libc::PROT_READ, libc::O_RDONLY),
             _ => return unsupported(format!("shmat with the flags {flags:#o}")),
         };
+
         self.collect_segments();
         let segment = self.segments.by_id.get(&id).ok_or(Errno::INVAL)?;
-        let (size, link) = (
-            segment.size,
-            format!(
-                "/proc/{}/fd/{}",
-                std::process::id(),
-                segment.file.as_raw_fd()
-            ),
+        let size = segment.size;
+        let link = format!(
+            "/proc/{}/fd/{}",
+            std::process::id(),
+            segment.file.as_raw_fd()
         );
+
         let (address, sharing) = match address {
             0 => (
                 LIBRARY_AREA.next_hint(&mut self.process_mut().library_offset, size),
@@ -141,6 +146,7 @@ impl TracedKernel {
             ),
             given => (given, libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE),
         };
+
         let path = self.shared.stage_string(link.as_bytes())?;
         let fd = self.execute_on_linux(Sysno::open, [path, access as u64])? as u64;
         let mapped = self.execute_on_linux(
@@ -148,6 +154,7 @@ impl TracedKernel {
             [address, size, protection as u64, sharing as u64, fd, 0],
         );
         self.execute_on_linux(Sysno::close, [fd])?;
+
         if matches!(mapped, Err(CallError::Errno(Errno::EXIST))) {
             return Err(Errno::INVAL.into());
         }
@@ -165,6 +172,7 @@ impl TracedKernel {
         returning(self.execute_on_linux(Sysno::munmap, [address, size])?)
     }
 
+    /// Serves `shmctl`. A removed segment loses its key at once, but stays while it is attached.
     fn control_segment(&mut self, id: i32, command: i32, to: Address) -> CallResult {
         let attached = self
             .collect_segments()
@@ -172,9 +180,11 @@ impl TracedKernel {
             .filter(|other| **other == id)
             .count();
         let segment = self.segments.by_id.get_mut(&id).ok_or(Errno::INVAL)?;
+
         match command {
             libc::IPC_RMID => {
-                (segment.mode, segment.key) = (segment.mode | SHM_DEST, libc::IPC_PRIVATE)
+                segment.mode |= SHM_DEST;
+                segment.key = libc::IPC_PRIVATE;
             }
             libc::IPC_STAT => {
                 // The fields of `struct shmid_ds`: its `ipc_perm`, and then the rest.

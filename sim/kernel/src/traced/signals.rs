@@ -89,7 +89,8 @@ impl SignalActions {
 
     /// Removes the handlers, as `execve` does.
     pub(super) fn reset_handlers(&mut self) {
-        (self.handled, self.restarting) = (0, 0);
+        self.handled = 0;
+        self.restarting = 0;
     }
 }
 
@@ -271,13 +272,16 @@ impl TracedKernel {
         {
             self.set_stopped(pid, signal.number == libc::SIGSTOP);
         }
+
         let Some(thread) = self.threads.get_mut(&tid) else {
             return Ok(());
         };
-        let (pid, number) = (thread.pid, signal.number);
+        let pid = thread.pid;
+        let number = signal.number;
         if number == libc::SIGKILL {
             return self.end_process(pid, number);
         }
+
         let is_discarded = self.processes[&pid].signal_actions.discards(number)
             && thread.tracee.signal_mask()? & set_of(number) == 0;
         if !is_discarded && thread.signals.insert(number, signal).is_none() {

@@ -91,8 +91,13 @@ impl TracedKernel {
     /// Returns the program that the current process gets if it executes `program`.
     pub(super) fn choose_image(&self, program: &Path) -> (PathBuf, ImageRole) {
         let is_among = |names: &[&str]| names.iter().any(|name| program.ends_with(name));
-        let is_server = self.server_profile.is_some_and(|it| is_among(it.names));
-        let is_tool = self.server_profile.is_some_and(|it| is_among(it.tools));
+        let is_server = self
+            .server_profile
+            .is_some_and(|profile| is_among(profile.names));
+        let is_tool = self
+            .server_profile
+            .is_some_and(|profile| is_among(profile.tools));
+
         match self.substitution.as_ref().map(|state| &state.substitute) {
             Some(_) if self.process().role == ImageRole::Wrapper => {
                 (program.to_owned(), ImageRole::Wrapper)
@@ -116,21 +121,18 @@ impl TracedKernel {
     /// A wrapper may run other programs, such as `env`, before it executes the server, either
     /// directly or through a dynamic loader.
     pub(super) fn assign_role(&mut self, role: ImageRole, real_path: &Path) {
-        let state = self
-            .substitution
-            .as_ref()
-            .filter(|_| role == ImageRole::Wrapper);
         let name = real_path.file_name().unwrap_or_default().to_string_lossy();
-        let is_server = state.is_some_and(|state| {
-            name.starts_with("ld-")
-                || real_path.canonicalize().ok() == state.substitute.wrapped_server
-        });
+        let is_server = role == ImageRole::Wrapper
+            && self.substitution.as_ref().is_some_and(|state| {
+                name.starts_with("ld-")
+                    || real_path.canonicalize().ok() == state.substitute.wrapped_server
+            });
         self.process_mut().role = if is_server { ImageRole::Server } else { role };
     }
 
     fn current_profile(&self) -> Option<&'static ServerProfile> {
-        self.server_profile
-            .filter(|_| matches!(self.process().role, ImageRole::Server | ImageRole::Tool))
+        let profile = self.server_profile?;
+        matches!(self.process().role, ImageRole::Server | ImageRole::Tool).then_some(profile)
     }
 
     pub(super) fn is_in_server(&self) -> bool {
@@ -139,8 +141,8 @@ impl TracedKernel {
 
     /// Returns the substitute, if the current process is one of its servers.
     fn current_server(&self) -> Option<&ServerSubstitute> {
-        let state = self.substitution.as_ref().filter(|_| self.is_in_server())?;
-        Some(&state.substitute)
+        let state = self.substitution.as_ref()?;
+        self.is_in_server().then_some(&state.substitute)
     }
 
     /// Returns whether the current process is a server that must not find `path`.
@@ -154,7 +156,8 @@ impl TracedKernel {
         let prefix = self.current_profile()?.muted_warning.as_bytes();
         let registers = self.thread().registers;
         let [fd, buffer, count, ..] = registers.arguments();
-        let is_muted = (registers.orig_rax, fd) == (Sysno::write.id() as u64, 2)
+        let writes_to_stderr = registers.orig_rax == Sysno::write.id() as u64 && fd == 2;
+        let is_muted = writes_to_stderr
             && count >= prefix.len() as u64
             && self.memory().read(buffer, prefix.len()).ok()? == prefix;
         is_muted.then_some(count)
@@ -172,9 +175,13 @@ impl TracedKernel {
     /// Sets the breakpoints in a new image, if that is a server.
     pub(super) fn watch_image(&mut self, entry: Address) -> Result<(), KernelError> {
         let process = &self.processes[&self.current_pid];
-        let (Some(state), ImageRole::Server) = (&mut self.substitution, process.role) else {
+        if process.role != ImageRole::Server {
+            return Ok(());
+        }
+        let Some(state) = &mut self.substitution else {
             return Ok(());
         };
+
         for (index, offset) in state.substitute.breakpoints.iter().enumerate() {
             let address = entry.wrapping_add_signed(*offset);
             state
@@ -182,6 +189,7 @@ impl TracedKernel {
                 .insert(address, (index, process.memory.read(address, 1)?[0]));
             process.memory.write(address, &[INT3])?;
         }
+
         self.report(SubstituteEvent::Started {
             parent: process.parent,
         });
@@ -232,7 +240,8 @@ impl TracedKernel {
     }
 
     pub(super) fn report_local_write(&mut self, output: &KernelOutput) {
-        if let (Some(_), KernelOutput::Wrote { socket, bytes, .. }) = (&self.substitution, output)
+        if self.substitution.is_some()
+            && let KernelOutput::Wrote { socket, bytes, .. } = output
             && let Some(peer) = self.files.local_peer(*socket)
         {
             self.report(SubstituteEvent::Sent {

@@ -82,7 +82,8 @@ impl TracedThread {
 
     /// Gives the thread's call its result. If Linux has not executed the call, it skips it.
     pub(super) fn finish_call(&mut self, result: i64) -> Result<(), KernelError> {
-        (self.registers.orig_rax, self.registers.rax) = (u64::MAX, result as u64);
+        self.registers.orig_rax = u64::MAX;
+        self.registers.rax = result as u64;
         self.state = TracedThreadState::Runnable;
         Ok(self.tracee.set_registers(&self.registers)?)
     }

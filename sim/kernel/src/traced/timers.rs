@@ -143,11 +143,13 @@ impl TracedKernel {
     }
 
     fn alarm(&mut self, seconds: u32) -> CallResult {
-        let (pid, now) = (self.current_pid, self.clock());
+        let pid = self.current_pid;
+        let now = self.clock();
         let mut timer = KernelTimer::signalling(pid, libc::SIGALRM);
         if seconds > 0 {
             timer.due = now + u64::from(seconds) * SECOND;
         }
+
         let previous = self.timers.insert(KernelTimerId::Alarm(pid), timer);
         let left = previous.map_or(0, |timer| timer.time_left(now));
         Ok(CallDisposition::Return(left.div_ceil(SECOND) as i64))
@@ -198,6 +200,7 @@ impl TracedKernel {
         [new, old]: [Address; 2],
     ) -> CallResult {
         let timer = *self.timers.get(&id).ok_or(Errno::INVAL)?;
+
         if new != 0 {
             let period = layout.read(self.memory(), new)?;
             let due = match layout.read(self.memory(), new + 16)? {
@@ -217,6 +220,7 @@ impl TracedKernel {
                 },
             );
         }
+
         let previous = [timer.period, timer.time_left(self.clock())];
         self.succeed_with(old, &previous.map(|time| layout.encode(time)).concat())
     }

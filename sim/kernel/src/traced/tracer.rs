@@ -126,6 +126,7 @@ impl Tracer {
                 }
                 return Ok(Some(status));
             }
+
             match spin::probe(tracee, memory)? {
                 SpinProbe::Spinning => break,
                 SpinProbe::Progressing | SpinProbe::Stopped(INTERRUPTED) => {}
@@ -135,6 +136,7 @@ impl Tracer {
                 }
             }
         }
+
         self.watchdog.end_computation();
         Ok(None)
     }
@@ -145,7 +147,9 @@ impl Tracer {
         tracee: Tracee,
         mut call: Registers,
     ) -> Result<(), KernelError> {
-        (call.rax, call.orig_rax, call.rip) = (call.orig_rax, u64::MAX, call.rip - 2);
+        call.rax = call.orig_rax;
+        call.orig_rax = u64::MAX;
+        call.rip -= 2;
         tracee.set_registers(&call)?;
         // No handler may run while the thread's own call has no result.
         let mask = tracee.signal_mask()?;

@@ -56,10 +56,12 @@ impl TracedKernel {
         selector: i32,
         options: i32,
     ) -> Result<Option<(u32, i32)>, Errno> {
-        let (selector, caller) = (self.resolve_selector(selector), self.current_pid);
+        let selector = self.resolve_selector(selector);
+        let caller = self.current_pid;
         let is_wanted =
             |pid: u32, parent: u32, group: u32| parent == caller && selects(selector, pid, group);
         let consumes = options & libc::WNOWAIT == 0;
+
         let exited = self
             .zombies
             .iter()
@@ -72,22 +74,30 @@ impl TracedKernel {
             }
             return Ok(Some((pid, status)));
         }
+
+        // Otherwise a living child may have stopped or continued. Without one, waiting is an error.
         let mut living = self
             .processes
             .iter_mut()
             .filter(|(pid, child)| is_wanted(**pid, child.parent, child.group))
             .peekable();
         living.peek().ok_or(Errno::CHILD)?;
-        Ok(living.find_map(|(pid, child)| {
+        for (pid, child) in living {
             let option = if child.is_stopped {
                 libc::WUNTRACED
             } else {
                 libc::WCONTINUED
             };
-            let status = child.unreported_status.filter(|_| options & option != 0)?;
-            child.unreported_status.take_if(|_| consumes);
-            Some((*pid, status))
-        }))
+            if options & option != 0
+                && let Some(status) = child.unreported_status
+            {
+                if consumes {
+                    child.unreported_status = None;
+                }
+                return Ok(Some((*pid, status)));
+            }
+        }
+        Ok(None)
     }
 
     fn wait4(

@@ -131,7 +131,8 @@ impl SpinWatchdog {
         state.awaited = None;
         // An interruption must not restart the limits.
         if state.ticks_to_interruption != Some(0) {
-            (state.seconds_at_resume, state.checks_asleep) = (None, 0);
+            state.seconds_at_resume = None;
+            state.checks_asleep = 0;
         }
         state.verdict.take().map_or(Ok(()), Err)
     }
@@ -144,7 +145,8 @@ impl SpinWatchdog {
     /// Cancels the interruption, and returns whether it has already been sent.
     pub(super) fn end_computation(&self) -> bool {
         let mut state = lock(&self.watched);
-        (state.seconds_at_resume, state.checks_asleep) = (None, 0);
+        state.seconds_at_resume = None;
+        state.checks_asleep = 0;
         state.ticks_to_interruption.take() == Some(0)
     }
 

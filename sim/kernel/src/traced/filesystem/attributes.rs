@@ -101,36 +101,33 @@ impl TracedKernel {
             NamedFile::Descriptor(fd) => return self.fstat(fd, to),
             NamedFile::Path(path) => self.resolve(path, last_symlink_of(flags))?,
         };
-        let (real, inode) = (file.metadata()?, self.filesystem.inode_of(&file));
-        self.succeed_with(
-            to,
-            &self
-                .filesystem
-                .stat_of_real_file(&file.path, inode, real, file.is_private),
-        )
+
+        let real = file.metadata()?;
+        let inode = self.filesystem.inode_of(&file);
+        let stat = self
+            .filesystem
+            .stat_of_real_file(&file.path, inode, real, file.is_private);
+        self.succeed_with(to, &stat)
     }
 
     fn fstat(&mut self, fd: RawFd, to: Address) -> CallResult {
         if let Some(id) = self.emulated_file(fd)? {
-            return self.succeed_with(
-                to,
-                &self
-                    .filesystem
-                    .stat_of_emulated_file(id, self.files.file_type(id)),
-            );
-        }
-        self.follow_private_copy(fd)?;
-        let (real, file) = (
-            fs::metadata(self.real_link(fd))?,
-            self.real_file(fd, Errno::BADF)?,
-        );
-        let (path, inode, is_private) = (file.path.clone(), file.inode, file.is_private);
-        self.succeed_with(
-            to,
-            &self
+            let stat = self
                 .filesystem
-                .stat_of_real_file(&path, inode, &real, is_private),
-        )
+                .stat_of_emulated_file(id, self.files.file_type(id));
+            return self.succeed_with(to, &stat);
+        }
+
+        self.follow_private_copy(fd)?;
+        let real = fs::metadata(self.real_link(fd))?;
+        let file = self.real_file(fd, Errno::BADF)?;
+        let path = file.path.clone();
+        let inode = file.inode;
+        let is_private = file.is_private;
+        let stat = self
+            .filesystem
+            .stat_of_real_file(&path, inode, &real, is_private);
+        self.succeed_with(to, &stat)
     }
 
     fn check_access(&self, at: RawFd, path: Address, mode: i32, flags: i32) -> CallResult {
@@ -193,7 +190,9 @@ impl TracedKernel {
 
     fn set_owner(&mut self, at: RawFd, path: Address, wanted: [u32; 2], flags: i32) -> CallResult {
         let (path, inode) = self.identify(at, path, flags)?;
-        let (is_root, own) = (self.credentials().is_root(), self.credentials().effective());
+        let is_root = self.credentials().is_root();
+        let caller_ids = self.credentials().effective();
+
         let attributes = self.filesystem.inodes.attributes.entry(inode).or_default();
         let old = attributes.owner.unwrap_or(self.filesystem.default_owner);
         let new = [0, 1].map(|kind| {
@@ -203,40 +202,40 @@ impl TracedKernel {
                 wanted[kind]
             }
         });
-        if !is_root && new != old && (old[0] != own[0] || new != own) {
+
+        // Without root, the owner of a file can only give it the caller's own user and group.
+        let is_permitted = is_root || new == old || (old[0] == caller_ids[0] && new == caller_ids);
+        if !is_permitted {
             return Err(Errno::PERM.into());
         }
+
         attributes.owner = Some(new);
         self.on_file_changed(&path, inode, libc::IN_ATTRIB);
         SUCCESS
     }
 
+    /// Serves `utimensat`. A null `path` means the file `at` itself, and null `times` mean now.
     fn set_times(&mut self, at: RawFd, path: Address, times: Address, flags: i32) -> CallResult {
-        let (path, inode) = self.identify(
-            at,
-            path,
-            if path == 0 {
-                libc::AT_EMPTY_PATH
-            } else {
-                flags
-            },
-        )?;
+        let flags = if path == 0 {
+            libc::AT_EMPTY_PATH
+        } else {
+            flags
+        };
+        let (path, inode) = self.identify(at, path, flags)?;
+
         let mut new = [Some(self.time_on(libc::CLOCK_REALTIME)); 2];
-        for (time, address) in new
-            .iter_mut()
-            .zip([times, times + 16])
-            .filter(|_| times != 0)
-        {
-            match self.memory().read_words(address)?.map(|word| word as i64) {
-                [_, libc::UTIME_NOW] => {}
-                [_, libc::UTIME_OMIT] => *time = None,
-                _ => *time = Some(TimeStruct::Timespec.read(self.memory(), address)?),
+        if times != 0 {
+            for (time, address) in new.iter_mut().zip([times, times + 16]) {
+                match self.memory().read_words(address)?.map(|word| word as i64) {
+                    [_, libc::UTIME_NOW] => {}
+                    [_, libc::UTIME_OMIT] => *time = None,
+                    _ => *time = Some(TimeStruct::Timespec.read(self.memory(), address)?),
+                }
             }
         }
-        let ([accessed, modified], attributes) = (
-            new,
-            self.filesystem.inodes.attributes.entry(inode).or_default(),
-        );
+
+        let [accessed, modified] = new;
+        let attributes = self.filesystem.inodes.attributes.entry(inode).or_default();
         attributes.accessed = accessed.or(attributes.accessed);
         attributes.modified = modified.or(attributes.modified);
         self.on_file_changed(&path, inode, libc::IN_ATTRIB);

@@ -37,7 +37,8 @@ impl OverlayFileSystem {
         options: &TracedKernelOptions<'_>,
     ) -> io::Result<()> {
         self.private_root.clone_from(&container.root);
-        (self.aliases, self.volumes) = Default::default();
+        self.aliases = Default::default();
+        self.volumes = Vec::new();
         self.visible = Some(
             [
                 &SYSTEM_DIRECTORIES.map(PathBuf::from)[..],
@@ -45,6 +46,7 @@ impl OverlayFileSystem {
             ]
             .concat(),
         );
+
         self.create_machine_files(options)?;
         for directory in EMPTY_DIRECTORIES {
             self.create_directories(directory.as_ref())?;
@@ -58,6 +60,7 @@ impl OverlayFileSystem {
                 self.write_machine_file(path.as_ref(), text.as_bytes())?;
             }
         }
+
         for (path, target) in &container.links {
             self.create_directories(&path.with_file_name(""))?;
             let file = self.resolve(path, LastSymlink::Keep)?;
@@ -66,6 +69,7 @@ impl OverlayFileSystem {
             }
             self.create_symlink(target, &self.resolve(path, LastSymlink::Keep)?)?;
         }
+
         // One mount may lie inside another, which must stay writable until it has the mount point.
         let mut mounts = container.mounts.clone();
         mounts.sort_by_key(|mount| mount.path.components().count());
@@ -97,7 +101,8 @@ impl OverlayFileSystem {
 
     /// Creates the directory at a virtual path, with its parents.
     pub(super) fn create_directories(&self, path: &Path) -> io::Result<()> {
-        for ancestor in Vec::from_iter(path.ancestors()).into_iter().rev() {
+        let ancestors: Vec<&Path> = path.ancestors().collect();
+        for ancestor in ancestors.into_iter().rev() {
             let directory = self.resolve(ancestor, LastSymlink::Follow)?;
             if directory.metadata.is_none() {
                 self.create_directory(&directory, 0o755)?;

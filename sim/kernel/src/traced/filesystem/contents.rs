@@ -63,7 +63,8 @@ impl TracedKernel {
         let file = self.real_file(fd, Errno::SPIPE)?;
         // A device such as `/dev/null` is not private.
         if file.is_private && file.is_writable {
-            let (path, inode) = (file.path.clone(), file.inode);
+            let path = file.path.clone();
+            let inode = file.inode;
             self.filesystem.count_written_bytes(count as u64)?;
             self.before_write(&path);
             self.on_file_changed(&path, inode, libc::IN_MODIFY);
@@ -102,30 +103,43 @@ impl TracedKernel {
 
     /// Moves up to `count` bytes between any two files. The source keeps what the sink does not take.
     fn copy(&mut self, from: CopyEnd, to: CopyEnd, count: usize, flags: u32) -> CallResult {
-        let (source, sink) = (self.emulated_file(from.0)?, self.emulated_file(to.0)?);
-        if (source.is_some() && from.1 != 0) || (sink.is_some() && to.1 != 0) {
+        let (from_fd, from_offset) = from;
+        let (to_fd, to_offset) = to;
+        let source = self.emulated_file(from_fd)?;
+        let sink = self.emulated_file(to_fd)?;
+
+        // An emulated file has no position.
+        let seeks_source = source.is_some() && from_offset != 0;
+        let seeks_sink = sink.is_some() && to_offset != 0;
+        if seeks_source || seeks_sink {
             return Err(Errno::SPIPE.into());
         }
+
         let count = count.min(MAX_COPY_BYTES);
         let flags = if flags & libc::SPLICE_F_NONBLOCK == 0 {
             0
         } else {
             libc::MSG_DONTWAIT
         };
-        if let Some(id) = sink.filter(|id| self.files.lacks_room(*id, count)) {
+        if let Some(id) = sink
+            && self.files.lacks_room(id, count)
+        {
             return self.block_on_file(id, WRITABLE, flags);
         }
+
+        // Read without consuming, because the sink may take fewer bytes.
         let bytes = match source.map(|id| (id, self.files.take_message(id, count, true))) {
             Some((id, Err(Errno::AGAIN))) => return self.block_on_file(id, READABLE, flags),
             // Callers fall back to `read` for a file such as `/dev/urandom`.
             Some((_, Err(Errno::NOTCONN))) => return Err(Errno::INVAL.into()),
             Some((_, message)) => message?.bytes,
             None => {
-                self.follow_private_copy(from.0)?;
+                self.follow_private_copy(from_fd)?;
                 let count = self.transfer_staged(Sysno::preadv, from, count)?;
                 self.shared.staged_bytes(count)?
             }
         };
+
         let count = match sink {
             _ if bytes.is_empty() => return SUCCESS,
             Some(id) => match self.files.write(id, &bytes) {
@@ -133,13 +147,15 @@ impl TracedKernel {
                 Err(errno) => return fail_write(self, errno, 0),
             },
             None => {
-                self.note_write(to.0, bytes.len())?;
+                self.note_write(to_fd, bytes.len())?;
                 self.shared.stage_string(&bytes)?;
                 let count = self.transfer_staged(Sysno::pwritev, to, bytes.len())?;
                 self.advance(to, count)?;
                 count
             }
         };
+
+        // Consume what the sink has taken.
         match source {
             Some(id) => drop(self.files.take_message(id, count, false)?),
             None => self.advance(from, count)?,

@@ -47,7 +47,8 @@ impl TracedKernel {
     /// Returns the host path and the real path for each new or changed regular file. A directory
     /// that cannot be listed has an error. A link could lead anywhere, so it is left out.
     pub fn written_files(&self) -> Vec<(PathBuf, io::Result<PathBuf>)> {
-        let (mut pending, mut files) = (vec![PathBuf::from("/")], Vec::new());
+        let mut pending = vec![PathBuf::from("/")];
+        let mut files = Vec::new();
         while let Some(host_path) = pending.pop() {
             let source = self.filesystem.private_path(&host_path);
             match source.symlink_metadata() {

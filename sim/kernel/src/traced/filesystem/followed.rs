@@ -54,10 +54,8 @@ impl TracedKernel {
     }
 
     fn read_followed_file(&self) -> io::Result<Vec<u8>> {
-        let (located, mut added) = (
-            self.filesystem.locate(self.followed.path.clone()),
-            Vec::new(),
-        );
+        let located = self.filesystem.locate(self.followed.path.clone());
+        let mut added = Vec::new();
         if located.metadata()?.is_file() {
             let mut file = File::open(&located.real_path)?;
             file.seek(SeekFrom::Start(self.followed.offset))?;

@@ -28,13 +28,16 @@ impl TracedKernel {
         }
     }
 
+    /// Serves `flock`. A lock belongs to an open file description, and ends with it.
     pub(super) fn flock(&mut self, fd: RawFd, operation: i32) -> CallResult {
         let file = self.real_file(fd, Errno::INVAL)?;
-        let (inode, owner) = (file.inode, Arc::downgrade(&file.description));
+        let inode = file.inode;
+        let owner = Arc::downgrade(&file.description);
         let kind = operation & !libc::LOCK_NB;
         if !matches!(kind, libc::LOCK_SH | libc::LOCK_EX | libc::LOCK_UN) {
             return Err(Errno::INVAL.into());
         }
+
         // As on Linux, a conversion first gives up the old lock.
         let ended = self.filesystem.locks.extract_if(.., |lock| {
             lock.owner.strong_count() == 0 || lock.owner.ptr_eq(&owner)
@@ -42,13 +45,17 @@ impl TracedKernel {
         if ended.count() > 0 {
             self.wake_lock_waiters();
         }
-        let (locks, is_exclusive) = (&mut self.filesystem.locks, kind == libc::LOCK_EX);
+
         if kind == libc::LOCK_UN {
-            SUCCESS
-        } else if !locks
+            return SUCCESS;
+        }
+
+        let is_exclusive = kind == libc::LOCK_EX;
+        let locks = &mut self.filesystem.locks;
+        let has_conflict = locks
             .iter()
-            .any(|lock| lock.inode == inode && (is_exclusive || lock.is_exclusive))
-        {
+            .any(|lock| lock.inode == inode && (is_exclusive || lock.is_exclusive));
+        if !has_conflict {
             locks.push(WholeFileLock {
                 inode,
                 owner,
@@ -70,6 +77,8 @@ impl TracedKernel {
         lock: Address,
     ) -> CallResult {
         self.make_private(fd)?;
+
+        // Linux gets the command that does not wait, and the waiting is emulated.
         let immediate = match command {
             libc::F_SETLKW => libc::F_SETLK,
             libc::F_OFD_SETLKW => libc::F_OFD_SETLK,
@@ -82,6 +91,8 @@ impl TracedKernel {
             result => result?,
         };
         self.wake_lock_waiters();
+
+        // Linux names the holder of a conflicting lock by its real process ID.
         if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK)
             && self.memory().read_u32(lock)? as i16 != libc::F_UNLCK as i16
         {

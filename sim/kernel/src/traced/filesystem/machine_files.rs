@@ -105,6 +105,8 @@ impl OverlayFileSystem {
         fs::write(&real_path, contents).map(|()| real_path)
     }
 
+    /// Creates the machine's directories and simulated files, and a placeholder for each
+    /// intercepted program.
     pub(super) fn create_machine_files(&self, options: &TracedKernelOptions<'_>) -> io::Result<()> {
         for directory in [
             HOME_DIRECTORY,
@@ -116,6 +118,7 @@ impl OverlayFileSystem {
             // Preparing any name in the directory creates it.
             self.prepare_private_path(&Path::new(directory).join("file"))?;
         }
+
         let host_name = format!("{}\n", options.host_name);
         let dns_name = options
             .container
@@ -125,10 +128,11 @@ impl OverlayFileSystem {
             "127.0.0.1 localhost\n{} {canonical}{host_name}",
             options.address
         );
-        let own = [(HOSTS_FILE, &*hosts), (HOST_NAME_FILE, &*host_name)];
-        for (path, text) in FIXED_FILES.into_iter().chain(own) {
+        let host_files = [(HOSTS_FILE, &*hosts), (HOST_NAME_FILE, &*host_name)];
+        for (path, text) in FIXED_FILES.into_iter().chain(host_files) {
             self.write_machine_file(path.as_ref(), text.as_bytes())?;
         }
+
         // A shell looks for a program in `PATH` before it calls `execve`.
         for name in options.intercepted_programs {
             let placeholder = self.write_machine_file(&Path::new("/usr/bin").join(name), b"")?;

@@ -80,10 +80,8 @@ impl OverlayFileSystem {
 /// Returns the `struct statfs` of an empty ext4 file system of 16 GiB.
 pub(super) fn statfs_struct() -> Vec<u8> {
     const BLOCKS: u64 = (16 << 30) / BLOCK_BYTES;
-    let (kind, limits) = (
-        [libc::EXT4_SUPER_MAGIC as u64, BLOCK_BYTES],
-        [0, 255, BLOCK_BYTES],
-    );
+    let kind = [libc::EXT4_SUPER_MAGIC as u64, BLOCK_BYTES];
+    let limits = [0, 255, BLOCK_BYTES];
     words_to_bytes(&[&kind[..], &[BLOCKS; 5], &limits, &[0; 5]].concat())
 }
 

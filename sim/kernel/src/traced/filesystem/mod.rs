@@ -137,17 +137,20 @@ pub(super) struct OverlayFileSystem {
 }
 
 impl OverlayFileSystem {
+    /// Creates the view in a new temporary directory, with a container's or a machine's files.
     pub(super) fn create(
         options: &TracedKernelOptions<'_>,
     ) -> Result<OverlayFileSystem, KernelError> {
         let directory = RunTempDir::create().map_err(|error| {
             KernelError::Spawn(io::Error::other(RunFileError(&error).to_string()))
         })?;
+
         let RealDirectories {
             working,
             home,
             volume,
         } = options.directories;
+        // The virtual working directory and its ancestors stand for the real ones, level by level.
         let ancestors = working.ancestors().chain(std::iter::repeat(Path::new("/")));
         let aliases = (Path::new(WORKING_DIRECTORY)
             .ancestors()
@@ -155,17 +158,23 @@ impl OverlayFileSystem {
         .zip(ancestors)
         .chain(home.map(|home| (HOME_DIRECTORY.as_ref(), home)))
         .chain(volume.map(|volume| (VOLUME_DIRECTORY.as_ref(), volume)));
+
+        let mut volumes = Vec::new();
+        if let Some(source) = volume {
+            volumes.push(VolumeBinding {
+                path: VOLUME_DIRECTORY.into(),
+                source: source.to_owned(),
+                is_read_only: false,
+                is_server_directory: true,
+            });
+        }
+
         let mut filesystem = OverlayFileSystem {
             private_root: directory.path().join("root"),
             aliases: aliases
                 .map(|(prefix, host)| (prefix.to_owned(), host.to_owned()))
                 .collect(),
-            volumes: Vec::from_iter(volume.map(|source| VolumeBinding {
-                path: VOLUME_DIRECTORY.into(),
-                source: source.to_owned(),
-                is_read_only: false,
-                is_server_directory: true,
-            })),
+            volumes,
             visible: None,
             removed: BTreeSet::new(),
             known_directories: Default::default(),
@@ -183,6 +192,7 @@ impl OverlayFileSystem {
             written_bytes: 0,
             _directory: directory,
         };
+
         match options.container {
             Some(container) => filesystem.enter_container(container, options),
             None => filesystem.create_machine_files(options),
@@ -237,13 +247,17 @@ impl OverlayFileSystem {
     fn locate(&self, path: PathBuf) -> ResolvedPath {
         let host_path = self.host_path(&path);
         let mut real_path = self.private_path(&host_path);
-        let (mut metadata, mut is_private) = (fs::symlink_metadata(&real_path).ok(), true);
+        let mut metadata = fs::symlink_metadata(&real_path).ok();
+        let mut is_private = true;
         if metadata.is_none()
             && self.shows_original(&host_path)
             && let Ok(original) = fs::symlink_metadata(&host_path)
         {
-            (real_path, metadata, is_private) = (host_path.clone(), Some(original), false);
+            real_path = host_path.clone();
+            metadata = Some(original);
+            is_private = false;
         }
+
         ResolvedPath {
             path,
             host_path,
@@ -254,7 +268,11 @@ impl OverlayFileSystem {
     }
 
     fn inode_of(&self, file: &ResolvedPath) -> u64 {
-        let private = file.metadata.as_ref().filter(|_| file.is_private);
+        let private = if file.is_private {
+            file.metadata.as_ref()
+        } else {
+            None
+        };
         self.inodes
             .number_of(&file.path, &file.host_path, private.map(Metadata::ino))
     }
@@ -263,12 +281,17 @@ impl OverlayFileSystem {
     pub(super) fn resolve(&self, path: &Path, last: LastSymlink) -> io::Result<ResolvedPath> {
         const MAX_SYMLINKS: usize = 40;
         let wants_directory = path.as_os_str().as_bytes().ends_with(b"/");
+        // The names that remain, with the next one at the end.
         let mut pending: Vec<OsString> = path.iter().rev().map(Into::into).collect();
-        let (mut current, mut symlinks) = (PathBuf::new(), 0);
+        let mut current = PathBuf::new();
+        let mut symlinks = 0;
+
         while let Some(name) = pending.pop() {
             match name.as_bytes() {
                 b"." => {}
-                b".." => drop(current.pop()),
+                b".." => {
+                    current.pop();
+                }
                 _ => current.push(name),
             }
             if self
@@ -278,6 +301,7 @@ impl OverlayFileSystem {
             {
                 continue;
             }
+
             let entry = self.locate(current.clone());
             let is_last = pending.is_empty() && !wants_directory;
             match entry.metadata.as_ref().map(Metadata::file_type) {
@@ -286,6 +310,7 @@ impl OverlayFileSystem {
                     if symlinks > MAX_SYMLINKS {
                         return Err(Errno::LOOP.into());
                     }
+                    // The link's target replaces its name.
                     pending.extend(
                         fs::read_link(&entry.real_path)?
                             .iter()
@@ -296,11 +321,11 @@ impl OverlayFileSystem {
                 }
                 Some(_) if is_last => return Ok(entry),
                 None if pending.is_empty() => return Ok(entry),
-                Some(kind) if kind.is_dir() => drop(
+                Some(kind) if kind.is_dir() => {
                     self.known_directories
                         .borrow_mut()
-                        .insert(entry.path.into()),
-                ),
+                        .insert(entry.path.into());
+                }
                 Some(_) => return Err(Errno::NOTDIR.into()),
                 None => return Err(Errno::NOENT.into()),
             }

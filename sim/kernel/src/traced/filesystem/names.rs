@@ -66,10 +66,8 @@ fn directory_flag(metadata: &fs::Metadata) -> u32 {
 impl TracedKernel {
     /// Returns the number of a new inode, which has the caller's owner and the present time.
     pub(super) fn create_inode(&mut self, mode: Option<u32>) -> u64 {
-        let (now, owner) = (
-            Some(self.time_on(libc::CLOCK_REALTIME)),
-            Some(self.credentials().effective()),
-        );
+        let now = Some(self.time_on(libc::CLOCK_REALTIME));
+        let owner = Some(self.credentials().effective());
         self.filesystem.inodes.create(ChangedAttributes {
             accessed: now,
             modified: now,
@@ -81,7 +79,8 @@ impl TracedKernel {
 
     /// Registers a file that has just been created, and returns its inode number.
     pub(super) fn on_created(&mut self, file: &ResolvedPath, mode: Option<u32>) -> io::Result<u64> {
-        let (real, inode) = (file.real_path.symlink_metadata()?, self.create_inode(mode));
+        let real = file.real_path.symlink_metadata()?;
+        let inode = self.create_inode(mode);
         self.filesystem.inodes.assign(&real, inode);
         self.on_file_changed(&file.path, inode, libc::IN_CREATE | directory_flag(&real));
         Ok(inode)
@@ -187,10 +186,9 @@ impl TracedKernel {
         } else {
             Follow
         };
-        let (from, to) = (
-            self.resolve_at(from.0, from.1, last)?,
-            self.resolve_at(to.0, to.1, Keep)?,
-        );
+        let from = self.resolve_at(from.0, from.1, last)?;
+        let to = self.resolve_at(to.0, to.1, Keep)?;
+
         self.filesystem.check_same_mount(&from, &to)?;
         fs::hard_link(
             self.filesystem.copy_up(&from)?,
@@ -202,10 +200,8 @@ impl TracedKernel {
 
     fn unlink(&mut self, (at, path): PathAt, flags: i32) -> CallResult {
         let file = self.resolve_at(at, path, Keep)?;
-        let (kind, inode) = (
-            directory_flag(file.metadata()?),
-            self.filesystem.inode_of(&file),
-        );
+        let kind = directory_flag(file.metadata()?);
+        let inode = self.filesystem.inode_of(&file);
         self.filesystem
             .remove(&file, flags & libc::AT_REMOVEDIR != 0)?;
         self.on_file_changed(&file.path, inode, libc::IN_DELETE | kind);
@@ -213,18 +209,17 @@ impl TracedKernel {
     }
 
     fn rename(&mut self, from: PathAt, to: PathAt, flags: u32) -> CallResult {
-        let (from, to) = (
-            self.resolve_at(from.0, from.1, Keep)?,
-            self.resolve_at(to.0, to.1, Keep)?,
-        );
+        let from = self.resolve_at(from.0, from.1, Keep)?;
+        let to = self.resolve_at(to.0, to.1, Keep)?;
         if flags & libc::RENAME_NOREPLACE != 0 && to.metadata.is_some() {
             return Err(Errno::EXIST.into());
         }
-        let (kind, inode) = (
-            directory_flag(from.metadata()?),
-            self.filesystem.inode_of(&from),
-        );
+
+        let kind = directory_flag(from.metadata()?);
+        let inode = self.filesystem.inode_of(&from);
         self.filesystem.rename(&from, &to)?;
+
+        // Open files and working directories are known by their paths, which must follow.
         for process in self.processes.values_mut() {
             let open = process
                 .descriptors
@@ -234,6 +229,7 @@ impl TracedKernel {
                 super::inodes::follow_rename(path, &from.path, &to.path);
             }
         }
+
         self.on_file_changed(&from.path, inode, libc::IN_MOVED_FROM | kind);
         self.on_file_changed(&to.path, inode, libc::IN_MOVED_TO | kind);
         SUCCESS

@@ -201,57 +201,57 @@ impl TracedKernel {
 
     fn seek(&mut self, fd: RawFd, offset: i64, origin: i32) -> CallResult {
         let file = self.real_file(fd, Errno::SPIPE)?;
-        if (offset, origin) == (0, libc::SEEK_SET) {
+        if offset == 0 && origin == libc::SEEK_SET {
             file.unread_entries = None;
         }
         self.read_real_file(fd)
     }
 
+    /// Returns the encoded entries of a directory, starting with `.` and `..`.
     fn encode_directory(&self, path: &Path) -> VecDeque<Vec<u8>> {
-        let (filesystem, host_path) = (&self.filesystem, self.filesystem.host_path(path));
+        let filesystem = &self.filesystem;
+        let host_path = filesystem.host_path(path);
+
         let dots = [(".", path), ("..", path.parent().unwrap_or(path))].map(|(name, path)| {
-            encode_directory_entry(
-                filesystem.inode_of(&filesystem.locate(path.into())),
-                name.as_ref(),
-                libc::DT_DIR,
-            )
+            let inode = filesystem.inode_of(&filesystem.locate(path.into()));
+            encode_directory_entry(inode, name.as_ref(), libc::DT_DIR)
         });
-        let named = filesystem
-            .list(&host_path)
-            .into_iter()
-            .map(|(name, (kind, real_number))| {
-                let kind = match (kind.is_dir(), kind.is_file(), kind.is_symlink()) {
-                    (true, ..) => libc::DT_DIR,
-                    (_, true, _) => libc::DT_REG,
-                    (.., true) => libc::DT_LNK,
-                    _ => libc::DT_UNKNOWN,
-                };
-                encode_directory_entry(
-                    filesystem.inodes.number_of(
-                        &path.join(&name),
-                        &host_path.join(&name),
-                        real_number,
-                    ),
-                    &name,
-                    kind,
-                )
-            });
+
+        let entries = filesystem.list(&host_path).into_iter();
+        let named = entries.map(|(name, (kind, real_number))| {
+            let entry_type = if kind.is_dir() {
+                libc::DT_DIR
+            } else if kind.is_file() {
+                libc::DT_REG
+            } else if kind.is_symlink() {
+                libc::DT_LNK
+            } else {
+                libc::DT_UNKNOWN
+            };
+            let inode =
+                filesystem
+                    .inodes
+                    .number_of(&path.join(&name), &host_path.join(&name), real_number);
+            encode_directory_entry(inode, &name, entry_type)
+        });
+
         dots.into_iter().chain(named).collect()
     }
 
     fn read_directory(&mut self, fd: RawFd, to: Address, capacity: u32) -> CallResult {
         let file = self.real_file(fd, Errno::NOTDIR)?;
-        let (path, unread) = (file.path.clone(), file.unread_entries.take());
-        let (mut unread, mut bytes) = (
-            unread.unwrap_or_else(|| self.encode_directory(&path)),
-            Vec::new(),
-        );
+        let path = file.path.clone();
+        let unread = file.unread_entries.take();
+        let mut unread = unread.unwrap_or_else(|| self.encode_directory(&path));
+
+        let mut bytes = Vec::new();
         while let Some(entry) = unread.front()
             && bytes.len() + entry.len() <= capacity as usize
         {
             bytes.extend(entry);
             unread.pop_front();
         }
+
         self.real_file(fd, Errno::NOTDIR)?.unread_entries = Some(unread);
         self.memory().write(to, &bytes)?;
         Ok(CallDisposition::Return(bytes.len() as i64))

@@ -59,7 +59,8 @@ impl TracedKernel {
         let Some(rest) = path.strip_prefix("/proc").ok().and_then(Path::to_str) else {
             return Ok(());
         };
-        let parts = Vec::from_iter(rest.split('/'));
+
+        let parts: Vec<&str> = rest.split('/').collect();
         let pid = match (parts[0], parts[0].parse()) {
             ("", _) => return self.list_numbers(path, self.processes.keys().copied(), true),
             ("self", _) => self.current_pid,
@@ -69,6 +70,7 @@ impl TracedKernel {
         let Some(process) = self.processes.get(&pid) else {
             return Err(rustix::io::Errno::NOENT.into());
         };
+
         let threads = self
             .threads
             .iter()
@@ -124,7 +126,8 @@ impl TracedKernel {
         let directory = self
             .filesystem
             .copy_up(&self.filesystem.resolve(path, LastSymlink::Follow)?)?;
-        let mut missing = BTreeSet::from_iter(numbers);
+
+        let mut missing: BTreeSet<u32> = numbers.collect();
         for entry in fs::read_dir(&directory)?.flatten() {
             // The directory of a living process keeps what has been written to it.
             if let Ok(number) = entry.file_name().to_string_lossy().parse()
@@ -134,18 +137,19 @@ impl TracedKernel {
             }
         }
         self.filesystem.known_directories.borrow_mut().clear();
-        missing
-            .into_iter()
-            .map(|number| directory.join(number.to_string()))
-            .try_for_each(|entry| {
-                if are_directories {
-                    fs::create_dir(entry)
-                } else {
-                    fs::write(entry, "")
-                }
-            })
+
+        for number in missing {
+            let entry = directory.join(number.to_string());
+            if are_directories {
+                fs::create_dir(entry)?;
+            } else {
+                fs::write(entry, "")?;
+            }
+        }
+        Ok(())
     }
 
+    /// Returns the contents of `/proc/PID/FILE`, or `None` for a file that is not emulated.
     fn describe_process(
         &self,
         pid: u32,
@@ -155,12 +159,15 @@ impl TracedKernel {
     ) -> io::Result<Option<Vec<u8>>> {
         /// The memory of every process, because the real figure varies between runs.
         const PAGES: u64 = 16_384;
+
         let real = |entry| fs::read(process.real_proc_path(entry));
         let name = String::from_utf8_lossy(real("comm")?.trim_ascii_end()).into_owned();
-        let state = match (process.is_stopped, pid == self.current_pid) {
-            (true, _) => 'T',
-            (_, true) => 'R',
-            _ => 'S',
+        let state = if process.is_stopped {
+            'T'
+        } else if pid == self.current_pid {
+            'R'
+        } else {
+            'S'
         };
         let TracedProcess {
             parent,
@@ -168,6 +175,7 @@ impl TracedKernel {
             session,
             ..
         } = process;
+
         let text = match file {
             // Runtimes find the bounds of the main thread's stack here.
             "maps" => anonymize_mappings(&String::from_utf8_lossy(&real("maps")?)),

@@ -81,10 +81,9 @@ impl TracedKernel {
         if !file.metadata()?.is_dir() && mask & libc::IN_ONLYDIR != 0 {
             return Err(Errno::NOTDIR.into());
         }
-        let (inode, table) = (
-            self.filesystem.inode_of(&file),
-            &mut self.filesystem.watches,
-        );
+
+        let inode = self.filesystem.inode_of(&file);
+        let table = &mut self.filesystem.watches;
         let watch = table.watches.entry((inode, instance)).or_insert_with(|| {
             table.last_descriptor += 1;
             Watch {
@@ -112,14 +111,17 @@ impl TracedKernel {
         SUCCESS
     }
 
+    /// Sends an event to the watches of `inode`, and removes those that it ends.
     fn send_event(&mut self, inode: u64, event: u32, name: Option<&OsStr>) {
         let table = &mut self.filesystem.watches;
+        // The two events of a rename share a cookie.
         table.last_cookie += u32::from(event & libc::IN_MOVED_FROM != 0);
         let cookie = if event & libc::IN_MOVE == 0 {
             0
         } else {
             table.last_cookie
         };
+
         let ended = table.watches.extract_if(
             (inode, FileId(0))..=(inode, FileId(u32::MAX)),
             |(_, instance), watch| {
@@ -131,7 +133,9 @@ impl TracedKernel {
                 event == libc::IN_DELETE_SELF || (is_wanted && watch.mask & libc::IN_ONESHOT != 0)
             },
         );
-        for ((_, instance), watch) in Vec::from_iter(ended) {
+
+        let ended: Vec<_> = ended.collect();
+        for ((_, instance), watch) in ended {
             self.files
                 .receive_datagram(instance, &encode_event(watch, libc::IN_IGNORED, 0, None));
         }
