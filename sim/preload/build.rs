@@ -24,11 +24,13 @@ fn pad_last_segment(elf: &mut [u8]) {
         let digits = elf[offset..][..bytes].iter().rev();
         digits.fold(0, |value, byte| value << 8 | usize::from(*byte))
     };
+
     let (e_phoff, e_phentsize, e_phnum) = (field(32, 8), field(54, 2), field(56, 2));
     let header = (0..e_phnum)
         .map(|index| e_phoff + index * e_phentsize)
         .rfind(|header| field(*header, 4) == PT_LOAD)
         .expect("a library has segments");
+
     let (p_vaddr, p_memsz) = (field(header + 16, 8), field(header + 40, 8));
     assert!(
         p_vaddr + p_memsz <= MAPPED_BYTES,
@@ -43,11 +45,13 @@ fn main() {
     if variable("CARGO_CFG_TARGET_OS") != "linux" || variable("CARGO_CFG_TARGET_ARCH") != "x86_64" {
         return;
     }
+
     let library = Path::new(&variable("OUT_DIR")).join("librebound_preload.so");
     // Under `cargo clippy` the wrapper is Clippy, which then also checks the guest's code.
     let wrapper = var_os("RUSTC_WORKSPACE_WRAPPER").filter(|wrapper| !wrapper.is_empty());
     let mut programs = wrapper.into_iter().chain([variable("RUSTC")]);
     let mut rustc = Command::new(programs.next().expect("the compiler is listed"));
+
     rustc
         .args(programs)
         .args(["src/lib.rs", "--edition=2024", "--cfg=preload"])
@@ -74,8 +78,10 @@ fn main() {
         option.push(linker);
         rustc.arg(option);
     }
+
     let status = rustc.status().expect("the compiler starts");
     assert!(status.success(), "the preloaded library did not compile");
+
     let mut elf = std::fs::read(&library).expect("the compiler has written the library");
     pad_last_segment(&mut elf);
     std::fs::write(&library, elf).expect("the build directory is writable");

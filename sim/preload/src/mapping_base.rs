@@ -31,10 +31,13 @@ impl MappingBase {
         if address_space == u64::MAX {
             return MappingBase::Reserved;
         }
+
+        // The change only tests whether randomization can be disabled, and is undone at once.
         let Some(previous) = disable_randomization() else {
             return MappingBase::Random;
         };
         swap_personality(previous);
+
         if hard_stack < LOWERING_STACK_LIMIT {
             MappingBase::High
         } else {

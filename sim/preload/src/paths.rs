@@ -22,16 +22,19 @@ pub(crate) enum SandboxPathKind {
 /// Classifies `path`, given that the working directory is the private directory.
 pub(crate) fn locate(path: &[u8]) -> SandboxPathKind {
     let components = || path.split(|byte| *byte == b'/');
-    let private = |kind| {
+    // A path with `..` could lead out of the private directory.
+    let unless_escaping = |kind| {
         if components().any(|component| component == b"..") {
             SandboxPathKind::Hidden
         } else {
             kind
         }
     };
+
     if path.first() != Some(&b'/') {
-        return private(SandboxPathKind::Private(0));
+        return unless_escaping(SandboxPathKind::Private(0));
     }
+
     if let Some(rest) = path.strip_prefix(DATA_DIRECTORY.as_bytes())
         && matches!(rest, [] | [b'/', ..])
         && components().all(|component| component != b"..")
@@ -41,6 +44,8 @@ pub(crate) fn locate(path: &[u8]) -> SandboxPathKind {
             None => SandboxPathKind::PrivateRoot,
         };
     }
+
+    // Of all other files, only these devices and shared libraries are visible.
     let name = components().next_back().unwrap_or_default();
     match path {
         b"/dev/null" => SandboxPathKind::Null,

@@ -90,6 +90,7 @@ impl<'a> PreloadProcessBuilder<'a> {
         output: BorrowedFd<'_>,
     ) -> io::Result<i32> {
         check_open_file_limit()?;
+
         // Wrappers and the dynamic loader need these two. The server itself sees neither.
         let inherited = ["LD_LIBRARY_PATH", "PATH"].into_iter().filter_map(|name| {
             Some([name.as_ref(), std::env::var_os(name)?.as_os_str()].join(OsStr::new("=")))
@@ -100,11 +101,13 @@ impl<'a> PreloadProcessBuilder<'a> {
         }
         preload.push(format!("/proc/self/fd/{LIBRARY_FD}"));
         let environment = c_strings(inherited.chain([preload, SANITIZER_OPTIONS.into()]))?;
+
         let arguments = c_strings(self.arguments)?;
         let paths = c_strings([self.program, self.directory])?;
         let null = std::fs::File::open("/dev/null")?;
         let (arguments, environment) = (pointers(&arguments), pointers(&environment));
         let parent = std::process::id().into();
+
         let run_child = || {
             inherit([
                 (null.as_fd(), 0),
@@ -122,6 +125,7 @@ impl<'a> PreloadProcessBuilder<'a> {
             unsafe { execvpe(paths[0].as_ptr(), arguments.as_ptr(), environment.as_ptr()) };
             Err(io::Error::last_os_error())
         };
+
         // SAFETY: The closure makes raw system calls, and `execvpe` uses only the stack.
         unsafe { start_child(&run_child) }
     }

@@ -23,16 +23,19 @@ fn address(breakpoint: &SharedBreakpoint, event_loop: u64) -> u64 {
 pub(super) unsafe fn insert(shared: &SharedMemoryLayout, event_loop: u64) {
     const READ_WRITE_EXECUTE: u64 = 7;
     const PAGE_BYTES: u64 = 4_096;
+
     let breakpoints = shared.active_breakpoints();
     let (Some(first), Some(last)) = (breakpoints.first(), breakpoints.last()) else {
         return;
     };
+
     let start = address(first, event_loop) & !(PAGE_BYTES - 1);
     let length = address(last, event_loop) + 1 - start;
     // SAFETY: The call only adds a permission. The mapping is private, so the file stays as it is.
     if unsafe { syscall(sys::MPROTECT, [start, length, READ_WRITE_EXECUTE]) } < 0 {
         runtime::abort("this system forbids the writable code that line coverage needs\n");
     }
+
     for breakpoint in breakpoints {
         // SAFETY: The byte is writable now, and `remove` restores it before its instruction runs.
         let original = unsafe { (address(breakpoint, event_loop) as *mut u8).replace(INT3) };

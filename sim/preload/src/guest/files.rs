@@ -194,11 +194,13 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
     // O_WRONLY | O_RDWR | O_CREAT | O_TRUNC
     const MODIFIES: u64 = 0o1103;
     const O_TRUNC: u64 = 0o1000;
+
     let (address, flags) = (arguments[path], arguments[path + 1]);
     let kind = match classify_path(address) {
         Ok(kind) => kind,
         Err(error) => return error,
     };
+
     // SAFETY: The caller guarantees it.
     let fd = unsafe {
         match kind {
@@ -214,6 +216,7 @@ unsafe fn open(shared: &SharedMemoryLayout, number: u64, arguments: Arguments, p
             }
         }
     };
+
     // A real descriptor this high would be taken for one of the simulator.
     if fd >= FIRST_VIRTUAL_FD as i64 {
         return -sys::EMFILE;

@@ -55,11 +55,14 @@ unsafe extern "C" fn getaddrinfo(
     let Some(shared) = start::shared().filter(|_| !host.is_null()) else {
         return forward(host);
     };
+
     // SAFETY: The caller passes a C string, and hints that are null or valid.
     let (name, flags) = unsafe { (CStr::from_ptr(host).to_bytes(), hints.as_ref()) };
     if !is_name(name) || flags.is_some_and(|flags| flags & AI_NUMERICHOST != 0) {
         return forward(host);
     }
+
+    // The C library builds the result, from the numeric address that the simulator returns.
     for _ in 0..ATTEMPTS {
         let answer = request(shared, RESOLVE, [host as u64, name.len() as u64]);
         if let Ok(address) = u32::try_from(answer) {

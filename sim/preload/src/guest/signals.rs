@@ -164,6 +164,7 @@ pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
     let mut action = unsafe { (new as *const KernelSigaction).as_ref() }.copied();
     // The server may read the actions of these two signals, but not replace them.
     action.take_if(|_| matches!(signal, sys::SIGSYS | sys::SIGTRAP));
+
     let new = action.as_mut().map_or(0, |action| {
         action.mask &= !TRAP_SIGNALS;
         core::ptr::from_mut(action) as u64

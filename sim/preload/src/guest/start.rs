@@ -113,9 +113,12 @@ static INITIALIZER: Initializer = initialize;
 unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*const c_char; 2]) {
     const PR_SET_PTRACER: u64 = 0x5961_6d61;
     const PR_SET_PTRACER_ANY: u64 = u64::MAX;
+
+    // Only a server has an event loop. Any other program is left alone.
     if event_loop_address() == 0 {
         return;
     }
+
     scheduling::die_with_parent();
     let shared = map_channel();
     // SAFETY: Neither call touches memory.
@@ -124,11 +127,13 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
         syscall(sys::PRCTL, [PR_SET_PTRACER, PR_SET_PTRACER_ANY]);
         syscall(sys::GETPID, []) as u64
     };
+
     if shared.call.load(Relaxed) == LOADING {
         // SAFETY: The server has not started a thread yet.
         unsafe { loading::reload(shared, pid) };
     }
     initialize_sanitizer();
+
     // SAFETY: The environment has at least `LD_PRELOAD` and its terminator, and nothing has read
     // it yet. The server has not opened any descriptor.
     unsafe {
@@ -142,6 +147,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
         // The loader has read this library from the next descriptor.
         syscall(sys::CLOSE, [CHANNEL_FD + 1]);
     }
+
     SHARED.store(core::ptr::from_ref(shared).cast_mut(), Relaxed);
     signals::install();
     let filter = SeccompFilter::new()
@@ -154,6 +160,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
     if filter.install(TRAP) < 0 {
         runtime::abort("the kernel refused Rebound's seccomp filter\n");
     }
+
     scheduling::request(shared, HELLO, [pid, event_loop_address()]);
     // SAFETY: The simulator has filled the table from this executable, and no thread exists yet.
     unsafe { breakpoints::insert(shared, event_loop_address()) };

@@ -38,6 +38,7 @@ pub fn spawn_traced(
     absent_calls: &[u64],
 ) -> io::Result<Tracee> {
     check_open_file_limit()?;
+
     let (program, strings) = (
         c_strings([program])?,
         [c_strings(arguments)?, c_strings(environment)?],
@@ -50,6 +51,7 @@ pub fn spawn_traced(
         arguments.as_ptr() as u64,
         environment.as_ptr() as u64,
     ];
+
     let run_child = || {
         inherit([0, 1, 2].map(|fd| (null.as_fd(), fd)))?;
         detach(c"/")?;
@@ -67,6 +69,7 @@ pub fn spawn_traced(
         // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
         checked(unsafe { syscall(sys::EXECVE, exec) }).map(drop)
     };
+
     // SAFETY: The closure makes only raw system calls.
     unsafe { start_child(&run_child) }.map(Tracee::new)
 }

@@ -108,6 +108,7 @@ fn wait(selector: i32) -> io::Result<(Tracee, TraceeStatus)> {
             result => break Tracee(result? as i32),
         }
     };
+
     // The fields are the fatal signal or 0x7f, the stop signal, and the `PTRACE_EVENT`.
     let status = match (status & 0x7f, status >> 8 & 0xff, status >> 16) {
         (0, ..) => TraceeStatus::Exited,
