@@ -84,11 +84,11 @@ impl ExplainedOutage {
     /// Returns the nanoseconds for which `owner` is responsible.
     #[doc(hidden)]
     pub fn owned_ns(&self, owner: Owner) -> u64 {
-        let own = self
+        let owned = self
             .phases
             .iter()
             .filter(|phase| phase.owner == Some(owner));
-        own.map(|phase| phase.length_ns).sum()
+        owned.map(|phase| phase.length_ns).sum()
     }
 
     /// Returns the nanoseconds in which the client asked for nothing.
@@ -105,7 +105,8 @@ impl ExplainedOutage {
         for phase in &self.phases {
             *saved.entry(phase.remedy).or_default() += phase.length_ns;
         }
-        let mut remedies = Vec::from_iter(saved.keys().flatten().copied());
+
+        let mut remedies: Vec<ClientRemedy> = saved.keys().flatten().copied().collect();
         remedies.retain(|remedy| saved[&Some(*remedy)] >= self.owned_ns(Owner::Client) / 5);
         remedies.sort_by_key(|remedy| Reverse(saved[&Some(*remedy)]));
         remedies
@@ -116,10 +117,14 @@ impl ExplainedOutage {
     pub fn totals(&self) -> Vec<(&OutagePhase, u64, u64)> {
         let mut totals: Vec<(&OutagePhase, u64, u64)> = Vec::new();
         // A change of owner splits a phase, but does not make two periods of it.
-        for period in self.phases.chunk_by(|one, next| one.why == next.why) {
-            let (phase, length) = (&period[0], period.iter().map(|part| part.length_ns).sum());
+        for period in self.phases.chunk_by(|part, next| part.why == next.why) {
+            let phase = &period[0];
+            let length = period.iter().map(|part| part.length_ns).sum();
             match totals.iter_mut().find(|(first, ..)| first.why == phase.why) {
-                Some((_, nanos, count)) => (*nanos, *count) = (*nanos + length, *count + 1),
+                Some((_, nanos, count)) => {
+                    *nanos += length;
+                    *count += 1;
+                }
                 None => totals.push((phase, length, 1)),
             }
         }
@@ -156,31 +161,44 @@ pub struct OutagePhase {
 impl DiagnosedOutage {
     /// Words the outage for a report.
     pub fn explain(&self, wording: Wording<'_>) -> ExplainedOutage {
-        let (plan, client) = (wording.0, self.outage.client);
+        let plan = wording.0;
+        let client = self.outage.client;
         let group = &plan.groups[plan.group_of(client.0).0].name;
+
         let phases = self.phases.iter().map(|(period, obstacle, owner)| {
             let clause = wording.obstacle(group, obstacle);
             // The parameters of the presets do not apply to a real client.
-            let applies = !plan.is_external(client) || obstacle.is_of_servers();
+            let setting_applies = !plan.is_external(client) || obstacle.is_of_servers();
+            let setting = if setting_applies {
+                clause.setting
+            } else {
+                None
+            };
+            let remedy = if *owner == Owner::Client {
+                obstacle.remedy(&self.outage)
+            } else {
+                None
+            };
             OutagePhase {
                 since_ns: period.start.nanos(),
                 length_ns: period.end.since(period.start).as_nanos(),
                 cause: obstacle.cause(),
                 owner: Some(*owner),
                 why: clause.text,
-                setting: clause.setting.filter(|_| applies).map(str::to_owned),
-                remedy: (obstacle.remedy(&self.outage)).filter(|_| *owner == Owner::Client),
+                setting: setting.map(str::to_owned),
+                remedy,
             }
         });
+
+        let is_shard_known = self.outage.shard.is_some() || !plan.is_external(client);
+        let names_shard = plan.cluster.is_some() && is_shard_known;
         ExplainedOutage {
             group: group.clone(),
             client: plan.client_name(client),
             of_writes: self.outage.kind == ReadOrWrite::Write,
             of_consumer: self.outage.of_consumer,
             spread: self.spread,
-            shard: (plan.cluster.as_ref())
-                .filter(|_| self.outage.shard.is_some() || !plan.is_external(client))
-                .map(|_| plan.node_name(self.shard).to_owned()),
+            shard: names_shard.then(|| plan.node_name(self.shard).to_owned()),
             since_ns: self.since.nanos(),
             until_ns: self.outage.until.nanos(),
             ended: self.outage.has_ended,
@@ -214,6 +232,7 @@ impl ClientRemedy {
         let Some(data) = (finding.data.as_ref()).filter(|data| data.owner == Owner::Client) else {
             return Vec::new();
         };
+
         let error = (plan.visit.as_ref())
             .and_then(|clients| clients.command_error(data.client?, data.command?.0));
         let proven = match (finding.check, data.cause) {
@@ -229,6 +248,7 @@ impl ClientRemedy {
             _ if error.is_some_and(|text| text.starts_with("NOSCRIPT")) => Some(ReloadScripts),
             _ => None,
         };
+
         // Any other finding is a symptom of the outage that the client had at that time.
         let at = finding.at_ns;
         let (since, until) = data
@@ -250,7 +270,8 @@ impl ClientRemedy {
         match (proven, outage.map(ExplainedOutage::remedies)) {
             (Some(remedy), _) => vec![remedy],
             (None, Some(remedies)) if !remedies.is_empty() => remedies,
-            (None, _) => Vec::from_iter(has_stopped.then_some(RestartConsumer)),
+            (None, _) if has_stopped => vec![RestartConsumer],
+            (None, _) => Vec::new(),
         }
     }
 }
@@ -265,10 +286,11 @@ impl FindingOrigin {
         let wording = Wording(recorder.plan);
         let explain = |(index, finding)| {
             let (state, facts) = origins::find(recorder, finding, report, outages)?;
+            let sentences: Vec<_> = facts.iter().map(|fact| wording.origin(fact)).collect();
             Some(FindingOrigin {
                 finding: index,
                 final_state: state.map(|state| wording.final_state(&state)),
-                why: Vec::from_iter(facts.iter().map(|fact| wording.origin(fact))).join(" "),
+                why: sentences.join(" "),
             })
         };
         (0..).zip(&report.findings).filter_map(explain).collect()

@@ -146,6 +146,7 @@ impl Attempts {
             failed_sentinel_dial: None,
             found: Attempts::default(),
         };
+
         for (at, change) in changes.iter().take_while(|(at, _)| *at <= outage.until) {
             let failures = scan.found.failed.len();
             match change {
@@ -157,13 +158,17 @@ impl Attempts {
                 scan.found.last_failure_at = *at;
             }
         }
+
+        // Whatever is still open has waited until the end of the outage.
         for mut progress in std::mem::take(&mut scan.commands).into_values() {
             scan.end_wait(outage.until, &mut progress);
         }
         while let Some(conn) = scan.unanswered.keys().next().copied() {
             scan.settle(outage.until, conn);
         }
+
         scan.found.failed.compact_sort_by_key(|attempt| attempt.at);
+
         // A request that was left behind in an earlier outage does not explain this one.
         if let Some(clients) = &plan.visit {
             scan.found.waits.retain(|wait| {
@@ -171,6 +176,7 @@ impl Attempts {
                 overtaken_at.is_none_or(|at| at > outage.since)
             });
         }
+
         scan.found.waits.compact_sort_by_key(|wait| wait.since);
         scan.found
     }
@@ -220,6 +226,10 @@ impl<'a> AttemptScan<'a> {
     /// A modelled client abandons a connection attempt without a trace event.
     fn on_open_commands(&mut self, at: Time, open: &'a [OpenCommand]) {
         for command in std::mem::replace(&mut self.open, open) {
+            let WaitReason::Connection(address) = command.wait_reason else {
+                continue;
+            };
+
             let is_sent = |later: &OpenCommand| {
                 later.number == command.number
                     && matches!(
@@ -227,26 +237,25 @@ impl<'a> AttemptScan<'a> {
                         WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
                     )
             };
-            if let WaitReason::Connection(address) = command.wait_reason
-                && command.shard == self.shard
+            let is_abandoned = command.shard == self.shard
                 && !open.iter().any(|later| later == command || is_sent(later))
-                && at > command.waiting_since + self.latency
+                && at > command.waiting_since + self.latency;
+            let is_explained = self
+                .found
+                .failed
+                .last()
+                .is_some_and(|last| last.at >= at && last.failure != AttemptFailure::Unsent);
+
+            if is_abandoned
+                && !is_explained
                 && let Some(node) = self.plan.addresses.node(address)
-                && self
-                    .found
-                    .failed
-                    .last()
-                    .is_none_or(|last| last.at < at || last.failure == AttemptFailure::Unsent)
             {
-                let failure = AttemptFailure::NotAccepted(self.plan.node_host(node));
-                self.add(
-                    FailedAttempt {
-                        at,
-                        decided_at: command.waiting_since,
-                        failure,
-                    },
-                    None,
-                );
+                let attempt = FailedAttempt {
+                    at,
+                    decided_at: command.waiting_since,
+                    failure: AttemptFailure::NotAccepted(self.plan.node_host(node)),
+                };
+                self.add(attempt, None);
             }
         }
     }
@@ -372,10 +381,12 @@ impl<'a> AttemptScan<'a> {
         Some((over, since))
     }
 
+    /// Starts an attempt of `command` on the connection `over`.
     fn on_sent(&mut self, at: Time, over: PeerConnection, command: IssuedCommand) {
         if command.shard != self.shard {
             return;
         }
+
         let mut progress = self
             .commands
             .remove(&command.number)
@@ -386,6 +397,7 @@ impl<'a> AttemptScan<'a> {
                 unfollowed: None,
                 loops: Vec::new(),
             });
+
         // The requests of a transaction are one attempt.
         if progress
             .in_flight
@@ -397,19 +409,24 @@ impl<'a> AttemptScan<'a> {
                 progress.redirects = FollowedRedirects::default();
             }
         }
-        if let Some(redirect) = progress.unfollowed.take()
-            && !progress.redirects.resend(self.plan, over)
-            && self
+
+        // A redirect is a failed attempt only if the client sends the command somewhere else.
+        if let Some(redirect) = progress.unfollowed.take() {
+            let is_followed = progress.redirects.resend(self.plan, over);
+            let is_in_order = self
                 .found
                 .failed
                 .last()
-                .is_none_or(|last| last.at <= redirect.at)
-        {
-            self.add(redirect, Some(command.kind));
+                .is_none_or(|last| last.at <= redirect.at);
+            if !is_followed && is_in_order {
+                self.add(redirect, Some(command.kind));
+            }
         }
+
         self.commands.insert(command.number, progress);
     }
 
+    /// Records an error reply as a failed attempt, and a redirect once it closes a loop.
     fn on_reply(
         &mut self,
         at: Time,
@@ -423,6 +440,7 @@ impl<'a> AttemptScan<'a> {
         let Some((over, _)) = self.end_wait(at, progress) else {
             return;
         };
+
         let kind = Some(progress.command.kind);
         if let Reply::Error(error) = reply {
             progress.redirects = FollowedRedirects::default();
@@ -445,6 +463,7 @@ impl<'a> AttemptScan<'a> {
                 decided_at,
                 failure,
             });
+
             let Some((since, legs)) = progress.redirects.push(decided_at, leg) else {
                 return;
             };
@@ -454,9 +473,11 @@ impl<'a> AttemptScan<'a> {
                 decided_at: since,
                 failure,
             };
+
             if at < self.since {
                 return;
             }
+            // A command counts once for each loop, however often it goes round.
             if progress.loops.contains(&attempt.failure) {
                 self.found.failed.push(attempt);
             } else {
@@ -466,9 +487,11 @@ impl<'a> AttemptScan<'a> {
         }
     }
 
+    /// Records the failure with which a command ends, unless an earlier attempt accounts for it.
     fn on_ended(&mut self, at: Time, command: IssuedCommand, outcome: CommandOutcome) {
         let kind = Some(command.kind);
         let Some(mut progress) = self.commands.remove(&command.number) else {
+            // The command was never sent.
             let is_explained = self.found.failed.last().is_some_and(|last| {
                 last.at >= command.issued_at && last.failure != AttemptFailure::Unsent
             });
@@ -477,6 +500,7 @@ impl<'a> AttemptScan<'a> {
             }
             return;
         };
+
         if let Some((over, sent_at)) = self.end_wait(at, &mut progress) {
             let (decided_at, failure) = match outcome {
                 CommandOutcome::Served | CommandOutcome::Redirect => return,
@@ -497,6 +521,7 @@ impl<'a> AttemptScan<'a> {
             && outcome == CommandOutcome::Redirect
             && progress.loops.is_empty()
         {
+            // The client gave up on the last redirect instead of following it.
             self.add(redirect, kind);
         }
     }

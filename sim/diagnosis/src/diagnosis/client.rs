@@ -38,12 +38,14 @@ impl ClientView<'_> {
             | WaitReason::Retry { to, .. }
             | WaitReason::Redial { to, .. } => to,
         };
+
         let target = self.target_node(state, address, command);
         if target.is_some_and(|node| available.nodes.contains(&node))
             && let Some(obstacle) = self.dns_obstacle(state, address, command)
         {
             return obstacle;
         }
+
         let reads_replicas =
             self.policy.is_some_and(|policy| policy.readonly) && command.kind == ReadOrWrite::Read;
         match target {
@@ -82,7 +84,10 @@ impl ClientView<'_> {
             command.wait_reason,
             WaitReason::Connection(_) | WaitReason::Redial { .. } | WaitReason::Retry { .. }
         );
-        self.lookup_obstacle(state, address).filter(|_| is_dialing)
+        if !is_dialing {
+            return None;
+        }
+        self.lookup_obstacle(state, address)
     }
 
     pub(super) fn lookup_obstacle(&self, state: &DeploymentState, name: Addr) -> Option<Obstacle> {
@@ -124,9 +129,13 @@ impl ClientView<'_> {
             command.wait_reason,
             WaitReason::Reply(_) | WaitReason::Element(_) | WaitReason::Turn(_)
         );
-        let peer = self.peers.get(&command.number).filter(|_| is_connected);
-        peer.and_then(|host| state.plan.node_at(*host))
-            .or_else(|| state.resolve(address))
+        if is_connected
+            && let Some(peer) = self.peers.get(&command.number)
+            && let Some(node) = state.plan.node_at(*peer)
+        {
+            return Some(node);
+        }
+        state.resolve(address)
     }
 
     pub(super) fn unless_misled(
@@ -139,6 +148,7 @@ impl ClientView<'_> {
             .map_or(otherwise, |advice| Stale(Staleness::Misled(advice)))
     }
 
+    /// Says how the Sentinel that the client last asked misleads it, if it still does.
     fn wrong_advice(
         &self,
         state: &DeploymentState,
@@ -146,7 +156,11 @@ impl ClientView<'_> {
     ) -> Option<WrongAdvice> {
         let (id, reply) = self.knowledge(state)?.advice?;
         let sentinel = &state.sentinels[usize::from(id.0)];
-        let named = sentinel.monitored.filter(|_| sentinel.is_running)?;
+        if !sentinel.is_running {
+            return None;
+        }
+        let named = sentinel.monitored?;
+
         let mut is_reported_down = sentinel.sdown_nodes.contains(&named);
         if let Reply::Sentinel(SentinelReply::Primary { node, down, .. }) = reply {
             if node != named {
@@ -154,11 +168,21 @@ impl ClientView<'_> {
             }
             is_reported_down &= down;
         }
+
         if available.nodes.contains(&named) {
-            let mut all = state.running_sentinels();
-            let alone = all.any(|(_, other)| !other.sdown_nodes.contains(&named));
+            // The address is right, but the Sentinel reports it as down.
+            if !is_reported_down {
+                return None;
+            }
+            let others_disagree = state
+                .running_sentinels()
+                .any(|(_, other)| !other.sdown_nodes.contains(&named));
             let refusal = state.refusal_by(state.plan.node_host(named));
-            is_reported_down.then(|| WrongAdvice::MarkedDown(alone.then_some(id), named, refusal))
+            Some(WrongAdvice::MarkedDown(
+                others_disagree.then_some(id),
+                named,
+                refusal,
+            ))
         } else if sentinel.primary == Some(named) {
             let history = state.node(named).history;
             let demoted_at = history
@@ -203,8 +227,10 @@ impl ClientView<'_> {
         command: &OpenCommand,
         length: Duration,
     ) -> Obstacle {
-        let (from, lacks_timeout) = (self.requests.from, self.lacks_timeout());
+        let from = self.requests.from;
+        let lacks_timeout = self.lacks_timeout();
         let was_disrupted = state.was_disrupted(from, to, command.waiting_since);
+
         match command.wait_reason {
             WaitReason::Connection(_) | WaitReason::Redial { .. }
                 if state.node(to).has_fault(FaultKind::Refuse) =>
@@ -235,16 +261,18 @@ impl ClientView<'_> {
         if state.is_lossy(self.requests.from, id) {
             return Unreachable(PathProblem::LossyReply(id));
         }
+
         let changes = state
             .shard_members(self.requests.shard)
-            .filter_map(|(node, own)| {
-                let (became, at) = match own.reported()?.primary {
-                    Some(_) => (RoleTransition::Replica, own.history.demoted_at?),
-                    None => (RoleTransition::Primary, own.history.reconfigured_at),
+            .filter_map(|(node, member)| {
+                let (became, at) = match member.reported()?.primary {
+                    Some(_) => (RoleTransition::Replica, member.history.demoted_at?),
+                    None => (RoleTransition::Primary, member.history.reconfigured_at),
                 };
                 (at > Time::ZERO).then_some(RoleLogEntry { at, node, became })
             });
-        Obstacle::Unknown(id, Vec::from_iter(changes.max_by_key(|change| change.at)))
+        let last_change = changes.max_by_key(|change| change.at);
+        Obstacle::Unknown(id, last_change.into_iter().collect())
     }
 
     /// Explains a command that is directed at an address where it cannot be served.
@@ -256,17 +284,17 @@ impl ClientView<'_> {
         command: &OpenCommand,
         length: Duration,
     ) -> Obstacle {
-        let (target, since) = (
-            self.target_node(state, address, command),
-            command.waiting_since,
-        );
+        let target = self.target_node(state, address, command);
+        let since = command.waiting_since;
         let host = target.map(|node| state.plan.node_host(node));
         let old = host.map_or(StaleTarget::Vacant(address), StaleTarget::Host);
+
         let is_silent = target.is_none_or(|node| state.is_silent(self.requests.from, node, since));
         // The client has had no occasion to choose a node since the right one is there.
         let is_trapped = is_silent && since < available.since;
         let answering = target.filter(|node| !is_silent && state.is_running(*node));
         let is_brief = since + length <= since.max(available.since) + self.latency;
+
         match (answering, command.wait_reason) {
             (_, WaitReason::Connection(_)) if is_trapped => Stale(Staleness::DiallingSilent(old)),
             (_, WaitReason::Reply(_) | WaitReason::Element(_)) if is_trapped => {
@@ -323,6 +351,8 @@ impl ClientView<'_> {
         })
     }
 
+    /// Says why the client stays at `old` although another node is available. The first reason
+    /// that applies is returned.
     fn stay_reason(
         &self,
         state: &DeploymentState,
@@ -332,17 +362,26 @@ impl ClientView<'_> {
         let is_replica =
             old.is_some_and(|node| state.is_running(node) && state.node(node).is.primary.is_some());
         let known = self.knowledge(state);
+
         // A lookup matters only to a connection that was opened after the change.
-        let lookup =
-            (self.expired_lookup(state)).filter(|_| self.dialled_at > state.routing_changed_at);
+        let lookup = if self.dialled_at > state.routing_changed_at {
+            self.expired_lookup(state)
+        } else {
+            None
+        };
         let outdated = lookup.or(self.outdated_topology(state, available));
         if let Some(query) = outdated.filter(|query| self.keeps_relying_on(query)) {
             return Some(StayReason::NotAskedAgain(query));
         }
+
         if let Some(advice) = self.wrong_advice(state, available) {
             return Some(StayReason::Misled(advice));
         }
-        if let Some(policy) = self.policy.filter(|_| state.plan.cluster.is_some()) {
+
+        // A cluster client routes by its slot map.
+        if state.plan.cluster.is_some()
+            && let Some(policy) = self.policy
+        {
             if known.and_then(|known| known.slot_map_at) > Some(available.since) {
                 return Some(StayReason::UselessSlotMap);
             }
@@ -351,12 +390,13 @@ impl ClientView<'_> {
                 .filter(|outcome| skips_refresh(policy, *outcome));
             return Some(StayReason::OldSlotMap(ignored));
         }
+
         // A connection that was opened after a name had moved was not made to that name.
         let given = self.given_addresses.iter().copied().find(|name| {
             is_replica
                 && state
                     .name_target(*name)
-                    .is_some_and(|it| self.dialled_at <= it.since)
+                    .is_some_and(|target| self.dialled_at <= target.since)
         });
         if let Some(name) = self.last_address.or(self.last_lookup).or(given)
             && state.plan.dns_name_at(name).is_some()
@@ -372,6 +412,8 @@ impl ClientView<'_> {
                 Some(StayReason::KeptConnection { name, is_replica })
             };
         }
+
+        // What remains depends on the policy, which is known only for a modelled client.
         let announced = known.and_then(|known| known.announced_primary);
         let mut redials = self.attempts.sentinel_redials.iter();
         let redial = redials.find(|(_, period)| period.contains(&self.now));

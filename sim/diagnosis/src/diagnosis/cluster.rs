@@ -66,6 +66,8 @@ impl DeploymentState {
             .filter(|(id, node)| node.is.primary.is_some() && self.is_running(*id))
             .map(|(id, _)| id)
             .collect();
+
+        // The replica whose election has come furthest stands for all of them.
         let progress = |id: &&NodeId| match self.node(**id).membership.election {
             ElectionState::Idle => 0,
             ElectionState::Barred(_) => 1,
@@ -76,6 +78,7 @@ impl DeploymentState {
         let Some(&replica) = replicas.iter().max_by_key(progress) else {
             return ClusterStage::NoReplica;
         };
+
         if let Some(stage) = self.why_no_majority(primary) {
             return stage;
         }
@@ -83,10 +86,9 @@ impl DeploymentState {
         if (replicas.iter()).all(|id| config(id).cluster_replica_no_failover) {
             return ClusterStage::OptedOut;
         }
-        let (node, flags) = (
-            self.node(replica),
-            &self.node(primary).membership.flagged_by,
-        );
+
+        let node = self.node(replica);
+        let flags = &self.node(primary).membership.flagged_by;
         let is_failed = flags.contains(&(replica, FailureFlag::Failed));
         let is_resyncing = node.is.link == LinkState::Sync;
         match (node.membership.election, node.membership.refusal) {
@@ -111,30 +113,34 @@ impl DeploymentState {
     fn split_vote(&self, replica: NodeId) -> Option<ClusterStage> {
         let tally = |id| &self.node(id).membership.votes_by_epoch;
         let (epoch, _) = tally(replica).last_key_value()?;
-        let result = |(id, _)| Some((id, *tally(id).get(epoch)?));
-        let results = Vec::from_iter(self.nodes().filter_map(result));
-        let (votes, voters) = (results.iter().map(|it| it.1), self.voting_primaries());
-        let (cast, most, needed) = (
-            votes.clone().sum::<usize>(),
-            votes.max()?,
-            voters.len() / 2 + 1,
-        );
+        let votes_in_epoch = |(id, _)| Some((id, *tally(id).get(epoch)?));
+        let results: Vec<_> = self.nodes().filter_map(votes_in_epoch).collect();
+
+        let voters = self.voting_primaries();
+        let needed = voters.len() / 2 + 1;
+        let cast: usize = results.iter().map(|(_, votes)| votes).sum();
+        let most = results.iter().map(|(_, votes)| *votes).max()?;
+
         let running = voters.iter().filter(|id| self.is_running(**id)).count();
         let is_over =
             cast >= running || self.node(replica).membership.election == ElectionState::Lost;
-        (is_over && most < needed.min(cast))
-            .then_some(ClusterStage::SplitVote(*epoch, results, needed))
+        // If one candidate has every vote that was cast, it lacks voters and has no rival.
+        let is_split = most < needed && most < cast;
+        (is_over && is_split).then_some(ClusterStage::SplitVote(*epoch, results, needed))
     }
 
     /// Says why too few primaries can report `primary` as failed and vote, if that is so.
     fn why_no_majority(&self, primary: NodeId) -> Option<ClusterStage> {
         let voters = self.voting_primaries();
-        let (all, needed) = (voters.len(), voters.len() / 2 + 1);
+        let all = voters.len();
+        let needed = all / 2 + 1;
+
         let running = voters
             .into_iter()
             .filter(|id| *id != primary && self.is_running(*id));
         let (unaware, aware): (Vec<NodeId>, Vec<NodeId>) =
             running.partition(|id| self.node(*id).membership.forgotten.contains(&primary));
+
         let running = aware.len() + unaware.len();
         if running < needed {
             Some(ClusterStage::TooFewVoters { running, all })
@@ -145,11 +151,11 @@ impl DeploymentState {
 
     /// Says why a running node answers `CLUSTERDOWN`, if it does.
     pub(super) fn why_cluster_is_down(&self, id: NodeId) -> Option<ServerObstacle> {
-        let own = &self.node(id).membership;
-        let reason = match own.health {
+        let membership = &self.node(id).membership;
+        let reason = match membership.health {
             ClusterHealth::Ok => return None,
             ClusterHealth::Starting
-                if own.is_empty && self.plan.loses_volume(InstanceId::Node(id), false) =>
+                if membership.is_empty && self.plan.loses_volume(InstanceId::Node(id), false) =>
             {
                 ClusterDownReason::LostVolume
             }

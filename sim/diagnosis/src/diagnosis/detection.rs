@@ -93,19 +93,27 @@ impl<'a> FailureTimers<'a> {
                     .cluster_node_timeout
             }
             InstanceId::Sentinel(id) => {
-                let own = self.plan.sentinel_plan(id);
-                own.expect("the plan has Sentinels").config.down_after
+                let sentinel_plan = self.plan.sentinel_plan(id);
+                sentinel_plan
+                    .expect("the plan has Sentinels")
+                    .config
+                    .down_after
             }
         }
     }
 
     /// Returns the times at which a fault of either process, or of the path between them, ended.
     fn recoveries_of(&self, processes: [InstanceId; 2]) -> Vec<Time> {
-        let [one, other] = processes.map(|process| match process {
+        let [first, second] = processes.map(|process| match process {
             InstanceId::Node(id) => self.plan.node_host(id),
             InstanceId::Sentinel(id) => self.plan.sentinel_host(id),
         });
-        let paths = [[one, one], [one, other], [other, one], [other, other]];
+        let paths = [
+            [first, first],
+            [first, second],
+            [second, first],
+            [second, second],
+        ];
         let known = paths.iter().filter_map(|path| self.recoveries.get(path));
 
         let mut times: Vec<Time> = known.flatten().copied().collect();

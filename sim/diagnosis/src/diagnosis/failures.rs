@@ -114,8 +114,12 @@ impl<'a> ClientView<'a> {
                 Delay(ClientActivity::FailingUnsent(total.all)),
             );
         };
-        let (old, evidence) = (StaleTarget::Host(host), Some((failure.clone(), total)));
-        if let Some(lookup) = self.expired_lookup(state).filter(|_| failure.is_dial()) {
+        let old = StaleTarget::Host(host);
+        let evidence = Some((failure.clone(), total));
+
+        if failure.is_dial()
+            && let Some(lookup) = self.expired_lookup(state)
+        {
             let reason =
                 (self.keeps_relying_on(&lookup)).then_some(StayReason::NotAskedAgain(lookup));
 
@@ -130,13 +134,17 @@ impl<'a> ClientView<'a> {
                 reason,
             });
         }
-        let name = self.last_lookup.filter(|_| failure.is_dial());
-        let lookup = name.and_then(|name| self.lookup_obstacle(state, name));
-        if let Some(obstacle) =
-            lookup.or_else(|| self.obstacle_beside_primary(state, host, failure))
+
+        if failure.is_dial()
+            && let Some(name) = self.last_lookup
+            && let Some(obstacle) = self.lookup_obstacle(state, name)
         {
             return obstacle;
         }
+        if let Some(obstacle) = self.obstacle_beside_primary(state, host, failure) {
+            return obstacle;
+        }
+
         let able_node = state
             .plan
             .node_at(host)
@@ -170,7 +178,8 @@ impl<'a> ClientView<'a> {
             (_, Some(_)) => Unreachable(PathProblem::Failing(failure.clone(), total)),
             (_, None) => {
                 // A modelled client's wait for a silent node has the same explanation.
-                let evidence = evidence.filter(|_| !failure.is_silence() || self.policy.is_none());
+                let is_modelled_wait = failure.is_silence() && self.policy.is_some();
+                let evidence = if is_modelled_wait { None } else { evidence };
                 self.stale_obstacle(state, available, old, evidence)
             }
         }
@@ -189,13 +198,19 @@ impl<'a> ClientView<'a> {
         if self.may_have_taken_slot(state, id) {
             return state.obstacle_at(id, self.requests).map(Obstacle::Servers);
         }
-        node.is
-            .primary
-            .filter(|_| self.requests.kind == ReadOrWrite::Read)?;
+
+        let reads_from_replica =
+            node.is.primary.is_some() && self.requests.kind == ReadOrWrite::Read;
+        if !reads_from_replica {
+            return None;
+        }
         if failure.is_error("MASTERDOWN") {
             return Some(Stale(Staleness::UnsyncedReplica(id, failure.clone(), 0)));
         }
-        self.policy.filter(|policy| policy.readonly)?;
+
+        if !self.policy?.readonly {
+            return None;
+        }
         let obstacle = state.obstacle_at(id, self.requests)?;
         Some(Stale(Staleness::UnavailableReplica(id, obstacle)))
     }
@@ -243,9 +258,12 @@ impl<'a> ClientView<'a> {
         available: &AvailableServers<'_>,
         wait: &ReplyWait,
     ) -> Option<Obstacle> {
-        let (from, to) = (self.requests.from, state.plan.node_at(wait.peer)?);
-        let (old, lacks_timeout) = (StaleTarget::Host(wait.peer), self.lacks_timeout());
+        let from = self.requests.from;
+        let to = state.plan.node_at(wait.peer)?;
+        let old = StaleTarget::Host(wait.peer);
+        let lacks_timeout = self.lacks_timeout();
         let is_silent = state.is_silent(from, to, wait.since);
+
         Some(match (available.nodes.contains(&to), is_silent) {
             (false, true) => Stale(Staleness::AwaitingSilent { old, lacks_timeout }),
             (false, false) => self.held_obstacle(state, to),
@@ -263,13 +281,14 @@ impl<'a> ClientView<'a> {
         state: &DeploymentState,
         available: &AvailableServers<'_>,
     ) -> Option<Obstacle> {
-        if let Some(obstacle) = self
-            .last_lookup
-            .filter(|_| self.is_lookup_unused && self.expired_lookup(state).is_none())
-            .and_then(|name| self.lookup_obstacle(state, name))
+        if let Some(name) = self.last_lookup
+            && self.is_lookup_unused
+            && self.expired_lookup(state).is_none()
+            && let Some(obstacle) = self.lookup_obstacle(state, name)
         {
             return Some(obstacle);
         }
+
         let (peer, step) = self.last_contact?;
         let obstacle = match step {
             ContactOutcome::Pending => Unreachable(PathProblem::Unanswered(peer)),

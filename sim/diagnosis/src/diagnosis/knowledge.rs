@@ -31,14 +31,22 @@ pub(super) fn queries_of(
     recorder: &OutageRecorder<'_>,
     outage: &ClientOutage,
 ) -> Vec<(KnowledgeSource, Time)> {
-    let (plan, client) = (recorder.plan, outage.client);
-    let Some(recording) = plan.visit.as_ref().filter(|_| plan.is_external(client)) else {
+    let plan = recorder.plan;
+    let client = outage.client;
+    let Some(recording) = &plan.visit else {
         return Vec::new();
     };
-    let source =
-        (plan.cluster.as_ref()).map_or(KnowledgeSource::Sentinel, |_| KnowledgeSource::SlotMap);
+    if !plan.is_external(client) {
+        return Vec::new();
+    }
+
+    let source = if plan.cluster.is_some() {
+        KnowledgeSource::SlotMap
+    } else {
+        KnowledgeSource::Sentinel
+    };
     let times = recording.topology_queries(client).into_iter();
-    let mut queries = Vec::from_iter(times.map(|at| (source, at)));
+    let mut queries: Vec<_> = times.map(|at| (source, at)).collect();
     for (at, host, annotation) in &recorder.annotations {
         if let Annotation::Lookup(name, _) = annotation
             && *host == plan.client_host(client)
@@ -46,6 +54,7 @@ pub(super) fn queries_of(
             queries.push((KnowledgeSource::Name(*name), *at));
         }
     }
+
     queries.sort_unstable();
     queries
 }
@@ -70,9 +79,16 @@ pub(super) fn answer_expiries(recorder: &OutageRecorder<'_>, outage: &ClientOuta
 }
 
 impl ClientView<'_> {
+    /// Returns the times of the last query of `source` and of the next one.
     fn last_query(&self, source: KnowledgeSource) -> Option<StaleKnowledge> {
-        let next = self.queries.partition_point(|it| *it <= (source, self.now));
-        let time = |index: usize| Some(self.queries.get(index).filter(|it| it.0 == source)?.1);
+        // The queries are sorted by source, and then by time.
+        let next = self
+            .queries
+            .partition_point(|query| *query <= (source, self.now));
+        let time = |index: usize| {
+            let (queried, at) = *self.queries.get(index)?;
+            (queried == source).then_some(at)
+        };
         Some(StaleKnowledge {
             source,
             asked_at: time(next.checked_sub(1)?)?,

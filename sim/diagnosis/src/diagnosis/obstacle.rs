@@ -78,10 +78,9 @@ impl Obstacle {
                 *total = count(&AttemptFailure::Unsent).all
             }
             Loop(total, legs) => {
-                *total = count(&AttemptFailure::Looped(
-                    legs.iter().map(|it| it.leg).collect(),
-                ))
-                .all
+                let failure =
+                    AttemptFailure::Looped(legs.iter().map(|diagnosed| diagnosed.leg).collect());
+                *total = count(&failure).all;
             }
             Servers(_) | Lookup(..) | Stale(_) | Unreachable(_) | Delay(_) | Undelivered(..)
             | Unknown(..) => {}

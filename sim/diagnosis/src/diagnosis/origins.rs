@@ -81,8 +81,13 @@ pub(crate) fn find(
     report: &RunReport,
     outages: &[DiagnosedOutage],
 ) -> Option<(Option<FinalBadState>, Vec<OriginFact>)> {
-    let data = finding.data.as_ref().filter(|_| is_about_state(finding))?;
-    let (node, (since, until)) = data.node.zip(data.period)?;
+    if !is_about_state(finding) {
+        return None;
+    }
+    let data = finding.data.as_ref()?;
+    let node = data.node?;
+    let (since, until) = data.period?;
+
     let mut cursor = recorder.cursor();
     cursor.advance(Time(until.0.saturating_sub(1)));
     let bad = BadState {
@@ -92,6 +97,7 @@ pub(crate) fn find(
         until,
         is_final: until.nanos() >= report.virtual_ns,
     };
+
     let (summary, facts) = if finding.check == CheckId::TwoPrimaries {
         bad.explain_two_primaries(node)?
     } else if finding.check == CheckId::OrphanedReplica {
@@ -99,8 +105,13 @@ pub(crate) fn find(
     } else {
         bad.explain_no_primary(node, outages)
     };
-    let facts = Vec::from_iter(facts.into_iter().flatten());
-    (!facts.is_empty()).then(|| (summary.filter(|_| bad.is_final), facts))
+
+    let facts: Vec<OriginFact> = facts.into_iter().flatten().collect();
+    if facts.is_empty() {
+        return None;
+    }
+    let final_state = if bad.is_final { summary } else { None };
+    Some((final_state, facts))
 }
 
 type SummaryAndFacts = (Option<FinalBadState>, [Option<OriginFact>; 3]);
@@ -108,12 +119,14 @@ type SummaryAndFacts = (Option<FinalBadState>, [Option<OriginFact>; 3]);
 impl BadState<'_> {
     /// Says how a node got its role, if the trace shows that.
     fn reconfiguration(&self, node: NodeId) -> Option<OriginFact> {
-        let own = self.state.node(node);
-        let (primary, at) = (own.is.primary, own.history.reconfigured_at);
-        if own.history.is_as_restarted {
+        let node_state = self.state.node(node);
+        let primary = node_state.is.primary;
+        let at = node_state.history.reconfigured_at;
+        if node_state.history.is_as_restarted {
             return Some(OriginFact::Started(node, primary, at));
         }
-        let sender = own.history.reconfigured_by?;
+
+        let sender = node_state.history.reconfigured_by?;
         if let ReplicaOfSender::Sentinel {
             by,
             event,
@@ -125,60 +138,83 @@ impl BadState<'_> {
                 node,
                 by,
                 event,
-                has_moved: own.moved_to.is_some(),
+                has_moved: node_state.moved_to.is_some(),
             });
         }
         Some(OriginFact::Reconfigured(node, primary, at, sender))
     }
 
+    /// Returns the last complaint that `nodes` logged during the bad state. For a state of the
+    /// whole shard, the Sentinels' logs count too.
     fn complaint(&self, nodes: &[NodeId], is_about_shard: bool) -> Option<OriginFact> {
         let plan = &self.state.plan;
         let mut hosts: Vec<HostId> = nodes.iter().map(|node| plan.node_host(*node)).collect();
-        hosts.extend(
-            plan.sentinels()
-                .filter(|_| is_about_shard)
-                .map(|id| plan.sentinel_host(id)),
-        );
+        if is_about_shard {
+            hosts.extend(plan.sentinels().map(|id| plan.sentinel_host(id)));
+        }
         let logged = self
             .refusals
             .last_complaint(&hosts, self.since, self.until)?;
+
         // Every replica of a dead primary logs that it cannot connect.
         (!is_about_shard || (self.is_final && logged.gives_reason))
             .then(|| OriginFact::Complaint(logged.clone()))
     }
 
     fn explain_no_primary(&self, node: NodeId, outages: &[DiagnosedOutage]) -> SummaryAndFacts {
-        let (state, own) = (&self.state, self.state.node(node));
+        let state = &self.state;
+        let node_state = state.node(node);
+
+        // The last obstacle is news only if no outage already shows it.
         let mut phases = outages.iter().flat_map(|outage| &outage.phases);
-        let obstacle = state.why_no_primary(own.shard).filter(|last| {
+        let obstacle = state.why_no_primary(node_state.shard).filter(|last| {
             self.is_final && !phases.any(|(_, shown, _)| *shown == Obstacle::Servers(last.clone()))
         });
-        let members: Vec<NodeId> = state.shard_members(own.shard).map(|(id, _)| id).collect();
+
+        let began_with_demotion = node_state.history.demoted_at == Some(self.since);
+        let demotion = if began_with_demotion {
+            self.reconfiguration(node)
+        } else {
+            None
+        };
+
+        let members: Vec<NodeId> = state
+            .shard_members(node_state.shard)
+            .map(|(id, _)| id)
+            .collect();
         let facts = [
             obstacle.map(OriginFact::FinalObstacle),
-            (self.reconfiguration(node)).filter(|_| own.history.demoted_at == Some(self.since)),
+            demotion,
             self.complaint(&members, true),
         ];
         (None, facts)
     }
 
+    /// Says how `node` became a second primary, and why the shard keeps two.
     fn explain_two_primaries(&self, node: NodeId) -> Option<SummaryAndFacts> {
         let state = &self.state;
         let mut primaries = state.primaries(state.node(node).shard);
         primaries.retain(|id| state.node(*id).process() == ProcessState::Running);
-        let monitors = |node: NodeId| {
-            let all = state.running_sentinels();
-            let own = all.filter(|(_, sentinel)| sentinel.monitored == Some(node));
-            Vec::from_iter(own.map(|(id, _)| id))
+
+        // The extra primary is one that no Sentinel monitors, or else the last.
+        let monitors = |node: NodeId| -> Vec<SentinelId> {
+            state
+                .running_sentinels()
+                .filter(|(_, sentinel)| sentinel.monitored == Some(node))
+                .map(|(id, _)| id)
+                .collect()
         };
         let unmonitored = primaries.iter().rfind(|id| monitors(**id).is_empty());
         let extra = *unmonitored.or(primaries.last())?;
         let persistence = match unmonitored {
+            _ if !self.is_final => None,
             Some(_) => self
                 .neglect(extra)
                 .map(|why| OriginFact::NotDemoted(extra, why)),
             None => Some(OriginFact::StillMonitored(extra, monitors(extra))),
         };
+
+        // These started as primaries because their start scripts reached no Sentinel.
         let mut unadvised = primaries.clone();
         unadvised.retain(|id| {
             let history = state.node(*id).history;
@@ -189,17 +225,17 @@ impl BadState<'_> {
         } else {
             self.reconfiguration(node)
         };
-        let facts = [
-            start,
-            persistence.filter(|_| self.is_final),
-            self.complaint(&[extra], true),
-        ];
+
+        let facts = [start, persistence, self.complaint(&[extra], true)];
         Some((Some(FinalBadState::Primaries(primaries)), facts))
     }
 
+    /// Says why no Sentinel reconfigures `node`, if the Sentinels' state shows that.
     fn neglect(&self, node: NodeId) -> Option<SentinelNeglect> {
-        let (state, plan) = (&self.state, &self.state.plan);
+        let state = &self.state;
+        let plan = &state.plan;
         plan.sentinel.as_ref()?;
+
         let sentinels = || state.running_sentinels();
         let mut aware = sentinels()
             .filter(|(_, sentinel)| sentinel.may_list(node))
@@ -213,6 +249,7 @@ impl BadState<'_> {
             let is_down = aware.all(|(_, sentinel)| sentinel.sdown_nodes.contains(&node));
             is_down.then_some(SentinelNeglect::MarkedDown { has_moved })
         } else {
+            // No Sentinel lists the node.
             let mut records = plan.dns().records.iter();
             let record = records.find(|record| record.process() == Some(InstanceId::Node(node)));
             let lacked_record = sentinels().all(|(id, sentinel)| {

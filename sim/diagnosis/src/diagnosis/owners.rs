@@ -133,10 +133,13 @@ impl ServiceHistory {
     /// Returns the owner of an error. A client may learn of a change only by failing, so `noticed`
     /// keeps the time of its first failure since the last change.
     pub fn owner_of_error(&self, request: &UnservedRequest, noticed: &mut Option<Time>) -> Owner {
-        let (demand, Range { start, end }) = (request.demand, request.period.clone());
+        let demand = request.demand;
+        let Range { start, end } = request.period;
+        // An earlier failure counts only if the serving nodes have not changed since.
         let earlier = noticed.filter(|at| self.steady_servers(demand, *at..end).is_some());
         let noticed = *noticed.insert(earlier.unwrap_or(end));
         let patience = self.state.plan.checks.stuck_client.within;
+
         match request.kind {
             // A timeout would have led it to the node that was serving.
             FailureKind::Unanswered if self.could_have_moved(request, patience) => Owner::Client,
@@ -173,13 +176,15 @@ impl ServiceHistory {
 
     /// Returns the owner of a period in which a client was not served at all.
     pub fn owner_of_wait(&self, request: &UnservedRequest, has_ended: bool) -> Owner {
-        let (demand, plan) = (request.demand, &self.state.plan);
+        let demand = request.demand;
+        let plan = &self.state.plan;
         let spans = self.spans(demand, request.period.clone());
         let (last, servers) = &spans[spans.len() - 1];
         let served = spans.iter().filter(|(_, servers)| !servers.is_empty());
         let longest = served.map(|(span, _)| length(span)).max();
         let is_ignored = request.kind == FailureKind::Unanswered && self.is_at_right_node(request);
         let is_lossy = |node| self.state.is_lossy(plan.client_host(demand.client), node);
+
         if longest.is_some() && request.kind == FailureKind::Unrecognized {
             // The node that seemed to serve may have refused any client.
             Owner::Unknown
@@ -258,10 +263,10 @@ impl ServiceHistory {
     /// that. `has_write` says whether a node had the write at a time.
     #[doc(hidden)]
     pub fn is_lost_by_election(&self, has_write: impl Fn(NodeId, Time) -> bool) -> bool {
-        self.elections.bypassed.iter().any(|it| {
-            self.state.node(it.winner).promoted_at >= it.at
-                && has_write(it.replica, it.at)
-                && !has_write(it.winner, it.at)
+        self.elections.bypassed.iter().any(|election| {
+            self.state.node(election.winner).promoted_at >= election.at
+                && has_write(election.replica, election.at)
+                && !has_write(election.winner, election.at)
         })
     }
 
@@ -400,13 +405,18 @@ impl ServiceHistory {
         has_ended: bool,
     ) -> Vec<(Range<Time>, Owner)> {
         let spans = self.spans(demand, period).into_iter();
-        Vec::from_iter(
-            spans.map(|(span, servers)| match (servers.is_empty(), has_ended) {
-                (false, _) => (span, Owner::Client),
-                (true, true) => (span, Owner::Scenario),
-                (true, false) => (span.clone(), self.owner_of_gap(demand, span)),
-            }),
-        )
+        spans
+            .map(|(span, servers)| {
+                let owner = if !servers.is_empty() {
+                    Owner::Client
+                } else if has_ended {
+                    Owner::Scenario
+                } else {
+                    self.owner_of_gap(demand, span.clone())
+                };
+                (span, owner)
+            })
+            .collect()
     }
 
     /// Refines the owner of a span with the obstacle that the client's traffic shows. The trace

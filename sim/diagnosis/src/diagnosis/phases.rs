@@ -40,8 +40,9 @@ fn representative_command(
     kind: ReadOrWrite,
     shard: NodeId,
 ) -> Option<&OpenCommand> {
-    let own = open.iter().filter(|it| it.shard == shard);
-    own.min_by_key(|it| it.kind != kind)
+    open.iter()
+        .filter(|command| command.shard == shard)
+        .min_by_key(|command| command.kind != kind)
 }
 
 /// Returns the shard of the oldest command that is open at the end of an outage.
@@ -51,13 +52,14 @@ fn stuck_shard(changes: &[(Time, ClientChange)], outage: &ClientOutage) -> Optio
         ClientChange::Open(open) => &open[..],
         ClientChange::Traffic(_) | ClientChange::Lookup(..) => &[],
     });
-    Some(commands.find(|it| it.kind == outage.kind)?.shard)
+    Some(commands.find(|command| command.kind == outage.kind)?.shard)
 }
 
 /// Returns the shard of the node at which an unsharded subscriber lost its connection or its
 /// messages.
 fn subscribed_shard(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> Option<NodeId> {
-    let (plan, changes) = (recorder.plan, &recorder.clients[&outage.client].changes);
+    let plan = recorder.plan;
+    let changes = &recorder.clients[&outage.client].changes;
     if let Some(silence) = silence_of(plan, outage) {
         let (_, node) = silence.subscriptions.first()?;
         return Some(plan.root_of(*node));
@@ -82,7 +84,7 @@ fn has_retried(
     let mut states = changes.iter().rev().filter_map(|(_, change)| match change {
         ClientChange::Open(open) => Some(
             open.iter()
-                .find(|command| (command.kind, command.shard) == (outage.kind, shard)),
+                .find(|command| command.kind == outage.kind && command.shard == shard),
         ),
         ClientChange::Traffic(_) | ClientChange::Lookup(..) => None,
     });
@@ -136,46 +138,30 @@ impl DiagnosedOutage {
     /// Splits `outage`, which `recorder` must have watched.
     pub fn new(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> DiagnosedOutage {
         let changes = &recorder.clients[&outage.client].changes;
-        let shard = outage.shard.or_else(|| stuck_shard(changes, outage));
-        let shard = shard
+        let shard = outage
+            .shard
+            .or_else(|| stuck_shard(changes, outage))
             .or_else(|| subscribed_shard(recorder, outage))
             .unwrap_or(NodeId(0));
+
         let (mut segments, attempts) = obstacle_segments(recorder, outage, shard);
         attribute_idle_time(&mut segments);
-        let is_served = |it: &Segment| {
-            let cause = it.obstacle.as_ref().map(Obstacle::cause);
-            it.is_served
-                || matches!(
-                    cause,
-                    None | Some(OutagePhaseCause::RedirectLoop | OutagePhaseCause::Idle)
-                        | Some(OutagePhaseCause::ClientDelay | OutagePhaseCause::Unexplained)
-                )
-        };
-        let noticed = segments.partition_point(|it| it.since < outage.since);
-        let lost = segments[..noticed].iter().rposition(is_served);
-        let segments = &segments[lost.map_or(0, |last| last + 1)..];
+        let segments = since_loss_of_service(&segments, outage);
 
-        let mut phases: Vec<(Range<Time>, Obstacle)> = Vec::new();
-        let ends = segments.iter().skip(1).map(|it| it.since);
-        for (segment, until) in segments.iter().zip(ends.chain([outage.until])) {
-            let Some(obstacle) = segment.obstacle.as_ref().filter(|_| segment.since < until) else {
-                continue;
-            };
-            match phases.last_mut() {
-                Some((period, last)) if last == obstacle => period.end = until,
-                Some(_) | None => phases.push((segment.since..until, obstacle.clone())),
-            }
-        }
+        let mut phases = join_segments(segments, outage.until);
         if !recorder.plan.is_external(outage.client) {
             mark_think_time(&mut phases, outage.kind);
         }
         count_failures(&mut phases, &attempts);
+
+        // Find out whether the client has made no attempt since a primary became available.
         let unserved =
             (phases.iter()).rfind(|(_, obstacle)| obstacle.cause() == OutagePhaseCause::NoPrimary);
         let able_since = unserved.map_or(outage.since, |(period, _)| period.end.max(outage.since));
         let not_retried = !outage.has_ended
             && able_since < outage.until
             && !has_retried(changes, outage, shard, able_since);
+
         DiagnosedOutage {
             outage: ClientOutage {
                 of_consumer: outage.of_consumer || silence_of(recorder.plan, outage).is_some(),
@@ -188,6 +174,41 @@ impl DiagnosedOutage {
             phases: assign_owners(recorder, outage, &phases),
         }
     }
+}
+
+/// Returns the segments from the loss of service, which the client may have noticed only later, at
+/// the start of `outage`.
+fn since_loss_of_service<'a>(segments: &'a [Segment], outage: &ClientOutage) -> &'a [Segment] {
+    use OutagePhaseCause::{ClientDelay, Idle, RedirectLoop, Unexplained};
+    let may_have_service = |segment: &Segment| {
+        let cause = segment.obstacle.as_ref().map(Obstacle::cause);
+        segment.is_served
+            || matches!(
+                cause,
+                None | Some(RedirectLoop | Idle | ClientDelay | Unexplained)
+            )
+    };
+
+    let noticed = segments.partition_point(|segment| segment.since < outage.since);
+    let last_served = segments[..noticed].iter().rposition(may_have_service);
+    &segments[last_served.map_or(0, |last| last + 1)..]
+}
+
+/// Joins consecutive segments with the same obstacle into phases. The last one lasts until `end`.
+fn join_segments(segments: &[Segment], end: Time) -> Vec<(Range<Time>, Obstacle)> {
+    let mut phases: Vec<(Range<Time>, Obstacle)> = Vec::new();
+    let ends = segments.iter().skip(1).map(|next| next.since).chain([end]);
+    for (segment, until) in segments.iter().zip(ends) {
+        if let Some(obstacle) = &segment.obstacle
+            && segment.since < until
+        {
+            match phases.last_mut() {
+                Some((period, last)) if last == obstacle => period.end = until,
+                Some(_) | None => phases.push((segment.since..until, obstacle.clone())),
+            }
+        }
+    }
+    phases
 }
 
 /// Marks the long pauses of a modelled client.
@@ -204,21 +225,22 @@ fn mark_think_time(phases: &mut [(Range<Time>, Obstacle)], kind: ReadOrWrite) {
 
 /// Gives each obstacle the number of failures in its own phases, which reports join into one row.
 fn count_failures(phases: &mut [(Range<Time>, Obstacle)], attempts: &Attempts) {
-    let mut remaining = Vec::from_iter(phases);
-    while let Some(mut obstacle) = remaining.first().map(|phase| phase.1.clone()) {
-        let alike = Vec::from_iter(remaining.extract_if(.., |phase| phase.1 == obstacle));
-        let periods = Vec::from_iter(alike.iter().map(|phase| phase.0.clone()));
+    let mut remaining: Vec<_> = phases.iter_mut().collect();
+    while let Some(mut obstacle) = remaining.first().map(|(_, obstacle)| obstacle.clone()) {
+        let alike: Vec<_> = remaining
+            .extract_if(.., |(_, other)| *other == obstacle)
+            .collect();
+        let periods: Vec<_> = alike.iter().map(|(period, _)| period.clone()).collect();
+
         obstacle.set_count(|failure| attempts.count(failure, &periods));
-        alike.into_iter().for_each(|it| it.1 = obstacle.clone());
+        for (_, uncounted) in alike {
+            *uncounted = obstacle.clone();
+        }
     }
 }
 
-/// Gives each phase its owner, and splits a phase whose owner changes.
-fn assign_owners(
-    recorder: &OutageRecorder<'_>,
-    outage: &ClientOutage,
-    phases: &[(Range<Time>, Obstacle)],
-) -> Vec<(Range<Time>, Obstacle, Owner)> {
+/// Returns the service that the client lacked during `outage`.
+fn demand_of(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> Demand {
     let changes = recorder.clients[&outage.client].changes.iter().rev();
     // An outage without a shard is one of commands without a key, such as the last of its kind.
     let last_route = changes
@@ -229,22 +251,34 @@ fn assign_owners(
             };
             (command.kind == outage.kind).then_some(command.demand.route)
         });
+
     let route = outage
         .shard
         .map(Route::Shard)
         .or(silence_of(recorder.plan, outage).map(|_| Route::AnyNode))
         .or(last_route.filter(|route| *route == Route::AnyNode));
-    let demand = Demand {
+
+    Demand {
         client: outage.client,
         route: route.unwrap_or(Route::UnknownShard),
         writes: outage.kind == ReadOrWrite::Write,
-    };
+    }
+}
+
+/// Gives each phase its owner, and splits a phase whose owner changes.
+fn assign_owners(
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+    phases: &[(Range<Time>, Obstacle)],
+) -> Vec<(Range<Time>, Obstacle, Owner)> {
+    let demand = demand_of(recorder, outage);
     let since = phases
         .first()
         .map_or(outage.since, |(period, _)| period.start);
     let spans = recorder
         .service
         .owners_over(demand, since..outage.until, outage.has_ended);
+
     let mut owned: Vec<(Range<Time>, Obstacle, Owner)> = Vec::new();
     for (period, obstacle) in phases {
         for (span, owner) in &spans {
@@ -257,7 +291,11 @@ fn assign_owners(
             );
             match owned.last_mut() {
                 _ if part.is_empty() => {}
-                Some(last) if (&last.1, last.2) == (obstacle, owner) => last.0.end = part.end,
+                Some((last_period, last_obstacle, last_owner))
+                    if last_obstacle == obstacle && *last_owner == owner =>
+                {
+                    last_period.end = part.end
+                }
                 Some(_) | None => owned.push((part, obstacle.clone(), owner)),
             }
         }
@@ -278,6 +316,49 @@ fn attribute_idle_time(segments: &mut [Segment]) {
     }
 }
 
+/// Returns the time of the client's last success before `outage`, or else of its first change. It is
+/// never later than the start of the outage.
+fn replay_start(changes: &[(Time, ClientChange)], outage: &ClientOutage, shard: NodeId) -> Time {
+    let is_success = |change: &ClientChange| {
+        matches!(change, ClientChange::Traffic(TrafficEvent::Ended(command, CommandOutcome::Served))
+            if command.kind == outage.kind && command.shard == shard)
+    };
+    let served = changes
+        .iter()
+        .rfind(|(at, change)| *at <= outage.since && is_success(change));
+    let start = served
+        .or(changes.first())
+        .map_or(outage.since, |(at, _)| *at);
+    start.min(outage.since)
+}
+
+/// Returns, in order, the instants from `start` to the end of `outage` at which the obstacle can
+/// change.
+fn replay_instants(
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+    timers: &FailureTimers,
+    start: Time,
+) -> Vec<Time> {
+    let changes = &recorder.clients[&outage.client].changes;
+    let mut times = vec![outage.since];
+    times.extend(recorder.events.iter().map(|record| record.at));
+    times.extend(changes.iter().map(|(at, _)| *at));
+    times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
+    times.extend(answer_expiries(recorder, outage));
+    times.extend(timers.instants());
+    if let Some(silence) = silence_of(recorder.plan, outage) {
+        for (period, _) in &silence.subscriptions {
+            times.extend([period.start, period.end]);
+        }
+    }
+
+    times.retain(|at| (start..outage.until).contains(at));
+    times.sort_unstable();
+    times.dedup();
+    times
+}
+
 /// Returns the obstacles from the client's last success before `outage` until its end. One segment
 /// starts with the outage.
 fn obstacle_segments(
@@ -288,46 +369,35 @@ fn obstacle_segments(
     let plan = recorder.plan;
     let changes = &recorder.clients[&outage.client].changes[..];
     let (group, _) = plan.group_of(outage.client.0);
-    let is_success = |change: &ClientChange| {
-        matches!(change, ClientChange::Traffic(TrafficEvent::Ended(command, CommandOutcome::Served))
-            if (command.kind, command.shard) == (outage.kind, shard))
-    };
-    let mut earlier = changes.iter().rev();
-    let served = earlier.find(|(at, change)| *at <= outage.since && is_success(change));
-    let first = served.or(changes.first()).map_or(outage.since, |it| it.0);
-    let first = first.min(outage.since);
-
-    let mut times: Vec<Time> = recorder.events.iter().map(|record| record.at).collect();
-    times.extend(changes.iter().map(|(at, _)| *at).chain([outage.since]));
-    times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
-    times.extend(answer_expiries(recorder, outage));
-    let timers = FailureTimers::new(recorder);
-    times.extend(timers.instants());
-    let silence = silence_of(plan, outage);
-    for (period, _) in silence.iter().flat_map(|silence| &silence.subscriptions) {
-        times.extend([period.start, period.end]);
-    }
-    times.retain(|at| (first..outage.until).contains(at));
-    times.sort_unstable();
-    times.dedup();
-
     let latency = plan.longest_round_trip(group).times(ROUND_TRIPS);
-    let attempts = Attempts::scan(plan, changes, outage, shard, first, latency);
-    let mut waits = &attempts.waits[..];
+    let start = replay_start(changes, outage, shard);
+    let timers = FailureTimers::new(recorder);
+    let silence = silence_of(plan, outage);
+    let attempts = Attempts::scan(plan, changes, outage, shard, start, latency);
+
     let mut client = ClientView::new(recorder, outage, shard, &attempts, latency);
-    let (mut cursor, mut changes) = (recorder.cursor(), changes);
-    let (mut servers, mut able_since) = (cursor.state.servers_of(client.requests), Time::ZERO);
+    let mut cursor = recorder.cursor();
+    let mut servers = cursor.state.servers_of(client.requests);
+    let mut able_since = Time::ZERO;
+    // These two shrink to what the replay has not yet passed.
+    let mut changes = changes;
+    let mut waits = &attempts.waits[..];
+
     let mut segments: Vec<Segment> = Vec::new();
-    for now in times {
-        let (has_changed, state) = (cursor.advance(now), &cursor.state);
-        client.now = now;
+    for now in replay_instants(recorder, outage, &timers, start) {
+        // Bring the deployment up to `now`.
+        let has_changed = cursor.advance(now);
+        let state = &cursor.state;
         if has_changed {
             let before = std::mem::replace(&mut servers, state.servers_of(client.requests));
-            if before.ok().map(|it| it[0]) != servers.as_ref().ok().map(|it| it[0]) {
+            if before.ok().map(|nodes| nodes[0]) != servers.as_ref().ok().map(|nodes| nodes[0]) {
                 able_since = now;
             }
         }
-        let (due, later) = changes.split_at(changes.partition_point(|it| it.0 <= now));
+
+        // Bring the client up to `now`.
+        client.now = now;
+        let (due, later) = changes.split_at(changes.partition_point(|(at, _)| *at <= now));
         changes = later;
         for (at, change) in due {
             client.apply(state, shard, *at, change);
@@ -339,6 +409,8 @@ fn obstacle_segments(
         while waits.first().is_some_and(|wait| wait.until <= now) {
             waits = &waits[1..];
         }
+
+        // The client's conduct matters only while a node can serve it.
         let mut is_served = false;
         let obstacle = match &servers {
             Err(obstacle) => {
@@ -362,10 +434,13 @@ fn obstacle_segments(
                 }
             }
         };
+
+        // A subscriber that misses messages is explained by that, whatever else holds.
         let primary = servers.as_ref().ok().map(|nodes| nodes[0]);
         let obstacle = silence
             .and_then(|silence| client.delivery_obstacle(state, silence, primary))
             .or(obstacle);
+
         let is_new = |last: &Segment| last.obstacle != obstacle || last.is_served != is_served;
         if now == outage.since || segments.last().is_none_or(is_new) {
             segments.push(Segment {
@@ -391,11 +466,14 @@ fn modelled_obstacle(
     if wait.is_none_or(|(command, _)| command.kind != kind) && client.has_found(state, available) {
         return Some(Obstacle::Delay(ClientActivity::NoDemand(kind)));
     }
+
     let failure = client.standing_failure(state, available, now);
     let charge = |failure| client.failure_obstacle(state, available, failure);
     let Some((command, length)) = wait else {
         return failure.map(charge).or_else(|| client.pause_obstacle());
     };
+
+    // The last failure explains a backoff, and a brief wait before another failure.
     let is_backoff = matches!(
         command.wait_reason,
         WaitReason::Redirect { .. } | WaitReason::Retry { .. } | WaitReason::Redial { .. }
@@ -420,29 +498,33 @@ fn external_obstacle(
     outage: &ClientOutage,
     waits: &[ReplyWait],
 ) -> Option<Obstacle> {
-    let (now, [last, next]) = (client.now, client.failures_around(client.now));
-    // Once nothing fails, the traffic of a client with a dead consumer is that of its other roles.
-    let may_be_dialling = last
-        .is_some_and(|it| matches!(it.failure, AttemptFailure::NotAccepted(_)))
-        && !client.has_found(state, available);
-    let has_stopped = outage.of_consumer && next.is_none() && !may_be_dialling;
+    let now = client.now;
+    let [last_failure, next_failure] = client.failures_around(now);
+
     let begun = waits.iter().take_while(|wait| wait.since <= now);
     let mut current = begun.filter(|wait| now < wait.until);
-    current
-        .find_map(|wait| client.reply_obstacle(state, available, wait))
-        .or_else(|| has_stopped.then(|| client.stopped_consumer_obstacle(state, available)))
-        .or_else(|| {
-            Some(client.failure_obstacle(
-                state,
-                available,
-                client.standing_failure(state, available, now)?,
-            ))
-        })
-        .or_else(|| {
-            (!client.is_stalled && (client.last_contact.is_some() || !client.peers.is_empty()))
-                .then_some(Obstacle::Delay(ClientActivity::ConnectingOrSending))
-        })
-        .or_else(|| client.preparation_obstacle(state, available))
+    if let Some(obstacle) = current.find_map(|wait| client.reply_obstacle(state, available, wait)) {
+        return Some(obstacle);
+    }
+
+    // Once nothing fails, the traffic of a client with a dead consumer is that of its other roles.
+    let may_be_dialling = last_failure
+        .is_some_and(|attempt| matches!(attempt.failure, AttemptFailure::NotAccepted(_)))
+        && !client.has_found(state, available);
+    if outage.of_consumer && next_failure.is_none() && !may_be_dialling {
+        return Some(client.stopped_consumer_obstacle(state, available));
+    }
+
+    if let Some(failure) = client.standing_failure(state, available, now) {
+        return Some(client.failure_obstacle(state, available, failure));
+    }
+
+    let has_work_under_way = client.last_contact.is_some() || !client.peers.is_empty();
+    if has_work_under_way && !client.is_stalled {
+        return Some(Obstacle::Delay(ClientActivity::ConnectingOrSending));
+    }
+    client
+        .preparation_obstacle(state, available)
         .or_else(|| client.pause_obstacle())
 }
 

@@ -69,6 +69,7 @@ impl DeploymentState {
         Some(SentinelRefusal(host, error.clone()))
     }
 
+    /// Returns why the first candidate that cannot reach a majority of the Sentinels cannot.
     fn election_handicap(&self) -> Option<ElectionHandicap> {
         let plan = &self.plan;
         let mut candidates = self
@@ -80,11 +81,16 @@ impl DeploymentState {
                 .filter(|(peer, _)| !self.is_cut(plan.sentinel_host(id), plan.sentinel_host(*peer)))
                 .count() as u64;
             let all = self.sentinels.len() as u64;
-            let (of, known) = (id, all + sentinel.replaced_peers);
+            let known = all + sentinel.replaced_peers;
+
             if reached <= all / 2 {
                 Some(ElectionHandicap::CutOff(id))
             } else {
-                (reached <= known / 2).then_some(ElectionHandicap::StaleIds { of, known, reached })
+                (reached <= known / 2).then_some(ElectionHandicap::StaleIds {
+                    of: id,
+                    known,
+                    reached,
+                })
             }
         })
     }
@@ -108,8 +114,10 @@ impl DeploymentState {
         hosts.find_map(|host| self.refusal_by(host))
     }
 
+    /// Returns why `leader` would not promote the replica `id`.
     fn objection(&self, leader: SentinelId, id: NodeId) -> Option<ReplicaObjection> {
-        let (leader, node) = (&self.sentinels[usize::from(leader.0)], self.node(id));
+        let leader = &self.sentinels[usize::from(leader.0)];
+        let node = self.node(id);
         if leader.sdown_nodes.contains(&id) {
             let has_moved = node.moved_to.is_some();
             Some(ReplicaObjection::MarkedDown { has_moved })
@@ -124,8 +132,11 @@ impl DeploymentState {
         }
     }
 
+    /// Says how far the Sentinels have come in replacing `primary`.
     pub(super) fn sentinel_stage(&self, plan: &SentinelPlan, primary: NodeId) -> SentinelStage {
-        let (mut aborts, mut is_electing) = (Vec::new(), false);
+        // A leader that has been elected decides the stage alone.
+        let mut aborts = Vec::new();
+        let mut is_electing = false;
         let has_refused = |node| self.refusal_by(self.plan.node_host(node)).is_some();
         for (id, sentinel) in self.running_sentinels() {
             match sentinel.attempt {
@@ -142,25 +153,41 @@ impl DeploymentState {
                 None => {}
             }
         }
-        let (running, all) = (self.running_sentinels().count(), self.sentinels.len());
+
+        let running = self.running_sentinels().count();
+        let all = self.sentinels.len();
         let quorum = self.plan.lowest_quorum() as usize;
-        let watchers = self.running_sentinels().map(|(_, sentinel)| sentinel);
-        let watchers =
-            Vec::from_iter(watchers.filter(|sentinel| sentinel.primary == Some(primary)));
-        let tilted = Vec::from_iter(watchers.iter().filter(|sentinel| sentinel.is_in_tilt));
-        let reports = (watchers.iter()).filter(|sentinel| sentinel.sdown_nodes.contains(&primary));
+        let watchers: Vec<_> = self
+            .running_sentinels()
+            .map(|(_, sentinel)| sentinel)
+            .filter(|sentinel| sentinel.primary == Some(primary))
+            .collect();
+        let tilted: Vec<_> = watchers
+            .iter()
+            .filter(|sentinel| sentinel.is_in_tilt)
+            .collect();
+        let reports = watchers
+            .iter()
+            .filter(|sentinel| sentinel.sdown_nodes.contains(&primary));
         let is_odown = watchers.iter().any(|sentinel| sentinel.has_odown);
-        // Another Sentinel's lost election does not help a leader that has found no replica.
-        let last_abort = (aborts.into_iter().filter(|_| is_odown))
-            .max_by_key(|(how, at, _)| (*how == SentinelEvent::NoGoodReplica, *at));
+
+        let last_abort = if is_odown {
+            // Another Sentinel's lost election does not help a leader that has found no replica.
+            aborts
+                .into_iter()
+                .max_by_key(|(how, at, _)| (*how == SentinelEvent::NoGoodReplica, *at))
+        } else {
+            None
+        };
+
         match last_abort {
             _ if all < quorum => SentinelStage::ImpossibleQuorum,
             _ if running < quorum => SentinelStage::BelowQuorum { running },
             _ if running <= all / 2 => SentinelStage::BelowMajority { running },
             _ if watchers.is_empty() => SentinelStage::Unmonitored,
             Some((SentinelEvent::NoGoodReplica, _, leader)) => {
-                let own = self.plan.sentinel_plan(leader);
-                self.why_no_good_replica(own.as_ref().unwrap_or(plan), primary, leader)
+                let leader_plan = self.plan.sentinel_plan(leader);
+                self.why_no_good_replica(leader_plan.as_ref().unwrap_or(plan), primary, leader)
             }
             _ if is_electing => SentinelStage::Electing(self.election_handicap()),
             Some((SentinelEvent::NotElected, ..)) => SentinelStage::NotElected(
@@ -187,20 +214,21 @@ impl DeploymentState {
         let running: Vec<NodeId> = replicas.filter(|id| self.is_running(*id)).collect();
         let is_excluded =
             |id: &NodeId| self.plan.nodes[usize::from(id.0)].config.replica_priority == 0;
+
         let watching = self
             .sentinels
             .iter()
-            .filter(|it| it.sdown_nodes.contains(&primary));
-        let down_at = watching.map(|it| it.primary_down_at).min();
+            .filter(|sentinel| sentinel.sdown_nodes.contains(&primary));
+        let down_at = watching.map(|sentinel| sentinel.primary_down_at).min();
         let is_outdated = |id: &NodeId| {
             let node = self.node(*id);
-            let lost_at = node
-                .history
-                .link_lost_at
-                .filter(|_| node.is.link != LinkState::Up);
-            (lost_at.zip(down_at))
+            if node.is.link == LinkState::Up {
+                return false;
+            }
+            (node.history.link_lost_at.zip(down_at))
                 .is_some_and(|(lost, down)| lost + plan.config.down_after.times(10) < down)
         };
+
         if running.is_empty() {
             SentinelStage::NoRunningReplica
         } else if running.iter().all(is_excluded) {

@@ -121,6 +121,7 @@ impl DeploymentState {
         let node = self.node(id);
         let unavailable =
             |condition, stage| Some(ServerObstacle::Unavailable(id, condition, stage));
+
         if let Some(silence) = self.silence_of(id) {
             Some(silence)
         } else if node.loading {
@@ -131,8 +132,12 @@ impl DeploymentState {
             };
             unavailable(NodeCondition::Loading, stage)
         } else if !self.is_cut(requests.from, self.plan.node_host(id)) {
-            let writes = requests.kind == ReadOrWrite::Write;
-            (self.why_cluster_is_down(id)).or_else(|| self.write_obstacle_at(id).filter(|_| writes))
+            let cluster_down = self.why_cluster_is_down(id);
+            if requests.kind == ReadOrWrite::Write {
+                cluster_down.or_else(|| self.write_obstacle_at(id))
+            } else {
+                cluster_down
+            }
         } else if self.is_suspected(id) || self.is_cut_from_watchers(id) {
             unavailable(NodeCondition::CutOff, self.failover_stage(id))
         } else {
@@ -163,7 +168,9 @@ impl DeploymentState {
     /// Returns whether a node is cut off from a process that watches it.
     fn is_cut_from_watchers(&self, id: NodeId) -> bool {
         let plan = &self.plan;
-        let mut sentinels = plan.sentinels().map(|it| plan.sentinel_host(it));
+        let mut sentinels = plan
+            .sentinels()
+            .map(|sentinel| plan.sentinel_host(sentinel));
         sentinels.any(|host| self.is_cut(host, plan.node_host(id)))
             || (plan.buses()).any(|peer| self.is_cut(plan.bus_host(peer), plan.bus_host(id)))
     }

@@ -78,9 +78,17 @@ impl<'a> ClientView<'a> {
     ) -> ClientView<'a> {
         let plan = recorder.plan;
         let group = &plan.groups[plan.group_of(outage.client.0).0];
+        let is_external = plan.is_external(outage.client);
+        let given_addresses = if is_external {
+            let mapped = plan.address_map().iter().map(|mapping| mapping.target);
+            mapped.chain(group.start.iter().copied()).collect()
+        } else {
+            Vec::new()
+        };
+
         ClientView {
             now: Time::ZERO,
-            policy: (!plan.is_external(outage.client)).then_some(&group.policy),
+            policy: (!is_external).then_some(&group.policy),
             attempts,
             requests: Requests {
                 from: plan.client_host(outage.client),
@@ -97,10 +105,7 @@ impl<'a> ClientView<'a> {
             last_contact: None,
             is_stalled: false,
             last_lookup: None,
-            given_addresses: (plan.address_map().iter().map(|it| it.target))
-                .chain(group.start.iter().copied())
-                .filter(|_| plan.is_external(outage.client))
-                .collect(),
+            given_addresses,
             is_lookup_unused: false,
             queries: queries_of(recorder, outage),
             last_success: None,
@@ -146,8 +151,10 @@ impl<'a> ClientView<'a> {
         match change {
             ClientChange::Open(commands) => {
                 self.open = commands;
-                let mut own = commands.iter().filter(|command| command.shard == shard);
-                self.last_address = own.find_map(OpenCommand::address).or(self.last_address);
+                let mut for_shard = commands.iter().filter(|command| command.shard == shard);
+                self.last_address = for_shard
+                    .find_map(OpenCommand::address)
+                    .or(self.last_address);
             }
             ClientChange::Lookup(name) => {
                 if state
@@ -162,6 +169,7 @@ impl<'a> ClientView<'a> {
         }
     }
 
+    /// Updates the client's last contact, peers and outcomes with one event of its traffic.
     fn apply_traffic(
         &mut self,
         state: &DeploymentState,
@@ -190,7 +198,8 @@ impl<'a> ClientView<'a> {
             TrafficEvent::Sent(over, Some(command)) if command.shard == shard => {
                 self.is_lookup_unused = false;
                 self.peers.insert(command.number, over.peer);
-                (self.dialled_at, self.last_contact) = (over.dialled_at, None);
+                self.dialled_at = over.dialled_at;
+                self.last_contact = None;
             }
             TrafficEvent::Replied {
                 over,
@@ -206,12 +215,13 @@ impl<'a> ClientView<'a> {
             }
             TrafficEvent::Ended(command, outcome) if command.shard == shard => {
                 let peer = self.peers.remove(&command.number);
-                (self.last_outcome, self.last_contact) = (Some(outcome), None);
+                self.last_outcome = Some(outcome);
+                self.last_contact = None;
                 if outcome == CommandOutcome::Served {
-                    self.last_success = peer.zip(Some(at));
-                }
-                if outcome == CommandOutcome::Served && command.kind == self.requests.kind {
-                    self.last_server = peer;
+                    self.last_success = peer.map(|peer| (peer, at));
+                    if command.kind == self.requests.kind {
+                        self.last_server = peer;
+                    }
                 }
             }
             TrafficEvent::Sent(..) => self.last_contact = None,

@@ -87,16 +87,18 @@ impl PeerFailureOrVoteEvent {
 }
 
 impl TrackedClusterState {
-    /// Applies a cluster event of node `own`. Returns `true` if the printed state may have changed.
-    pub(super) fn on_event(&mut self, own: NodeId, what: ClusterEvent) -> bool {
+    /// Applies a cluster event of node `id`. Returns `true` if the printed state may have changed.
+    pub(super) fn on_event(&mut self, id: NodeId, what: ClusterEvent) -> bool {
         match what {
             ClusterEvent::State { state } => self.health = state,
             ClusterEvent::ElectionPlanned { .. } => {
-                (self.election, self.refusal) = (ElectionState::Planned, None)
+                self.election = ElectionState::Planned;
+                self.refusal = None;
             }
             ClusterEvent::ElectionStarted { epoch } => {
                 self.votes_by_epoch.insert(epoch, 0);
-                (self.election, self.refusal) = (ElectionState::Asks { epoch, votes: 0 }, None)
+                self.election = ElectionState::Asks { epoch, votes: 0 };
+                self.refusal = None;
             }
             ClusterEvent::ElectionWon { .. } => self.election = ElectionState::Idle,
             ClusterEvent::ElectionReset { .. }
@@ -105,7 +107,7 @@ impl TrackedClusterState {
             } => self.election = ElectionState::Lost,
             ClusterEvent::CannotFailOver { why } => self.election = ElectionState::Barred(why),
             ClusterEvent::ManualFailoverStarted { replica } => {
-                self.paused_for = (replica != own).then_some(replica)
+                self.paused_for = (replica != id).then_some(replica)
             }
             ClusterEvent::ManualFailoverEnded { how } => {
                 self.paused_for = None;
@@ -163,14 +165,18 @@ impl TrackedClusterState {
                 self.refusal.get_or_insert((by, why));
                 return false;
             }
-            PeerFailureOrVoteEvent::Vote(under) => {
-                *self.votes_by_epoch.entry(under).or_default() += 1;
-                if let ElectionState::Asks { epoch, votes } = &mut self.election {
-                    *votes += u64::from(*epoch == under);
+            PeerFailureOrVoteEvent::Vote(vote_epoch) => {
+                *self.votes_by_epoch.entry(vote_epoch).or_default() += 1;
+                if let ElectionState::Asks { epoch, votes } = &mut self.election
+                    && *epoch == vote_epoch
+                {
+                    *votes += 1;
                 }
                 return true;
             }
         };
+
+        // Set or clear the flag that `by` holds. The list is sorted by node.
         let place = self.flagged_by.binary_search_by_key(&by, |(node, _)| *node);
         match (place, flag) {
             (Ok(index), Some(flag)) => {

@@ -63,12 +63,18 @@ impl ElectionHistory {
         }
     }
 
+    /// If `winner` has never synchronized, records each synchronized replica that could have won.
     fn on_election(&mut self, state: &DeploymentState, at: Time, winner: NodeId) {
-        let (plan, won) = (&state.plan, state.node(winner));
+        let plan = &state.plan;
+        let winner_state = state.node(winner);
         let primary_of = |node: &TrackedNodeState| state.resolve(node.is.primary?);
-        let Some(primary) = primary_of(won).filter(|_| !has_synchronized(won)) else {
+        let Some(primary) = primary_of(winner_state) else {
             return;
         };
+        if has_synchronized(winner_state) {
+            return;
+        }
+
         let priority = |id: NodeId| plan.nodes[usize::from(id.0)].config.replica_priority;
         for (replica, node) in state
             .nodes()
@@ -80,8 +86,10 @@ impl ElectionHistory {
                     ElectionState::Idle | ElectionState::Barred(_)
                 )
             } else {
+                // Sentinel prefers the lowest priority, and never promotes one of 0.
                 (1..=priority(winner)).contains(&priority(replica))
             };
+
             // A fault since the loss of the primary may have hidden the replica from the voters.
             let is_hindered = self.fault_ends.iter().any(|(hosts, end)| {
                 hosts.contains(&plan.node_host(replica))
@@ -89,6 +97,7 @@ impl ElectionHistory {
                     && Some(*end) >= node.history.link_lost_at
             });
             let is_healthy = state.is_running(replica) && node.faults.is_empty() && !is_hindered;
+
             if is_candidate && is_healthy && has_synchronized(node) {
                 self.bypassed.push(BypassedReplica {
                     at,

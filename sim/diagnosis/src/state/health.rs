@@ -58,12 +58,13 @@ impl ServiceHistory {
     /// Returns a process that is not ready for another failover, with the reason as a predicate.
     pub fn unhealthy_process(&self) -> Option<(InstanceId, &'static str)> {
         let state = &self.state;
-        let of_nodes = state.nodes().find_map(|(id, node)| {
-            let (is_primary, cluster) = (self.current_primary(id) == Some(id), &node.membership);
-            let is_known = state
-                .sentinels
-                .iter()
-                .all(|it| !it.sdown_nodes.contains(&id) && (is_primary || it.may_list(id)));
+        let unhealthy_node = state.nodes().find_map(|(id, node)| {
+            let is_primary = self.current_primary(id) == Some(id);
+            let cluster = &node.membership;
+            let is_known = state.sentinels.iter().all(|sentinel| {
+                !sentinel.sdown_nodes.contains(&id) && (is_primary || sentinel.may_list(id))
+            });
+
             let why = if !state.is_running(id) {
                 "is not running"
             } else if !is_primary && node.is.link != LinkState::Up {
@@ -77,8 +78,10 @@ impl ServiceHistory {
             };
             Some((InstanceId::Node(id), why))
         });
+
         let mut sentinels = state.plan.sentinels().zip(&state.sentinels);
-        let stalled = sentinels.find(|(_, it)| !it.is_running || it.is_in_tilt);
-        of_nodes.or(stalled.map(|(id, _)| (InstanceId::Sentinel(id), "is down or in TILT mode")))
+        let stalled = sentinels.find(|(_, sentinel)| !sentinel.is_running || sentinel.is_in_tilt);
+        unhealthy_node
+            .or(stalled.map(|(id, _)| (InstanceId::Sentinel(id), "is down or in TILT mode")))
     }
 }

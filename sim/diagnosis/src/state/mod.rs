@@ -90,13 +90,17 @@ impl DeploymentState {
     /// Returns the state before the first record of a run.
     pub fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> DeploymentState {
         let nodes = (0..).map(NodeId).zip(&plan.nodes).map(|(id, node)| {
-            let (primary, shard) = (plan.names().first_primary(id), plan.shard_of(id));
+            let primary = plan.names().first_primary(id);
+            let shard = plan.shard_of(id);
             TrackedNodeState::at_start(primary, shard, node.behaviour.unwrap_or(behaviour))
         });
+
+        // The addresses of names follow those of the nodes.
         let mut names = BTreeMap::<Addr, NameTarget>::new();
         for (name, nodes) in (plan.nodes.len() as u16..).map(Addr).zip(&plan.names) {
             names.entry(name).or_default().nodes = nodes.to_vec();
         }
+
         DeploymentState {
             plan: Arc::clone(plan),
             nodes: nodes.collect(),
@@ -164,14 +168,14 @@ impl DeploymentState {
     }
 
     /// Returns whether no packets pass between two hosts.
-    pub(crate) fn is_cut(&self, one: HostId, other: HostId) -> bool {
-        self.path_has(one, other, &[FaultKind::Cut, FaultKind::Clog])
+    pub(crate) fn is_cut(&self, first: HostId, second: HostId) -> bool {
+        self.path_has(first, second, &[FaultKind::Cut, FaultKind::Clog])
     }
 
     /// Returns whether a fault has held up packets between `host` and `node` since `time`.
     pub(crate) fn was_disrupted(&self, host: HostId, node: NodeId, time: Time) -> bool {
-        let own = self.plan.node_host(node);
-        let paths = [(host, own), (own, host), (own, own)];
+        let node_host = self.plan.node_host(node);
+        let paths = [(host, node_host), (node_host, host), (node_host, node_host)];
         (paths.iter()).any(|path| self.healed_at.get(path).is_some_and(|at| *at >= time))
     }
 
@@ -188,20 +192,23 @@ impl DeploymentState {
     }
 
     /// Returns whether one of these kinds of fault affects either direction between two hosts.
-    fn path_has(&self, one: HostId, other: HostId, kinds: &[FaultKind]) -> bool {
+    fn path_has(&self, first: HostId, second: HostId, kinds: &[FaultKind]) -> bool {
         let has = |from, to| {
             self.path_faults(from)
                 .any(|fault| fault.to == to && kinds.contains(&fault.kind))
         };
-        has(one, other) || has(other, one)
+        has(first, second) || has(second, first)
     }
 
     /// Returns the nodes that were primaries of a shard when they last ran, the newest first.
     pub(crate) fn primaries(&self, shard: usize) -> Vec<NodeId> {
-        let mut all = Vec::from_iter(self.shard_members(shard).map(|(id, _)| id));
-        all.retain(|id| self.node(*id).is.primary.is_none());
-        all.compact_sort_by_key(|id| std::cmp::Reverse(self.node(*id).promoted_at));
-        all
+        let mut primaries: Vec<NodeId> = self
+            .shard_members(shard)
+            .filter(|(_, node)| node.is.primary.is_none())
+            .map(|(id, _)| id)
+            .collect();
+        primaries.compact_sort_by_key(|id| std::cmp::Reverse(self.node(*id).promoted_at));
+        primaries
     }
 
     pub(crate) fn running_sentinels(&self) -> impl Iterator<Item = (SentinelId, &SentinelState)> {

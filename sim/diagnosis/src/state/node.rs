@@ -99,6 +99,7 @@ impl TrackedNodeState {
             Some(_) => (Role::Replica, LinkState::Down),
             None => (Role::Primary, LinkState::None),
         };
+
         TrackedNodeState {
             up: true,
             is: ReplicationRoleState {
@@ -168,7 +169,7 @@ impl TrackedNodeState {
             self.promoted_at = at;
         }
         self.write_gate = None;
-        if (self.is.role, self.is.primary) != (status.role, status.primary) {
+        if self.is.role != status.role || self.is.primary != status.primary {
             self.membership.on_role_change();
         }
         self.up = true;
@@ -181,7 +182,9 @@ impl TrackedNodeState {
 
     /// Records that the node's replication offset is at least `offset`.
     pub(super) fn advance_offset(&mut self, offset: u64) {
-        if let (true, Some((_, known))) = (self.has_reported, &mut self.replication) {
+        if self.has_reported
+            && let Some((_, known)) = &mut self.replication
+        {
             *known = offset.max(*known);
         }
     }
@@ -226,7 +229,9 @@ impl TrackedNodeState {
         verdict: GateVerdict,
     ) -> bool {
         let postponed = matches!(verdict, GateVerdict::Postponed(_));
-        self.held.extend(postponed.then_some(peer));
+        if postponed {
+            self.held.push(peer);
+        }
         if ReadOrWrite::of(command) == ReadOrWrite::Write {
             self.write_gate = closed_gate(verdict);
             // A shutdown that is aborted has no event of its own.
@@ -257,7 +262,8 @@ impl TrackedNodeState {
             FaultKind::HostUp => {
                 self.faults
                     .retain(|(fault, _)| *fault != FaultKind::HostDown);
-                (self.is_booting, self.history.reconfigured_at) = (true, at);
+                self.is_booting = true;
+                self.history.reconfigured_at = at;
             }
             FaultKind::Healed => {
                 if let Some(index) = self.faults.iter().position(|(fault, _)| *fault == of) {
@@ -275,7 +281,8 @@ impl TrackedNodeState {
 
     /// Clears the state that dies with the process.
     fn on_death(&mut self, at: Time) {
-        (self.is_booting, self.write_gate) = (false, None);
+        self.is_booting = false;
+        self.write_gate = None;
         self.history = NodeHistory::since(at);
         self.up = false;
         self.has_reported = false;

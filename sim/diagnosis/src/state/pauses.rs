@@ -15,12 +15,13 @@ pub(super) struct PauseHistory(Vec<(Range<Time>, PauseKind)>);
 impl PauseHistory {
     /// Keeps the later end and the stricter kind (`pauseActions`, 8.0.1, networking.c:4549).
     pub(super) fn begin(&mut self, mut period: Range<Time>, mut kind: PauseKind) {
-        if let Some((current, its_kind)) = self.0.pop_if(|(it, _)| it.end > period.start) {
+        if let Some((current, current_kind)) = self.0.pop_if(|(last, _)| last.end > period.start) {
             period.end = period.end.max(current.end);
-            if (its_kind, kind) == (PauseKind::Write, PauseKind::All) {
-                self.push(current.start..period.start, its_kind);
+            if current_kind == PauseKind::Write && kind == PauseKind::All {
+                self.push(current.start..period.start, current_kind);
             } else {
-                (period.start, kind) = (current.start, its_kind);
+                period.start = current.start;
+                kind = current_kind;
             }
         }
         self.push(period, kind);

@@ -119,7 +119,8 @@ impl NodeHistory {
         now: ReplicationRoleState,
     ) {
         let Some(before) = before else {
-            (self.reconfigured_at, self.is_as_restarted) = (at, at > Time::ZERO);
+            self.reconfigured_at = at;
+            self.is_as_restarted = at > Time::ZERO;
             return;
         };
         if before.primary != now.primary {
@@ -128,7 +129,8 @@ impl NodeHistory {
                 .take()
                 .filter(|(sent, _)| at <= *sent + ORDER_DELAY);
             self.reconfigured_by = order.map(|(_, sender)| sender);
-            (self.reconfigured_at, self.is_as_restarted) = (at, false);
+            self.reconfigured_at = at;
+            self.is_as_restarted = false;
             self.demoted_at = before.primary.map_or(Some(at), |_| self.demoted_at);
         }
         if before.link == LinkState::Up && now.link != LinkState::Up {

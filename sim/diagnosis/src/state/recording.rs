@@ -78,13 +78,18 @@ impl ClientHistory {
     fn push(&mut self, at: Time, change: ClientChange) {
         // A busy client's send time lies ahead of the trace.
         let at = self.changes.last().map_or(at, |(last, _)| at.max(*last));
+
+        // Before the watched period, only the latest changes are kept.
         if at < self.period.0 && self.changes.len() == 2 * LEAD_ENTRIES {
             // A client may rely on its last lookup for any length of time.
             let is_lookup = |(_, change): &(Time, _)| matches!(change, ClientChange::Lookup(_));
             let lookup = self.changes.drain(..LEAD_ENTRIES).rfind(is_lookup);
-            let oldest = self.changes[0].0;
-            self.changes.splice(..0, lookup.map(|(_, it)| (oldest, it)));
+            if let Some((_, lookup)) = lookup {
+                let oldest = self.changes[0].0;
+                self.changes.insert(0, (oldest, lookup));
+            }
         }
+
         if at <= self.period.1 {
             self.changes.push((at, change));
         }
@@ -180,7 +185,7 @@ impl<'a> OutageRecorder<'a> {
         }
     }
 
-    /// Returns whether the state needs `event`.
+    /// Records `event` as traffic of a watched client. Returns whether the state needs it too.
     fn record_net(&mut self, at: Time, event: TcpEvent<Message>) -> bool {
         let clients = self.plan.visit.as_ref();
         if let Some(history) = self.history_at(observing_host(&event))
@@ -194,13 +199,14 @@ impl<'a> OutageRecorder<'a> {
             } = &mut event
                 && let Reply::Module(call) = *reply
                 && clients
-                    .and_then(|it| it.reply(call))
-                    .is_some_and(|it| it.starts_with("-NOSCRIPT"))
+                    .and_then(|clients| clients.reply(call))
+                    .is_some_and(|text| text.starts_with("-NOSCRIPT"))
             {
                 *reply = Reply::Error(ErrorKind::Other);
             }
             history.push(at, ClientChange::Traffic(event));
         }
+
         match event {
             TcpEvent::Delivered {
                 from,
@@ -227,6 +233,8 @@ impl<'a> OutageRecorder<'a> {
         self.clients.get_mut(&self.plan.client_at(host)?)
     }
 
+    /// Counts the redirects that reach any application as errors, and records the start and the end
+    /// of a watched client's commands.
     fn record_client(&mut self, at: Time, client: ClientId, event: ClientEvent) {
         if let ClientEvent::Ended {
             command, outcome, ..
@@ -241,6 +249,7 @@ impl<'a> OutageRecorder<'a> {
                 .entry(kind.code().to_owned())
                 .or_default() += 1;
         }
+
         let Some(history) = self.clients.get_mut(&client) else {
             return;
         };
@@ -260,6 +269,7 @@ impl<'a> OutageRecorder<'a> {
                 };
                 cluster.initial_owner(slot)
             });
+
             let issued = IssuedCommand {
                 number: command,
                 kind: ReadOrWrite::of(kind),
@@ -274,16 +284,15 @@ impl<'a> OutageRecorder<'a> {
         } = event
             && let Some(command) = history.traffic.commands.remove(&command)
         {
+            // The trace lacks the text of an error that the model does not have.
             if outcome == CommandOutcome::Error(ErrorKind::Other)
                 && let Some(clients) = &self.plan.visit
             {
                 history.other_errors =
                     FailureKind::of(outcome, clients.command_error(client, command.number));
             }
-            history.push(
-                at,
-                ClientChange::Traffic(TrafficEvent::Ended(command, outcome)),
-            );
+            let ended = TrafficEvent::Ended(command, outcome);
+            history.push(at, ClientChange::Traffic(ended));
         }
     }
 }
@@ -309,8 +318,8 @@ impl Sink for OutageRecorder<'_> {
             if !matches!(annotation, Annotation::Complaint { .. }) {
                 self.annotations.push((at, host, annotation.clone()));
             }
-        } else if let (Some(history), Annotation::Lookup(name, _)) =
-            (self.history_at(host), annotation)
+        } else if let Some(history) = self.history_at(host)
+            && let Annotation::Lookup(name, _) = annotation
         {
             history.push(at, ClientChange::Lookup(*name));
             self.annotations.push((at, host, annotation.clone()));
@@ -320,6 +329,7 @@ impl Sink for OutageRecorder<'_> {
     fn record(&mut self, record: &Record) {
         self.refusals.observe(self.plan, record);
         self.service.observe(record);
+
         let is_kept = match record.event {
             Event::Net(event) => self.record_net(record.at, event),
             Event::Client(client, event) => {
@@ -333,10 +343,8 @@ impl Sink for OutageRecorder<'_> {
                 },
             ) => {
                 // Some states of a node show only in its answers.
-                let (last, gate) = (
-                    &mut self.write_gates[usize::from(node.0)],
-                    closed_gate(verdict),
-                );
+                let last = &mut self.write_gates[usize::from(node.0)];
+                let gate = closed_gate(verdict);
                 ReadOrWrite::of(command) == ReadOrWrite::Write
                     && std::mem::replace(last, gate) != gate
             }
@@ -345,12 +353,14 @@ impl Sink for OutageRecorder<'_> {
                 true
             }
             Event::Node(_, ServerEvent::Repeated { .. } | ServerEvent::Published { .. }) => false,
+            // The faults of unwatched clients are left out.
             Event::Fault { from, to, .. } => [from, to].iter().all(|host| {
                 let client = self.plan.client_at(*host);
                 client.is_none_or(|client| self.clients.contains_key(&client))
             }),
             Event::Node(..) | Event::Sentinel { .. } => true,
         };
+
         if is_kept {
             self.events.push(*record);
         }
@@ -367,24 +377,31 @@ impl Sink for OutageRecorder<'_> {
         };
         let mut commands: Vec<_> = commands.take(MAX_EXAMINED_COMMANDS).collect();
         commands.compact_sort_by_key(|pending| pending.command);
+
+        // Only the oldest command of each kind and shard is kept.
         let mut open: Vec<OpenCommand> = Vec::new();
         for pending in commands {
-            let (kind, number) = (ReadOrWrite::of(pending.kind), pending.command);
+            let kind = ReadOrWrite::of(pending.kind);
+            let number = pending.command;
             let shard = history
                 .traffic
                 .commands
                 .get(&number)
                 .map_or(NodeId(0), |command| command.shard);
-            if open.iter().any(|it| (it.kind, it.shard) == (kind, shard)) {
+            if open
+                .iter()
+                .any(|older| older.kind == kind && older.shard == shard)
+            {
                 continue;
             }
-            let mut before = history.open.iter();
-            let waiting_since = match before.find(|it| it.number == number) {
-                Some(it) if it.wait_reason == pending.waits => it.waiting_since,
+
+            let waiting_since = match history.open.iter().find(|before| before.number == number) {
+                Some(before) if before.wait_reason == pending.waits => before.waiting_since,
                 Some(_) => at,
                 // Older commands have hidden this one until now.
                 None => pending.issued_at,
             };
+
             open.push(OpenCommand {
                 kind,
                 shard,
@@ -393,6 +410,7 @@ impl Sink for OutageRecorder<'_> {
                 number,
             });
         }
+
         if open != history.open {
             history.push(at, ClientChange::Open(open.clone()));
             history.open = open;

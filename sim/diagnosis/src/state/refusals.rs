@@ -46,6 +46,7 @@ pub(crate) struct Refusals {
 }
 
 impl Refusals {
+    /// Tracks each node's dials, with their replies, until its replication link is up.
     pub(crate) fn observe(&mut self, plan: &Plan, record: &Record) {
         match record.event {
             Event::Net(TcpEvent::Dialled { from, to, .. }) => {
@@ -54,7 +55,8 @@ impl Refusals {
                     .is_some_and(|node| plan.node_host(node) == from)
                 {
                     let attempts = self.syncs.entry((from, to)).or_default();
-                    (attempts.dials, attempts.is_current_rejected) = (attempts.dials + 1, false);
+                    attempts.dials += 1;
+                    attempts.is_current_rejected = false;
                 }
             }
             Event::Net(TcpEvent::Delivered {
@@ -157,7 +159,8 @@ impl SyncAttempts {
             Reply::Continue { .. } | Reply::FullResync { .. } | Reply::DualChannelSync
         ) {
             // A handshake goes on after some errors, such as NOAUTH for its PING.
-            (self.rejected, self.is_current_rejected) = (None, false);
+            self.rejected = None;
+            self.is_current_rejected = false;
             self.granted += 1;
         }
     }

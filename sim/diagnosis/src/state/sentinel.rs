@@ -58,24 +58,29 @@ pub struct SentinelState {
 }
 
 impl SentinelState {
+    /// Returns the state of each Sentinel at the start of a run.
     pub(crate) fn all_of(plan: &Plan) -> Vec<SentinelState> {
+        let primary = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
+        let knows_peers = plan.sentinel.as_ref().is_some_and(|sentinel| !sentinel.new);
+        let peers = if knows_peers {
+            plan.sentinels().collect()
+        } else {
+            BTreeSet::new()
+        };
+
         let state = SentinelState {
             is_dead: false,
             is_running: true,
-            primary: plan.sentinel.as_ref().map(|it| it.primary),
-            monitored: plan.sentinel.as_ref().map(|sentinel| sentinel.primary),
+            primary,
+            monitored: primary,
             relisted: None,
             replicas: BTreeSet::new(),
-
             sdown_nodes: BTreeSet::new(),
             primary_down_at: Time::ZERO,
             has_odown: false,
             is_in_tilt: false,
             stall: None,
-            peers: plan
-                .sentinels()
-                .filter(|_| plan.sentinel.as_ref().is_some_and(|sentinel| !sentinel.new))
-                .collect(),
+            peers,
             replaced_peers: 0,
             vote: None,
             attempt: None,
@@ -91,9 +96,11 @@ impl SentinelState {
     fn forget_failure(&mut self) {
         self.sdown_nodes.clear();
         self.vote = None;
-        (self.has_odown, self.attempt) = (false, None);
+        self.has_odown = false;
+        self.attempt = None;
     }
 
+    /// Applies an event that this Sentinel has logged about a node or a peer.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "most events do not change why a failover waits"
@@ -104,27 +111,41 @@ impl SentinelState {
             InstanceId::Node(node) => Some(node),
             InstanceId::Sentinel(_) => None,
         };
+
         if matches!(what, E::SwitchPrimary | E::Monitor) {
             self.monitored = node;
         }
+
         // At its start, a Sentinel logs `+monitor` and reads its replicas from its file.
         let is_starting = self.primary.is_some();
         if matches!(what, E::SwitchPrimary | E::Reset) || (what == E::Monitor && !is_starting) {
             self.relisted = Some((at, what));
             self.replicas.clear();
         }
+
         if matches!(what, E::Dies | E::HostDown | E::Reset | E::Removed) {
-            (self.peers, self.replaced_peers) = (BTreeSet::new(), 0);
+            self.peers.clear();
+            self.replaced_peers = 0;
         } else if let (E::MetSentinel, InstanceId::Sentinel(peer)) = (what, about) {
-            self.replaced_peers += u64::from(!self.peers.insert(peer));
+            let is_met_again = !self.peers.insert(peer);
+            self.replaced_peers += u64::from(is_met_again);
         }
+
         match what {
-            E::Stopped => (self.is_running, self.stall) = (false, Some(SentinelStall::Stopped)),
+            E::Stopped => {
+                self.is_running = false;
+                self.stall = Some(SentinelStall::Stopped);
+            }
             E::Dies | E::HostDown => {
-                (self.is_dead, self.is_running, self.is_in_tilt) = (true, false, false);
+                self.is_dead = true;
+                self.is_running = false;
+                self.is_in_tilt = false;
                 self.forget_failure();
             }
-            E::GoesOn | E::StartsAgain => (self.is_dead, self.is_running) = (false, true),
+            E::GoesOn | E::StartsAgain => {
+                self.is_dead = false;
+                self.is_running = true;
+            }
             E::MetReplica => self.replicas.extend(node),
             E::Down => {
                 self.sdown_nodes.extend(node);
@@ -135,7 +156,10 @@ impl SentinelState {
             E::Up => self.sdown_nodes.retain(|down| Some(*down) != node),
             E::ObjectivelyDown | E::ObjectivelyUp => self.has_odown = what == E::ObjectivelyDown,
             E::TiltBegins => self.is_in_tilt = true,
-            E::TiltEnds => (self.is_in_tilt, self.stall) = (false, None),
+            E::TiltEnds => {
+                self.is_in_tilt = false;
+                self.stall = None;
+            }
             E::TryFailover => self.attempt = Some(FailoverAttempt::Electing),
             E::VoteForLeader => self.vote = Some(about),
             E::ElectedLeader => self.attempt = Some(FailoverAttempt::Selecting),
@@ -145,7 +169,10 @@ impl SentinelState {
                 self.primary = node;
                 self.forget_failure();
             }
-            E::Removed => (self.primary, self.monitored) = (None, None),
+            E::Removed => {
+                self.primary = None;
+                self.monitored = None;
+            }
             E::Reset => self.forget_failure(),
             _ if what.aborts_failover() => self.attempt = Some(FailoverAttempt::Aborted(what, at)),
             _ => {}

@@ -169,6 +169,7 @@ impl ServiceHistory {
             has_node_died: false,
             elections: ElectionHistory::default(),
         };
+
         for id in plan.sentinels() {
             history.update_sentinel(Time::ZERO, id);
         }
@@ -187,8 +188,10 @@ impl ServiceHistory {
         let now = record.at;
         self.elections.observe(&self.state, record);
         self.disturb_if(matches!(record.event, Event::Fault { .. }), now);
+
         match record.event {
             Event::Net(_) | Event::Client(..) | Event::Node(_, ServerEvent::Gate { .. }) => {}
+            // A fault on the path between two hosts.
             Event::Fault { kind, of, from, to } if from != to => {
                 if self.state.plan.client_at(from).is_none() {
                     self.last_fault_at = now;
@@ -202,6 +205,7 @@ impl ServiceHistory {
                     );
                 }
             }
+            // A fault of one host.
             Event::Fault { kind, from, .. } => {
                 self.state.observe(record);
                 self.last_fault_at = now;
@@ -232,8 +236,10 @@ impl ServiceHistory {
         }
     }
 
+    /// Applies an annotation that affects whether a client can be served.
     pub fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
         self.disturb_if(matches!(annotation, Annotation::DiskFaultBegins(_)), now);
+
         if let Annotation::Intervention(intervention) = *annotation {
             self.state.annotate(now, host, annotation);
             self.on_intervention(now, host, intervention);
@@ -242,7 +248,12 @@ impl ServiceHistory {
             history.set(now, until.max(history.at(now)), &mut self.changes);
             self.changes.insert(until);
         } else if let Annotation::Lookup(name, answer) = annotation {
-            self.disturb_if(answer.iter().any(|it| it.latency > Duration::ZERO), now);
+            self.disturb_if(
+                answer.iter().any(|answer| answer.latency > Duration::ZERO),
+                now,
+            );
+
+            // A missing or outdated answer misdirects even a correct client for a while.
             let is_current = |found: &Addr| self.state.resolve(*found) == self.state.resolve(*name);
             let useless_for = match answer {
                 None => REACTION_TIME,
@@ -256,13 +267,12 @@ impl ServiceHistory {
             Annotation::Monitors(_) | Annotation::WaitsToShutDown
         ) {
             self.state.annotate(now, host, annotation);
-            match self.state.plan.node_at(host) {
-                Some(id) => self.update_node(now, id),
-                None => self
-                    .state
-                    .plan
-                    .sentinels()
-                    .for_each(|id| self.update_sentinel(now, id)),
+            if let Some(id) = self.state.plan.node_at(host) {
+                self.update_node(now, id);
+            } else {
+                for id in self.state.plan.sentinels() {
+                    self.update_sentinel(now, id);
+                }
             }
         }
     }
@@ -270,7 +280,8 @@ impl ServiceHistory {
     /// Records evidence that a node would not serve, or that a client was misdirected. Such a
     /// state shows only in replies, so it is taken to last between two that are close together.
     pub fn interrupt(&mut self, host: HostId, period: Range<Time>) {
-        let (mut since, mut until) = (period.start, period.end + Duration(1));
+        let mut since = period.start;
+        let mut until = period.end + Duration(1);
         while let Some((&key, &end)) = self
             .interruptions
             .range((host, Time::ZERO)..=(host, until + REACTION_TIME))
@@ -278,7 +289,8 @@ impl ServiceHistory {
             && since <= end + REACTION_TIME
         {
             self.interruptions.remove(&key);
-            (since, until) = (since.min(key.1), until.max(end));
+            since = since.min(key.1);
+            until = until.max(end);
         }
         self.interruptions.insert((host, since), until);
     }
@@ -311,7 +323,10 @@ impl ServiceHistory {
     /// Returns whether anything that can make a request fail had happened by `time`.
     pub(crate) fn was_disturbed(&self, time: Time) -> bool {
         self.disturbed_at.is_some_and(|at| at <= time)
-            || self.pauses.iter().any(|it| !it.begun_by(time).is_empty())
+            || self
+                .pauses
+                .iter()
+                .any(|pauses| !pauses.begun_by(time).is_empty())
     }
 
     /// Returns whether a `REPLICAOF` of an operator or a program has changed a node's primary.
@@ -332,7 +347,7 @@ impl ServiceHistory {
         let node = self.state.node(id);
         let host = self.state.plan.node_host(id);
         let is_mild =
-            |it: &FaultKind| *it == FaultKind::Slow && !self.is_degraded((host, host), now);
+            |kind: &FaultKind| *kind == FaultKind::Slow && !self.is_degraded((host, host), now);
         let service = NodeService {
             answers: node.process() == ProcessState::Running
                 && node.faults.iter().all(|(kind, _)| is_mild(kind)),
@@ -345,10 +360,12 @@ impl ServiceHistory {
             has_moved: node.moved_to.is_some(),
             shard: node.shard,
         };
+
         self.members.entry(node.shard).or_default().insert(id);
         if !node.up {
             self.pauses[usize::from(id.0)].end(now);
         }
+
         // A node that is still starting has no service to disturb.
         let before = self.node(id, now);
         let has_served = now > Time::ZERO && before.answers && !before.is_cluster_down;
@@ -410,7 +427,7 @@ impl ServiceHistory {
     fn reaches(&self, client: ClientId, host: HostId, time: Time) -> bool {
         let path = (self.state.plan.client_host(client), host);
         !self.is_degraded(path, time)
-            && (self.path_faults.get(&path)).is_none_or(|it| it.at(time) == 0)
+            && (self.path_faults.get(&path)).is_none_or(|faults| faults.at(time) == 0)
     }
 
     /// Returns whether a node answers a client promptly, with anything.
@@ -451,6 +468,8 @@ impl ServiceHistory {
         if let Some(name) = self.names.get(&address) {
             return name.at(time);
         }
+
+        // The Sentinels that the client can ask must agree.
         if plan.sentinel.is_some() {
             let mut answers = plan
                 .sentinels()
@@ -461,8 +480,13 @@ impl ServiceHistory {
                         .then_some(sentinel.recommends)
                 });
             let first = answers.next()?;
-            return first.filter(|_| answers.all(|other| other == first));
+            return if answers.all(|other| other == first) {
+                first
+            } else {
+                None
+            };
         }
+
         let id = plan.addresses.node(address)?;
         let node = self.node(id, time);
         if node.has_moved && plan.dns().record_at(address).is_none() {
@@ -471,14 +495,15 @@ impl ServiceHistory {
             Some(id)
         } else {
             // A replica names its primary, in `REDIRECT` or in the reply to `ROLE`.
-            self.newest_primary(0, time)
-                .filter(|_| self.answers(client, id, time))
+            let primary = self.newest_primary(0, time)?;
+            self.answers(client, id, time).then_some(primary)
         }
     }
 
     /// Returns the nodes at which a correct client could be served. There may be none.
     pub(crate) fn servers(&self, demand: Demand, time: Time) -> InlineList<NodeId> {
         let plan = &self.state.plan;
+        // The primaries on which the demand depends. `None` stands for one that is missing.
         let needed = match demand.route {
             _ if self.is_interrupted(plan.client_host(demand.client), time) => InlineList::new(),
             _ if plan.cluster.is_none() => smallvec![self.advertised_primary(demand.client, time)],
@@ -503,6 +528,8 @@ impl ServiceHistory {
                     .collect()
             }
         };
+
+        // The client is served only if all of them serve.
         let serving = needed
             .into_iter()
             .map(|primary| primary.filter(|id| self.serves_as_primary(demand, *id, time)));
@@ -515,29 +542,33 @@ impl ServiceHistory {
         demand: Demand,
         period: Range<Time>,
     ) -> InlineList<(Range<Time>, InlineList<NodeId>)> {
-        let (plan, period) = (&self.state.plan, period.start..period.end.max(period.start));
-        let own = plan.client_host(demand.client);
+        let plan = &self.state.plan;
+        let period = period.start..period.end.max(period.start);
+
+        // The servers can change at a recorded change, or at either end of an interruption.
+        let client_host = plan.client_host(demand.client);
         let of_nodes = self
             .interruptions
             .range(..(HostId(plan.servers()), Time::ZERO));
-        let interruptions = of_nodes.chain(
-            self.interruptions
-                .range((own, Time::ZERO)..(own, Time::NEVER)),
-        );
-        let bounds = interruptions.flat_map(|((_, since), until)| [*since, *until]);
-        let mut times = InlineList::from_iter(bounds.filter(|time| period.contains(time)));
+        let of_client = self
+            .interruptions
+            .range((client_host, Time::ZERO)..(client_host, Time::NEVER));
+        let bounds = of_nodes
+            .chain(of_client)
+            .flat_map(|((_, since), until)| [*since, *until]);
+        let mut times: InlineList<Time> = bounds.filter(|time| period.contains(time)).collect();
         times.extend(self.changes.range(period.clone()).copied());
         times.sort_unstable();
-        let (mut spans, mut since, mut servers) = (
-            InlineList::new(),
-            period.start,
-            self.servers(demand, period.start),
-        );
+
+        let mut spans = InlineList::new();
+        let mut since = period.start;
+        let mut servers = self.servers(demand, period.start);
         for time in times {
             let next = self.servers(demand, time);
             if next != servers {
                 spans.push((since..time, servers));
-                (since, servers) = (time, next);
+                since = time;
+                servers = next;
             }
         }
         spans.push((since..period.end, servers));

@@ -67,7 +67,10 @@ impl DeploymentState {
 
     /// Returns the owner of a slot, unless it may have left its first shard.
     fn known_owner(&self, slot: HashSlot) -> Option<NodeId> {
-        let cluster = self.plan.cluster.as_ref().filter(|_| !self.moves_slots)?;
+        if self.moves_slots {
+            return None;
+        }
+        let cluster = self.plan.cluster.as_ref()?;
         let shard = self.plan.shard_of(cluster.initial_owner(slot)?);
         self.primaries(shard).first().copied()
     }
@@ -174,6 +177,7 @@ impl DeploymentState {
         }
     }
 
+    /// Applies an event of node `id`, and notes whether its state has changed.
     fn on_server_event(&mut self, at: Time, id: NodeId, event: ServerEvent) {
         let node = self.node_mut(id);
         let has_changed = match event {
@@ -216,7 +220,7 @@ impl DeploymentState {
                 claim,
                 ..
             } => {
-                if (command, reply) == (CommandKind::ReplicaOf, Reply::Ok) {
+                if command == CommandKind::ReplicaOf && reply == Reply::Ok {
                     node.history.record_order(at, ReplicaOfSender::Operator);
                 }
                 node.membership.update_claim(claim)
@@ -227,7 +231,10 @@ impl DeploymentState {
             | ServerEvent::Published { .. }
             | ServerEvent::Resync { .. } => false,
         };
-        self.changed.extend(has_changed.then_some(id));
+
+        if has_changed {
+            self.changed.push(id);
+        }
     }
 
     fn on_process_event(&mut self, at: Time, id: NodeId, event: ProcessEvent) -> bool {
@@ -269,6 +276,8 @@ impl DeploymentState {
         }
     }
 
+    /// Applies a fault of the host `from`, or of the path to `to` if that is another host. If `kind`
+    /// is `Healed`, `of` is the fault that ends.
     fn on_fault(&mut self, at: Time, kind: FaultKind, of: FaultKind, from: HostId, to: HostId) {
         if matches!(kind, FaultKind::Healed | FaultKind::HostUp) {
             self.healed_at.insert((from, to), at);
@@ -279,13 +288,16 @@ impl DeploymentState {
             // The refusals of a dead primary explain why the Sentinels know no replica.
             self.sentinel_refusals.remove(&from);
         }
+
         if from != to {
             let faults = self.paths.entry(from).or_default();
             if kind == FaultKind::Healed {
                 let ended = faults
                     .iter()
-                    .position(|fault| (fault.kind, fault.to) == (of, to));
-                ended.and_then(|index| faults.remove(index));
+                    .position(|fault| fault.kind == of && fault.to == to);
+                if let Some(index) = ended {
+                    faults.remove(index);
+                }
             } else if kind != FaultKind::Reset {
                 faults.push_back(TrackedPathFault {
                     kind,

@@ -43,8 +43,10 @@ impl Wording<'_> {
         let Some(answer) = answer else {
             return "gets no answer, because the resolver is down".to_owned();
         };
+
         let host = |address: &Addr| self.0.addresses.entry(*address).host.as_str();
-        let result = match &Vec::from_iter(answer.addresses.iter().map(host))[..] {
+        let hosts: Vec<&str> = answer.addresses.iter().map(host).collect();
+        let result = match &hosts[..] {
             [] => "does not exist".to_owned(),
             hosts => format!("resolves to the address {}", hosts.join(", ")),
         };

@@ -29,12 +29,13 @@ impl Wording<'_> {
             Obstacle::Servers(obstacle) => self.server_obstacle(obstacle),
             Obstacle::Rejected(failure, total) => clause!("{}", self.failure(failure, total.all)),
             Obstacle::Loop(commands, legs) => {
-                let reasons = Vec::from_iter(legs.iter().map(|leg| self.leg(name, leg)));
+                let reasons: Vec<_> = legs.iter().map(|leg| self.leg(name, leg)).collect();
                 let reuses = |leg: &DiagnosedLeg| leg.detour.iter().any(|(end, _)| end.is_reused);
-                let is_own = self.0.cluster.is_some() && matches!(&legs[..], [leg] if reuses(leg));
+                let redirects_to_itself =
+                    self.0.cluster.is_some() && matches!(&legs[..], [leg] if reuses(leg));
                 PhaseClause {
                     text: count(*commands, "command") + " looped: " + &reasons.join("; "),
-                    setting: is_own.then_some("cluster.own_address"),
+                    setting: redirects_to_itself.then_some("cluster.own_address"),
                 }
             }
             Obstacle::Lookup(address, problem) => self.lookup(*address, *problem),
@@ -46,7 +47,8 @@ impl Wording<'_> {
                 let nearby = self
                     .role_changes(nearby)
                     .map(|text| format!(", after {text}"));
-                let (node, nearby) = (self.node(*id), nearby.unwrap_or_default());
+                let node = self.node(*id);
+                let nearby = nearby.unwrap_or_default();
                 clause!("{name} waited for {node}, for an unknown reason{nearby}")
             }
         }
@@ -188,12 +190,13 @@ impl Wording<'_> {
 
     fn staleness(self, name: &str, staleness: &Staleness) -> PhaseClause {
         use Staleness::*;
-        let called = |target: StaleTarget| match target {
+        let target_name = |target: StaleTarget| match target {
             StaleTarget::Host(host) => self.host(host),
             StaleTarget::Vacant(address) => self.0.names().quoted().listener(address),
         };
-        let silent = |target| format!("the unresponsive {}", called(target));
+        let silent = |target| format!("the unresponsive {}", target_name(target));
         let reading = |replica| format!("{name} read from the replica {}, ", self.node(replica));
+
         match *staleness {
             Searching => clause!("{name} was looking for the primary"),
             Misled(ref advice) => self.advice(advice),
@@ -228,7 +231,7 @@ impl Wording<'_> {
                 ref evidence,
                 ref reason,
             } => {
-                let old = called(old);
+                let old = target_name(old);
                 let start = match (evidence, reason) {
                     (Some((failure, total)), _) => {
                         self.repeated_failure(name, &old, failure, *total)
@@ -312,7 +315,7 @@ impl Wording<'_> {
         let at = knowledge.asked_at;
         match knowledge
             .asked_again_at
-            .map(|it| short_span(it.since(at).0))
+            .map(|again_at| short_span(again_at.since(at).0))
         {
             Some(gap) => clause!(": it {query} at {at}, and not again for {gap}"),
             None => clause!(": it {query} at {at}, and never again"),
@@ -334,7 +337,8 @@ impl Wording<'_> {
                     ReplicaOfSender::Operator => "the operator".to_owned(),
                     ReplicaOfSender::Sentinel { by, .. } => self.sentinel(by),
                 };
-                let (old, naming) = (self.node(id), naming(by, "it"));
+                let old = self.node(id);
+                let naming = naming(by, "it");
                 clause!("{sender}'s REPLICAOF had demoted {old} at {at}, and {naming}")
             }
             WrongAdvice::LeaderNotSwitched(by, id) => clause!(
@@ -344,8 +348,10 @@ impl Wording<'_> {
         }
     }
 
+    /// Describes one redirect of a loop, and where the name in it led the client.
     fn leg(self, name: &str, diagnosed: &DiagnosedLeg) -> String {
-        let (leg, node) = (diagnosed.leg, self.node(diagnosed.leg.from));
+        let leg = diagnosed.leg;
+        let node = self.node(leg.from);
         let answer = self.failure_predicate(&AttemptFailure::Redirected(leg), 1);
         let text = match diagnosed.reason {
             LegReason::Migrating => format!("{node} was migrating the slot, and {answer}"),
@@ -357,6 +363,7 @@ impl Wording<'_> {
             }
             LegReason::SlotMap => format!("{node} {answer}, the owner in its own slot map"),
         };
+
         let Some((arrival, target)) = &diagnosed.detour else {
             return text;
         };
@@ -364,6 +371,7 @@ impl Wording<'_> {
         if target.nodes.contains(&arrival.node) {
             return format!("{text}, a name that led to {reached}");
         }
+
         let since = format!(" since {}", target.since);
         let target = self.nodes(&target.nodes) + only_if(target.since > Time::ZERO, &since);
         let mistake = if arrival.is_reused {

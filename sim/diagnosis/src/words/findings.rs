@@ -28,9 +28,11 @@ impl Wording<'_> {
         use RedirectLoopDiagnosis::*;
         let names = self.0.names().quoted();
         let down_since = |at| format!(", which had been down since {at}");
+
         match *why {
             OwnName(hop, elsewhere) => {
-                let (from, name) = (self.node(hop.from), names.address(hop.to));
+                let from = self.node(hop.from);
+                let name = names.address(hop.to);
                 let fate = elsewhere.map_or(format!("resolved to {from} itself"), |(id, since)| {
                     let to = self.node(id);
                     format!("had led to {to} since {since}, but the client came back to {from}")
@@ -41,10 +43,10 @@ impl Wording<'_> {
                 self.hand_over(old, &self.node(new))
                     + ": both were replicas, and each sent the client to the other"
             }
-            MutualReplicas(one, other) => format!(
+            MutualReplicas(first, second) => format!(
                 "{} were replicas of each other outside any failover, so each sent the client to \
                  the other",
-                self.nodes(&[one, other])
+                self.nodes(&[first, second])
             ),
             Repeated(hops, death) => format!(
                 "The client retried at {}, which sent {} consecutive redirects, the last one to \
@@ -55,18 +57,23 @@ impl Wording<'_> {
                 death.map(down_since).unwrap_or_default()
             ),
             DeadTarget(ref senders, death) => {
-                let (senders, target) = (self.nodes(senders), self.node(death.node));
+                let senders = self.nodes(senders);
+                let target = self.node(death.node);
                 format!("{senders} redirected to {target}{}", down_since(death.at))
             }
-            RoleChanges(ref all) => {
-                format!("Meanwhile {}", self.role_changes(all).unwrap_or_default())
+            RoleChanges(ref changes) => {
+                format!(
+                    "Meanwhile {}",
+                    self.role_changes(changes).unwrap_or_default()
+                )
             }
             ReplicaChain => {
                 "Each of these nodes was a replica, and sent the client to its primary".to_owned()
             }
             SlotMigration(slot, from, refusal) => {
                 let refusal = refusal.map_or(String::new(), |back| {
-                    let (target, to) = (self.node(back.from), self.0.names().listener(back.to));
+                    let target = self.node(back.from);
+                    let to = self.0.names().listener(back.to);
                     let role = back.status.role.name();
                     format!(". The target {target} was a {role}, and answered MOVED {to}")
                 });
@@ -77,11 +84,13 @@ impl Wording<'_> {
                     self.node(from)
                 )
             }
-            OwnersDisagree(slot, one, other) => {
-                let (slot, one, other) = (slot.0, self.node(one), self.node(other));
+            OwnersDisagree(slot, first, second) => {
+                let slot = slot.0;
+                let first = self.node(first);
+                let second = self.node(second);
                 format!(
-                    "{one} considered {other} the owner of slot {slot}, and {other} considered \
-                     {one} the owner"
+                    "{first} considered {second} the owner of slot {slot}, and {second} considered \
+                     {first} the owner"
                 )
             }
             SetSlot(slot) => format!(
@@ -127,24 +136,30 @@ impl Wording<'_> {
                 NotStarted => "did not start an election".to_owned(),
                 Scheduled(at) => format!("had scheduled an election for {at}"),
                 Stood(results, later) => {
-                    let results = results.iter().map(|result| self.election(result));
+                    let results: Vec<_> =
+                        results.iter().map(|result| self.election(result)).collect();
                     let more = format!(". It tried {}", count(*later as u64, "more time"));
-                    Vec::from_iter(results).join(&format!(". {name} ")) + only_if(*later > 0, &more)
+                    results.join(&format!(". {name} ")) + only_if(*later > 0, &more)
                 }
             };
             format!(" {name} {predicate}.")
         });
-        String::from_iter(sentences) + only_if(replicas.is_empty(), " It has no replica.")
+        sentences.collect::<String>() + only_if(replicas.is_empty(), " It has no replica.")
     }
 
     fn election(self, result: &ElectionResult) -> String {
-        let (epoch, votes) = (result.epoch, count_votes(result.votes));
+        let epoch = result.epoch;
         if result.is_won {
             return format!("won the election of epoch {epoch}");
         }
-        let voters = (result.refusals.iter())
-            .map(|(voter, why)| format!("{} ({})", self.node(*voter), why.describe()));
-        let voters = join_nodes(&Vec::from_iter(voters));
+
+        let votes = count_votes(result.votes);
+        let voters: Vec<_> = result
+            .refusals
+            .iter()
+            .map(|(voter, why)| format!("{} ({})", self.node(*voter), why.describe()))
+            .collect();
+        let voters = join_nodes(&voters);
         let refused = only_if(!voters.is_empty(), ", refused by ");
         format!("did not win the election of epoch {epoch}: {votes}{refused}{voters}")
     }

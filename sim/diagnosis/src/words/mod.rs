@@ -37,7 +37,9 @@ impl PhaseClause {
     }
 
     fn with_detail(mut self, detail: Option<String>) -> PhaseClause {
-        self.text.extend(detail.map(|detail| format!(": {detail}")));
+        if let Some(detail) = detail {
+            self.text += &format!(": {detail}");
+        }
         self
     }
 }
@@ -73,7 +75,8 @@ impl Wording<'_> {
     }
 
     fn nodes(self, nodes: &[NodeId]) -> String {
-        join_nodes(&Vec::from_iter(nodes.iter().map(|node| self.node(*node))))
+        let names: Vec<_> = nodes.iter().map(|node| self.node(*node)).collect();
+        join_nodes(&names)
     }
 
     fn role_changes(self, entries: &[RoleLogEntry]) -> Option<String> {
@@ -86,6 +89,6 @@ impl Wording<'_> {
             };
             format!("{} {became} at {}", self.node(entry.node), entry.at)
         });
-        (!entries.is_empty()).then(|| join_with_and(&Vec::from_iter(changes)))
+        (!entries.is_empty()).then(|| join_with_and(&changes.collect::<Vec<_>>()))
     }
 }

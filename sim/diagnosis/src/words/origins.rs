@@ -27,6 +27,7 @@ impl Wording<'_> {
             Some(primary) => format!("a replica of {} at {at}", self.host_at(primary)),
             None => format!("a primary at {at}"),
         };
+
         match *fact {
             FinalObstacle(ref why) => format!("At the end, {}.", self.server_obstacle(why).text),
             Started(id, to, at) => format!("{} started as {}.", self.node(id), role(to, at)),
@@ -49,7 +50,8 @@ impl Wording<'_> {
                 format!("{} promoted {} at {at}.", self.sentinel(by), self.node(id))
             }
             Reconfigured(id, to, at, Sentinel { by, event, .. }) => {
-                let (by, name) = (self.sentinel(by), self.node(id));
+                let by = self.sentinel(by);
+                let name = self.node(id);
                 format!("{by} made {name} {} ({}).", role(to, at), event.name())
             }
             ListedTwice {
@@ -58,14 +60,17 @@ impl Wording<'_> {
                 event,
                 has_moved,
             } => {
-                let (by, name, event) = (self.sentinel(by), self.node(node), event.name());
+                let by = self.sentinel(by);
+                let name = self.node(node);
+                let event = event.name();
                 let when = only_if(has_moved, " after its address changed");
                 format!(
                     "{by} listed {name} as a replica of {name}{when}, and demoted it ({event})."
                 )
             }
             StillMonitored(id, ref by) => {
-                let by = join_with_and(&Vec::from_iter(by.iter().map(|id| self.sentinel(*id))));
+                let sentinels: Vec<_> = by.iter().map(|id| self.sentinel(*id)).collect();
+                let by = join_with_and(&sentinels);
                 format!("{by} still monitored {} as the primary.", self.node(id))
             }
             NotDemoted(id, ref why) => self.neglect(id, why) + ", so none demotes it.",

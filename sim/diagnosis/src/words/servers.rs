@@ -48,6 +48,7 @@ impl Wording<'_> {
         )
     }
 
+    /// Describes an unavailable node, and the stage of its failover if it has one.
     fn unavailable(
         self,
         id: NodeId,
@@ -62,6 +63,7 @@ impl Wording<'_> {
             NodeCondition::Loading => format!("{name} was loading its dataset"),
             NodeCondition::CutOff => format!("the client could not reach {name}"),
         };
+
         let Some(stage) = stage else {
             return clause!("{condition}");
         };
@@ -126,6 +128,7 @@ impl Wording<'_> {
             clause!("{} could not fail over, because it {state}", self.node(id))
                 .governed_by(setting)
         };
+
         match *stage {
             NoReplica => clause!("it had no running replica"),
             TooFewVoters { running, all } => clause!(
@@ -152,18 +155,21 @@ impl Wording<'_> {
             Lost(id) => clause!("{} had not won its last election", self.node(id))
                 .governed_by("cluster-node-timeout"),
             SplitVote(epoch, ref results, needed) => {
-                let (ids, votes): (Vec<_>, Vec<_>) = results
+                let (names, votes): (Vec<_>, Vec<_>) = results
                     .iter()
-                    .map(|it| (self.node(it.0), it.1.to_string()))
+                    .map(|(id, votes)| (self.node(*id), votes.to_string()))
                     .unzip();
-                let (names, votes) = (join_with_and(&ids), join_with_and(&votes));
+                let names = join_with_and(&names);
+                let votes = join_with_and(&votes);
                 clause!(
                     "{names} stood in epoch {epoch}, and got {votes} of the {needed} votes needed"
                 )
                 .governed_by("cluster-node-timeout")
             }
             Refused(id, (voter, why)) => {
-                let (name, voter, why) = (self.node(id), self.node(voter), why.describe());
+                let name = self.node(id);
+                let voter = self.node(voter);
+                let why = why.describe();
                 clause!("{voter} had refused to vote for {name}, because {why}")
                     .governed_by("cluster-node-timeout")
             }
@@ -174,11 +180,13 @@ impl Wording<'_> {
 
     fn sentinel_stage(self, stage: &SentinelStage) -> PhaseClause {
         use SentinelStage::*;
-        let (all, quorum) = (self.0.sentinels().count(), self.0.lowest_quorum());
+        let all = self.0.sentinels().count();
+        let quorum = self.0.lowest_quorum();
         let only = |running: usize| match running {
             1 => format!("only 1 of {all} Sentinels was running"),
             _ => format!("only {running} of {all} Sentinels were running"),
         };
+
         match *stage {
             ImpossibleQuorum => {
                 clause!("the quorum of {quorum} exceeds the number of Sentinels, {all}")
@@ -224,7 +232,7 @@ impl Wording<'_> {
             }
             NoGoodReplica(leader, ref objections) => {
                 let reasons = objections.iter().map(|(id, why)| self.objection(*id, *why));
-                let reasons = Vec::from_iter(reasons).join(", and ");
+                let reasons = reasons.collect::<Vec<_>>().join(", and ");
                 let view = format!("the leader {} {reasons}", self.sentinel(leader));
                 clause!("Sentinel had found no replica that it could promote")
                     .with_detail((!objections.is_empty()).then_some(view))
@@ -261,7 +269,8 @@ impl Wording<'_> {
     }
 
     pub(super) fn marked_down(self, id: NodeId, has_moved: bool) -> String {
-        let (name, place) = (self.node(id), only_if(has_moved, " at a new address"));
+        let name = self.node(id);
+        let place = only_if(has_moved, " at a new address");
         format!("{name} marked down, although {name} ran{place}")
     }
 
