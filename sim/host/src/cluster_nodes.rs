@@ -26,12 +26,15 @@ impl<'a> ClusterNodesLine<'a> {
     /// Splits a line into its fields. Returns `None` if it has too few.
     pub fn parse(line: &'a str) -> Option<ClusterNodesLine<'a>> {
         let mut words = line.split_ascii_whitespace();
-        let (id, address, flags, primary) =
-            (words.next()?, words.next()?, words.next()?, words.next()?);
+        let id = words.next()?;
+        let address = words.next()?;
+        let flags = words.next()?;
+        let primary = words.next()?;
         let ping_sent = words.next()?;
         // The time of the last `PONG` comes before the epoch.
         let epoch = words.nth(1)?;
         let link = words.next()?;
+
         Some(ClusterNodesLine {
             id,
             primary: (primary != "-").then_some(primary),
@@ -57,7 +60,7 @@ impl<'a> ClusterNodesLine<'a> {
 
     /// Returns whether the node has this flag.
     pub fn has_flag(&self, flag: &str) -> bool {
-        self.flags().any(|own| own == flag)
+        self.flags().any(|listed| listed == flag)
     }
 
     /// Returns whether the node is a primary.
@@ -86,7 +89,8 @@ impl<'a> ClusterNodesLine<'a> {
             .filter(|word| !word.starts_with('['))
             .map(|word| {
                 let (first, last) = word.split_once('-').unwrap_or((word, word));
-                let (first, last) = (first.parse().ok()?, last.parse().ok()?);
+                let first = first.parse().ok()?;
+                let last = last.parse().ok()?;
                 (first <= last && last < HASH_SLOTS).then_some((first, last))
             })
     }

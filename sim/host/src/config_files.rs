@@ -67,16 +67,19 @@ pub fn nodes_conf(
     let nodes = (0..).map(NodeId).zip(&epochs);
     for (node, epoch) in nodes.filter(|(node, _)| cluster.are_acquainted(me, *node)) {
         let root = plan.root_of(node);
+
         text += &format!("{} {}", cluster_id(node), address(node));
         if with_shard_ids {
             text += &format!(",,shard-id={}", shard_id(root));
         }
+
         text += if node == me { " myself," } else { " " };
         if root == node {
             text += "master -";
         } else {
             text += &format!("slave {}", cluster_id(root));
         }
+
         text += &format!(" 0 0 {epoch} connected");
         for (first, last) in &cluster.slots[usize::from(node.0)] {
             text += &format!(" {}", first.0);
@@ -86,11 +89,13 @@ pub fn nodes_conf(
         }
         text.push('\n');
     }
-    let highest = epochs.into_iter().max().filter(|_| !cluster.is_alone(me));
-    text + &format!(
-        "vars currentEpoch {} lastVoteEpoch 0\n",
-        highest.unwrap_or(0)
-    )
+
+    let current_epoch = if cluster.is_alone(me) {
+        0
+    } else {
+        epochs.into_iter().max().unwrap_or(0)
+    };
+    text + &format!("vars currentEpoch {current_epoch} lastVoteEpoch 0\n")
 }
 
 /// Returns the `myid` of a Sentinel.
@@ -113,6 +118,7 @@ pub fn monitor_settings(
     let mut lines = Vec::new();
     let mut set =
         |name: &str, value: &dyn Display| lines.push(format!("sentinel {name} {service} {value}"));
+
     let primary = address(InstanceId::Node(sentinels.primary));
     set("monitor", &format!("{primary} {}", config.quorum));
     set("down-after-milliseconds", &millis(config.down_after));
@@ -124,6 +130,7 @@ pub fn monitor_settings(
     if let Some(password) = password {
         set("auth-pass", &password);
     }
+
     if !sentinels.new {
         for replica in replicas {
             set("known-replica", &address(InstanceId::Node(replica)));

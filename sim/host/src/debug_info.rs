@@ -93,11 +93,14 @@ impl<'a> Executable<'a> {
             let bytes = section.and_then(|section| section.data().ok());
             gimli::Result::Ok(EndianSlice::new(bytes.unwrap_or_default(), LittleEndian))
         })?;
-        let (mut table, mut indices) = (LineTable::default(), BTreeMap::new());
+
+        let mut table = LineTable::default();
+        let mut indices = BTreeMap::new();
         let mut headers = dwarf.units();
         while let Some(header) = headers.next()? {
             table.add_unit(&dwarf, &dwarf.unit(header)?, &mut indices)?;
         }
+
         let code: Vec<_> = self
             .code_sections()
             .map(|(start, bytes)| start..start.saturating_add(bytes.len() as u64))
@@ -119,16 +122,23 @@ impl LineTable {
         let Some(program) = unit.line_program.clone() else {
             return Ok(());
         };
+
         let header = program.header();
         let mut files = Vec::new();
         // File numbers start at 0 in DWARF 5, and at 1 before it.
         for file in (0..=header.file_names().len() as u64).map_while(|number| header.file(number)) {
-            let mut parts = Vec::from_iter(unit.comp_dir);
-            // Directory 0 is the compilation directory itself.
-            let directory = (file.directory(header)).filter(|_| file.directory_index() != 0);
-            for part in directory.into_iter().chain([file.path_name()]) {
-                parts.push(dwarf.attr_string(unit, part)?);
+            let mut parts = Vec::new();
+            if let Some(compilation_directory) = unit.comp_dir {
+                parts.push(compilation_directory);
             }
+            // Directory 0 is the compilation directory itself.
+            if file.directory_index() != 0
+                && let Some(directory) = file.directory(header)
+            {
+                parts.push(dwarf.attr_string(unit, directory)?);
+            }
+            parts.push(dwarf.attr_string(unit, file.path_name())?);
+
             let texts = parts.iter().map(|part| part.to_string_lossy().into_owned());
             let path = join_paths(&texts.collect::<Vec<_>>());
             files.push(*indices.entry(path).or_insert_with_key(|path| {
@@ -136,7 +146,10 @@ impl LineTable {
                 self.files.len() - 1
             }));
         }
-        let (mut rows, mut sequence) = (program.rows(), Vec::<LineRow>::new());
+
+        // Each row reaches to the next one of its sequence.
+        let mut rows = program.rows();
+        let mut sequence = Vec::<LineRow>::new();
         while let Some((_, row)) = rows.next_row()? {
             if let Some(previous) = sequence.last_mut() {
                 previous.bytes = row.address().saturating_sub(previous.address);
@@ -145,8 +158,13 @@ impl LineTable {
                 // The sequence of a discarded function starts at 0. A row at the end of a sequence
                 // has the address of the next function.
                 let is_linked = sequence.first().is_some_and(|first| first.address != 0);
-                let is_code = |own: &LineRow| own.line != 0 && own.address < row.address();
-                (self.rows).extend(sequence.drain(..).filter(|own| is_linked && is_code(own)));
+                if is_linked {
+                    let is_code =
+                        |line_row: &LineRow| line_row.line != 0 && line_row.address < row.address();
+                    self.rows.extend(sequence.drain(..).filter(is_code));
+                } else {
+                    sequence.clear();
+                }
             } else if let Some(&file) = files.get(row.file_index() as usize) {
                 sequence.push(LineRow {
                     address: row.address(),

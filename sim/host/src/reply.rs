@@ -206,6 +206,7 @@ fn parse_sentinel(
         let addr = address(host, port.parse().ok()?)?;
         Some(NodeId(addr.0))
     };
+
     let texts: Vec<String> = items.iter().filter_map(Resp::text).collect();
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
     match texts[..] {
@@ -247,6 +248,7 @@ fn parse_sentinel(
     }
 }
 
+/// Translates an array reply. One that the model does not interpret keeps only its length.
 fn convert_array(
     command: CommandKind,
     items: &[Resp],
@@ -257,10 +259,12 @@ fn convert_array(
     if command == CommandKind::MGet {
         return Some(Reply::Elements(ReplyValuesRef { first: 0, count }));
     }
+
     let word = items.first().and_then(Resp::text);
     if command == CommandKind::Sentinel || word.as_deref() == Some("pmessage") {
         return parse_sentinel(items, address).map(Reply::Sentinel);
     }
+
     let with_role = |role, link, primary| {
         let failover = replication.failover;
         info_reply(
@@ -272,6 +276,7 @@ fn convert_array(
             primary,
         )
     };
+
     match (command, word.as_deref()) {
         (CommandKind::Subscribe, Some("subscribe" | "psubscribe"))
         | (CommandKind::SSubscribe, Some("ssubscribe")) => Some(Reply::Subscribed),
@@ -280,7 +285,8 @@ fn convert_array(
             Some(with_role(Role::Primary, LinkState::None, None))
         }
         (CommandKind::Role, Some("slave")) => {
-            let (Some(host), Some(Resp::Int(port))) = (items.get(1)?.text(), items.get(2)) else {
+            let host = items.get(1)?.text()?;
+            let Resp::Int(port) = items.get(2)? else {
                 return None;
             };
             let link = match items.get(3)?.text()?.as_str() {

@@ -46,13 +46,16 @@ impl<'a> RawRespToken<'a> {
     pub fn split_off(bytes: &mut &'a [u8]) -> Option<RawRespToken<'a>> {
         let (&kind, line) = bytes.split_first()?;
         let end = line.windows(2).position(|pair| pair == b"\r\n")?;
-        let (mut text, mut rest) = (&line[..end], &line[end + 2..]);
+        let mut text = &line[..end];
+        let mut rest = &line[end + 2..];
+
         // A null has the length -1, which does not parse.
         let length = parse_number::<usize>(text);
         let is_blob = matches!(kind, b'$' | b'=' | b'!') && length.is_some();
         let children = match (kind, length.unwrap_or(0)) {
             (_, length) if is_blob => {
-                (text, rest) = (rest.get(..length)?, rest.get(length.checked_add(2)?..)?);
+                text = rest.get(..length)?;
+                rest = rest.get(length.checked_add(2)?..)?;
                 0
             }
             (b'*' | b'~' | b'>', count) => count,
@@ -61,6 +64,7 @@ impl<'a> RawRespToken<'a> {
             (b'|', count) => count.saturating_mul(2).saturating_add(1),
             _ => 0,
         };
+
         *bytes = rest;
         Some(RawRespToken {
             kind,

@@ -35,18 +35,22 @@ fn is_statement(line: &str) -> bool {
 }
 
 impl ChangedFile {
+    /// Records the text of a hunk, and the lines that it changes by their numbers in the new file.
     fn add_hunk(&mut self, hunk: &Hunk<'_, str>) {
         self.hunk_text
             .extend([hunk.function_context().unwrap_or_default(), "\n"]);
-        for place in hunk.lines().split(|line| matches!(line, Line::Context(_))) {
-            let deleted = place
+
+        // A run of changed lines removes statements if it deletes more of them than it adds.
+        for changed_run in hunk.lines().split(|line| matches!(line, Line::Context(_))) {
+            let deleted = changed_run
                 .iter()
                 .filter(|line| matches!(line, Line::Delete(text) if is_statement(text)));
-            let added = place
+            let added = changed_run
                 .iter()
                 .filter(|line| matches!(line, Line::Insert(text) if is_statement(text)));
             self.deletes_statements |= deleted.count() > added.count();
         }
+
         let range = hunk.new_range();
         // An empty range names the line before it.
         let first = range.start().saturating_add(range.is_empty().into());
@@ -61,10 +65,12 @@ impl ChangedFile {
                 }
                 continue;
             }
+
             if let Line::Insert(_) = line {
                 self.added_lines.insert(number);
-                self.added_statements
-                    .extend(is_statement(text).then_some(number));
+                if is_statement(text) {
+                    self.added_statements.insert(number);
+                }
             }
             number = number.saturating_add(1);
         }
@@ -90,6 +96,7 @@ impl ChangedLines {
                 "this is a context diff; expected the output of `git diff` or `diff -u`".to_owned(),
             ));
         }
+
         let mut files: Vec<ChangedFile> = Vec::new();
         for patch in PatchSet::parse(&diff, ParseOptions::unidiff()) {
             let patch = patch.map_err(|error| {
@@ -102,6 +109,7 @@ impl ChangedLines {
             let Some(patch) = patch.patch().as_text() else {
                 continue;
             };
+
             let [old, new] = [patch.original(), patch.modified()]
                 .map(|path| path.filter(|path| *path != "/dev/null"));
             let Some(new) = new else { continue };
@@ -113,6 +121,7 @@ impl ChangedLines {
                 added_statements: BTreeSet::new(),
                 deletes_statements: false,
             };
+
             let path = &file.path.text;
             if patch.hunks().is_empty() {
                 return Err(CoverageError(format!(
@@ -125,7 +134,10 @@ impl ChangedLines {
                      use one diff of the whole series, such as `git diff BASE`"
                 )));
             }
-            patch.hunks().iter().for_each(|hunk| file.add_hunk(hunk));
+
+            for hunk in patch.hunks() {
+                file.add_hunk(hunk);
+            }
             files.push(file);
         }
         Ok(ChangedLines { files })

@@ -17,7 +17,7 @@ pub(super) fn remove_ambiguous_rows(rows: &mut Vec<LineRow>, executable: &Execut
         let owner = at_address[at_address.len() - 1];
         let is_join = targets.binary_search(&owner.address).is_ok();
         let is_certain =
-            |row: &&LineRow| !is_join || (row.file, row.line) == (owner.file, owner.line);
+            |row: &&LineRow| !is_join || (row.file == owner.file && row.line == owner.line);
         kept.extend(at_address.iter().filter(is_certain));
     }
     *rows = kept;

@@ -77,14 +77,18 @@ fn definitions(source: &str) -> impl Iterator<Item = (&str, &str)> {
 
 /// Returns the names of the functions in `sources` that lead to those in `code`.
 fn callers_of<'a>(code: &'a str, sources: &'a [String]) -> BTreeSet<&'a str> {
-    let all = Vec::from_iter(sources.iter().flat_map(|source| definitions(source)));
+    let functions: Vec<_> = sources
+        .iter()
+        .flat_map(|source| definitions(source))
+        .collect();
     let direct_callers = |callee: &&str| {
         let call = format!("{callee}(");
-        let callers = all.iter().filter(|(_, body)| body.contains(&call));
-        let names = Vec::from_iter(callers.map(|(name, _)| *name));
+        let callers = functions.iter().filter(|(_, body)| body.contains(&call));
+        let names: Vec<_> = callers.map(|(name, _)| *name).collect();
         (names.len() <= MAX_CALLERS).then_some(names)
     };
-    let mut level = BTreeSet::from_iter(definitions(code).map(|(name, _)| name));
+
+    let mut level: BTreeSet<_> = definitions(code).map(|(name, _)| name).collect();
     let mut found = BTreeSet::new();
     for _ in 0..CALLER_DEPTH {
         level = level

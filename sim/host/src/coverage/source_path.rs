@@ -6,9 +6,9 @@ fn components_from_end(path: &str) -> impl Iterator<Item = &str> {
     path.rsplit('/').filter(|part| !matches!(*part, "" | "."))
 }
 
-fn common_suffix(one: &str, other: &str) -> usize {
-    let pairs = components_from_end(one).zip(components_from_end(other));
-    pairs.take_while(|(one, other)| one == other).count()
+fn common_suffix(left: &str, right: &str) -> usize {
+    let pairs = components_from_end(left).zip(components_from_end(right));
+    pairs.take_while(|(left, right)| left == right).count()
 }
 
 /// The path of a source file, which may begin with directories that the compiler did not see.

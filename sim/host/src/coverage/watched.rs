@@ -166,8 +166,10 @@ impl WatchedLines {
         })
     }
 
+    /// Finds the selected lines in the executable `bytes`, and the breakpoints that watch them.
     fn resolve(bytes: &[u8], selection: &LineSelection) -> Result<WatchedLines, String> {
         let (table, event_loop) = read_line_table(bytes)?;
+
         let changes: Vec<WatchedFile> = (selection.changed.iter())
             .flat_map(|changed| &changed.files)
             .map(|change| WatchedFile::with_changed_lines(change, &table))
@@ -182,6 +184,7 @@ impl WatchedLines {
         for file in whole_files.chunks(1) {
             require_source(file, "the files to watch")?;
         }
+
         let patch_words = (selection.changed.iter())
             .flat_map(|changed| changed.files.iter().zip(&changes))
             .filter_map(|(change, file)| {
@@ -196,36 +199,19 @@ impl WatchedLines {
                 .zip(&changes)
                 .all(|(change, file)| file.has_code_for(change))
         });
-        // The field `e_entry` of the ELF header.
-        let entry = u64::from_le_bytes(std::array::from_fn(|index| bytes[24 + index]));
+
         let mut files: Vec<WatchedFile> = changes.into_iter().chain(whole_files).collect();
-        let mut rows_by_line: BTreeMap<SourceLine, Vec<LineRow>> = BTreeMap::new();
-        for file in &files {
-            let lines = (file.lines.keys()).filter_map(|line| Some((file.source?, *line)));
-            rows_by_line.extend(lines.map(|line| (line, Vec::new())));
-        }
-        for row in &table.rows {
-            if let Some(rows) = rows_by_line.get_mut(&(row.file, row.line)) {
-                rows.push(*row);
-            }
-        }
-        let mut breakpoints: BTreeMap<i32, Vec<u32>> = BTreeMap::new();
-        for (id, rows) in (0..).zip(rows_by_line.values()) {
-            // An optimizer moves a line's other instructions to places that run without it. They
-            // count only where there is no statement, as in the second line of a condition.
-            let has_statement = rows.iter().any(|row| row.is_statement);
-            for row in rows.iter().filter(|row| row.is_statement == has_statement) {
-                let offset = i32::try_from(row.address.wrapping_sub(event_loop).cast_signed());
-                let offset = offset.map_err(|_| "has more than 2 GiB of code")?;
-                breakpoints.entry(offset).or_default().push(id);
-            }
-        }
+        let rows_by_line = rows_of_watched_lines(&files, &table.rows);
+        let breakpoints = place_breakpoints(&rows_by_line, event_loop)?;
+
+        // A line's ID is its position among all watched lines, as in `place_breakpoints`.
         let ids: BTreeMap<SourceLine, u32> = rows_by_line.into_keys().zip(0..).collect();
         for file in &mut files {
             for (line, id) in &mut file.lines {
                 *id = ids[&(file.source.expect("a file with lines is a source"), *line)];
             }
         }
+
         let changed = files.iter().filter(|file| file.changed);
         let changed: BTreeSet<&u32> = changed.flat_map(|file| file.lines.values()).collect();
         let changed_breakpoints = breakpoints
@@ -233,6 +219,9 @@ impl WatchedLines {
             .enumerate()
             .filter_map(|(index, ids)| ids.iter().any(|id| changed.contains(id)).then_some(index))
             .collect();
+
+        // The field `e_entry` of the ELF header.
+        let entry = u64::from_le_bytes(std::array::from_fn(|index| bytes[24 + index]));
         Ok(WatchedLines {
             changed_breakpoints,
             changes_only_code,
@@ -249,4 +238,43 @@ impl WatchedLines {
     pub fn files(&self) -> &[WatchedFile] {
         &self.files
     }
+}
+
+/// Returns the rows of the line table for each watched line of `files`.
+fn rows_of_watched_lines(
+    files: &[WatchedFile],
+    rows: &[LineRow],
+) -> BTreeMap<SourceLine, Vec<LineRow>> {
+    let mut rows_by_line: BTreeMap<SourceLine, Vec<LineRow>> = BTreeMap::new();
+    for file in files {
+        let lines = (file.lines.keys()).filter_map(|line| Some((file.source?, *line)));
+        rows_by_line.extend(lines.map(|line| (line, Vec::new())));
+    }
+
+    for row in rows {
+        if let Some(line_rows) = rows_by_line.get_mut(&(row.file, row.line)) {
+            line_rows.push(*row);
+        }
+    }
+    rows_by_line
+}
+
+/// Returns the IDs of the lines at each breakpoint, by its offset from the address `event_loop`. A
+/// line's ID is its position in `rows_by_line`.
+fn place_breakpoints(
+    rows_by_line: &BTreeMap<SourceLine, Vec<LineRow>>,
+    event_loop: u64,
+) -> Result<BTreeMap<i32, Vec<u32>>, String> {
+    let mut breakpoints: BTreeMap<i32, Vec<u32>> = BTreeMap::new();
+    for (id, rows) in (0..).zip(rows_by_line.values()) {
+        // An optimizer moves a line's other instructions to places that run without it. They
+        // count only where there is no statement, as in the second line of a condition.
+        let has_statement = rows.iter().any(|row| row.is_statement);
+        for row in rows.iter().filter(|row| row.is_statement == has_statement) {
+            let offset = i32::try_from(row.address.wrapping_sub(event_loop).cast_signed());
+            let offset = offset.map_err(|_| "has more than 2 GiB of code")?;
+            breakpoints.entry(offset).or_default().push(id);
+        }
+    }
+    Ok(breakpoints)
 }

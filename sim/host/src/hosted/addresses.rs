@@ -65,10 +65,10 @@ pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
     let dns = plan.dns();
     // Cluster nodes meet and replicate by IP address, whatever they announce to clients.
     let by_name = dns.uses_hostnames && plan.cluster.is_none();
-    let name = plan
-        .host_name_of(addr)
-        .filter(|_| by_name || dns.record_at(addr).is_some());
-    let host = name.map_or_else(|| simulated_ip(addr).to_string(), str::to_owned);
+    let host = match plan.host_name_of(addr) {
+        Some(name) if by_name || dns.record_at(addr).is_some() => name.to_owned(),
+        Some(_) | None => simulated_ip(addr).to_string(),
+    };
     (host, plan.addresses.entry(addr).port)
 }
 
@@ -115,8 +115,9 @@ pub(super) fn sidecar_at(plan: &Plan, process: InstanceId, port: u16) -> Option<
         .on_machine_of(process)
         .iter()
         .copied()
-        .find(is_sentinel);
-    sidecar.filter(|_| !is_sentinel(&process) && of_process(plan, process).port() != port)
+        .find(is_sentinel)?;
+    let is_for_sidecar = !is_sentinel(&process) && of_process(plan, process).port() != port;
+    is_for_sidecar.then_some(sidecar)
 }
 
 /// Like [`lookup`], for a host that a node may share with a Sentinel.
@@ -140,10 +141,12 @@ pub(super) fn resolve_destination(
     to: SocketAddrV4,
 ) -> Option<(ConnectDestination, bool)> {
     let addr = addr_of(plan, *to.ip())?;
-    let (node, port) = (plan.addresses.node(addr), plan.addresses.entry(addr).port);
+    let node = plan.addresses.node(addr);
+    let port = plan.addresses.entry(addr).port;
     if to.port() == bus_port(port) && plan.cluster.is_some() {
         return Some((ConnectDestination::Host(plan.bus_host(node?)), true));
     }
+
     let sentinel = plan
         .sentinel_listening(addr)
         .map(|id| plan.sentinel_host(id));
@@ -160,7 +163,10 @@ pub(super) fn process_id(index: u16, incarnation: u32) -> String {
 
 /// Returns the index and the incarnation behind a [`process_id`].
 fn parse_id(id: &str) -> Option<(u16, u32)> {
-    let (incarnation, number) = id.split_at_checked(8).filter(|_| id.len() == 40)?;
+    if id.len() != 40 {
+        return None;
+    }
+    let (incarnation, number) = id.split_at_checked(8)?;
     let index = u16::from_str_radix(number, 16).ok()?.checked_sub(1)?;
     Some((index, u32::from_str_radix(incarnation, 16).ok()?))
 }

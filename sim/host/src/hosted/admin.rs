@@ -94,13 +94,16 @@ impl<T> AdminConnection<T> {
         if self.monitors.unwrap_or(false) == exempt {
             return;
         }
+
         self.monitors = Some(exempt);
         self.unsent.extend(
             self.names
                 .encode(&[if exempt { "MONITOR" } else { "RESET" }]),
         );
         self.awaited_replies.push_back(None);
-        if let (false, Some(login)) = (exempt, &self.login) {
+
+        // `RESET` also logs the connection out.
+        if !exempt && let Some(login) = &self.login {
             self.unsent.extend(self.names.encode(login));
             self.awaited_replies.push_back(None);
         }
@@ -112,6 +115,7 @@ impl<T> AdminConnection<T> {
         if self.unsent.is_empty() && !reopens {
             return;
         }
+
         if self.socket.is_none() {
             self.socket = files.queue_incoming(self.port, Ipv4Addr::LOCALHOST);
             if let (Some(socket), Some(login)) = (self.socket, &self.login) {
@@ -120,7 +124,10 @@ impl<T> AdminConnection<T> {
                 self.awaited_replies.push_front(None);
             }
         }
-        if let Some(socket) = self.socket.filter(|_| !self.unsent.is_empty()) {
+
+        if let Some(socket) = self.socket
+            && !self.unsent.is_empty()
+        {
             files.receive(socket, &self.unsent, None);
             self.unsent.clear();
         }
@@ -170,7 +177,8 @@ impl<T> AdminConnection<T> {
     pub(super) fn on_closed(&mut self, now: Time) {
         let is_repeated = self.was_just_closed(now);
         self.reset();
-        (self.is_backing_off, self.closed_at) = (is_repeated, Some(now));
+        self.is_backing_off = is_repeated;
+        self.closed_at = Some(now);
     }
 
     /// Forgets the connection and its outstanding commands. `CLIENT KILL` and `timeout` close it.

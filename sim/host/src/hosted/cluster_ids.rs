@@ -45,11 +45,11 @@ impl ClusterIds {
     /// Notes the ID of `node` if `reply` is its answer to `CLUSTER NODES`.
     pub(crate) fn learn(&mut self, node: NodeId, incarnation: u32, reply: &str) {
         let mut lines = reply.lines().filter_map(ClusterNodesLine::parse);
-        if let Some(own) = lines.find(|line| line.has_flag("myself"))
-            && self.node(own.id).is_none()
+        if let Some(myself) = lines.find(|line| line.has_flag("myself"))
+            && self.node(myself.id).is_none()
         {
             self.drawn.push(DrawnId {
-                id: own.id.to_owned(),
+                id: myself.id.to_owned(),
                 node,
                 incarnation,
             });
@@ -60,7 +60,7 @@ impl ClusterIds {
     pub(crate) fn history(&self, node: NodeId, incarnation: u32) -> impl Iterator<Item = String> {
         (0..=incarnation).rev().flat_map(move |volume| {
             (self.drawn.iter().rev())
-                .filter(move |drawn| (drawn.node, drawn.incarnation) == (node, volume))
+                .filter(move |drawn| drawn.node == node && drawn.incarnation == volume)
                 .map(|drawn| drawn.id.clone())
                 .chain([addresses::process_id(node.0, volume)])
         })

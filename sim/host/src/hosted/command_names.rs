@@ -53,14 +53,16 @@ impl CommandNames {
         if self.renamed.is_empty() {
             return encode_bytes(words);
         }
+
         let mut words: Vec<Vec<u8>> = words.map(<[u8]>::to_vec).collect();
         if let [name, arguments @ ..] = &mut words[..] {
             let standard = String::from_utf8_lossy(name).to_ascii_uppercase();
             if let Some(new) = self.renamed.get(&standard) {
                 *name = new.clone().into_bytes();
             }
-            if let ("EVAL" | "EVAL_RO", Some(prelude), [script, ..]) =
-                (&*standard, &self.script_prelude, arguments)
+            if matches!(&*standard, "EVAL" | "EVAL_RO")
+                && let Some(prelude) = &self.script_prelude
+                && let [script, ..] = arguments
             {
                 script.splice(..0, prelude.bytes());
             }

@@ -12,7 +12,7 @@ use rebound_sim::real::{
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::{Event, ServerCoverage};
-use rebound_sim::valkey::{CommandKind, Message, NodeId};
+use rebound_sim::valkey::{Command, CommandKind, Message, NodeId};
 
 use super::addresses;
 use super::checks::Checks;
@@ -155,7 +155,8 @@ impl RealServerDeployment {
     /// waits for the stacks of its threads, and no time passes during the final inspection.
     pub(super) fn report_unfinished_crashes(&mut self, context: &mut Context<'_>) {
         for index in 0..self.servers.len() {
-            let (server, exit) = (&mut self.servers[index], ProcessExit::Unknown);
+            let server = &mut self.servers[index];
+            let exit = ProcessExit::Unknown;
             let report = server.take_crash_report();
             if report.is_some()
                 && !server.excuse_exit(exit, report.as_deref(), false, context.effects)
@@ -266,15 +267,17 @@ impl RealServerDeployment {
         if scripts.handle(&mut host, input, context)? {
             return Ok(());
         }
+
         let clock = self.servers.clock();
         let server = &mut self.servers[index];
         match input {
             Input::Start if server.is_running() => self.announce(index, context.effects),
             Input::Start => self.start(index, context)?,
-            Input::Continue => server
-                .kernel_mut()
-                .into_iter()
-                .for_each(EmulatedKernel::interrupt),
+            Input::Continue => {
+                if let Some(kernel) = server.kernel_mut() {
+                    kernel.interrupt();
+                }
+            }
             Input::Terminate => self.terminate(index),
             Input::JumpClock(nanos) => {
                 server.jump_clock(clock, nanos);
@@ -290,29 +293,7 @@ impl RealServerDeployment {
             Input::DiskFaultEnds(fault) => server.change_disk(fault, false, context),
             Input::Move(address) => server.move_to(simulated_ip(address)),
             Input::ChangeVersion(restart) => self.servers.change_version(index, restart, context),
-            Input::Command(command) => {
-                let command = config::reserve_admin_connections(command);
-                // `RealServers::begin_run` has made sure that the command has words.
-                let words = request(command, self.plan.cluster.as_ref(), |addr| {
-                    if command.kind() == CommandKind::Failover {
-                        let (host, port) = addresses::announced_host_and_port(&self.plan, addr);
-                        let scripted = self
-                            .plan
-                            .addresses
-                            .node(addr)
-                            .and_then(|node| self.servers[usize::from(node.0)].scripted_host());
-                        (scripted.unwrap_or(host), port)
-                    } else {
-                        addresses::host_and_port(&self.plan, addr)
-                    }
-                });
-                let source = OperatorCommandSource::Modelled(command.kind());
-                self.run_operator_command(
-                    index,
-                    context.now,
-                    OperatorCommand::new(source, words.unwrap_or_default()),
-                );
-            }
+            Input::Command(command) => self.run_modelled_command(index, context.now, command),
             Input::RawCommand(number) => {
                 let ip =
                     |node: NodeId| self.servers[usize::from(node.0)].address().ip().to_string();
@@ -360,6 +341,29 @@ impl RealServerDeployment {
         Ok(())
     }
 
+    /// Sends the server at `index` one of the operator's commands that the model has too.
+    fn run_modelled_command(&mut self, index: usize, now: Time, command: Command) {
+        let command = config::reserve_admin_connections(command);
+        // `RealServers::begin_run` has made sure that the command has words.
+        let words = request(command, self.plan.cluster.as_ref(), |addr| {
+            if command.kind() == CommandKind::Failover {
+                let (host, port) = addresses::announced_host_and_port(&self.plan, addr);
+                let scripted = self
+                    .plan
+                    .addresses
+                    .node(addr)
+                    .and_then(|node| self.servers[usize::from(node.0)].scripted_host());
+                (scripted.unwrap_or(host), port)
+            } else {
+                addresses::host_and_port(&self.plan, addr)
+            }
+        });
+
+        let source = OperatorCommandSource::Modelled(command.kind());
+        let command = OperatorCommand::new(source, words.unwrap_or_default());
+        self.run_operator_command(index, now, command);
+    }
+
     /// Tells the world the state of a process that has been running since the warm-up.
     fn announce(&mut self, index: usize, effects: &mut Vec<Effect>) {
         let hosts = self.servers.hosts(index);
@@ -394,7 +398,8 @@ impl RealServerDeployment {
     }
 
     fn deliver(&mut self, socket: FileId, message: Message, context: &mut Context<'_>) {
-        let (servers, relay) = (&mut self.servers, &mut self.relay);
+        let servers = &mut self.servers;
+        let relay = &mut self.relay;
         if let Some(delivery) = relay.deliver(servers, &self.observers, socket, message, context) {
             self.checks
                 .on_delivered(servers, relay, socket, &delivery, context.now);
@@ -418,8 +423,8 @@ impl RealServerDeployment {
         if self.checks.comparisons().needs_turn(index) {
             return Time::ZERO;
         }
-        let own = self.servers.clock().world_time(kernel.next_turn());
-        own.min(self.exercise.next_batch(index)).min(script)
+        let server_turn = self.servers.clock().world_time(kernel.next_turn());
+        server_turn.min(self.exercise.next_batch(index)).min(script)
     }
 
     /// Runs a turn of the server at `index` and returns its virtual duration.
@@ -478,6 +483,7 @@ impl RealServerDeployment {
         if !self.servers[index].is_running() {
             return Ok(None);
         }
+
         let observer = &mut self.observers[index];
         // These are left from the warm-up, or from queries that a pause has delayed.
         observer.take_replies();
@@ -485,11 +491,12 @@ impl RealServerDeployment {
             observer.set_exempt_from_pauses(false);
             observer.send(words, ObserverQuery::Other);
         }
+
         // A server reads a limited number of bytes from one connection in each iteration.
         for _ in 0..queries.len() / 100 + 10 {
-            let known = context.effects.len();
+            let earlier_effects = context.effects.len();
             self.run_turn(index, context)?;
-            for effect in &mut context.effects[known..] {
+            for effect in &mut context.effects[earlier_effects..] {
                 // The lines of a crash report are not hashed.
                 if let Effect::Log {
                     text,
@@ -499,7 +506,10 @@ impl RealServerDeployment {
                     *effect = Effect::InspectionLog(self.servers[index].id(), std::mem::take(text));
                 }
             }
-            if (context.effects[known..].iter()).any(|effect| matches!(effect, Effect::Exited(_))) {
+
+            if (context.effects[earlier_effects..].iter())
+                .any(|effect| matches!(effect, Effect::Exited(_)))
+            {
                 self.reap(index);
                 return Ok(None);
             }

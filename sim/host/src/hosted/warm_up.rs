@@ -59,35 +59,30 @@ pub(super) fn run(
         turns: 0,
     };
     let plan = warm_up.deployment.plan().clone();
-    let timeouts = plan
-        .nodes
-        .iter()
-        .map(|node| node.config.cluster_node_timeout);
-    let node_timeout = timeouts.min().filter(|_| plan.cluster.is_some());
+    let node_timeout = if plan.cluster.is_some() {
+        plan.nodes
+            .iter()
+            .map(|node| node.config.cluster_node_timeout)
+            .min()
+    } else {
+        None
+    };
+
     // A cluster would take a node that starts too late for failed.
     let spread = node_timeout.map_or(SECOND, |timeout| {
         SECOND.min(Duration(timeout.as_nanos() / 4))
     });
+    let servers = warm_up.deployment.servers();
     let mut started_at = Time::ZERO;
-    if warm_up
-        .deployment
-        .servers()
-        .binaries()
-        .script_folder
-        .is_some()
-    {
+    if servers.binaries().script_folder.is_some() {
         warm_up.start_pods(spread)?;
         started_at = warm_up.context.now;
-    } else if warm_up
-        .deployment
-        .servers()
-        .script_of(0, NodeScriptKind::Start)
-        .is_some()
-    {
+    } else if servers.script_of(0, NodeScriptKind::Start).is_some() {
         warm_up.start_by_script(spread)?;
     } else {
         warm_up.start(0..plan.nodes.len(), spread)?;
     }
+
     warm_up.await_replication(started_at)?;
     warm_up.feed_streams()?;
     // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
@@ -108,40 +103,10 @@ pub(super) fn run(
         }
     }
 
-    // The scenario starts at a random phase of the crons.
-    let mut period = SECOND;
-    for config in plan.nodes.iter().map(|node| &node.config) {
-        // Where an idle link can time out, the phase of the stream's `PING` matters too.
-        let pings = Duration::secs(config.repl_ping_replica_period.into());
-        if config.repl_timeout <= pings {
-            period = period.max(pings.min(SYNC_TIMEOUT));
-        }
-    }
-    let stream = warm_up.deployment.random_stream();
-    let phase = warm_up
-        .context
-        .chooser
-        .between(stream, "phase", Duration::ZERO, period);
-    warm_up.advance(phase)?;
+    warm_up.advance_to_random_phase()?;
     warm_up.feed_streams()?;
-    for (index, node) in plan.nodes.iter().enumerate() {
-        // A replica acknowledges its offset at once, and a primary ignores this.
-        warm_up.deployment.send_as_observer(index, |observer| {
-            observer.send_without_reply(&["REPLCONF", "GETACK", "*"]);
-        });
-        // A node last wrote `nodes.conf` before its peers had answered. After a restart it would
-        // ping them at once, because `clusterLoadConfig` (8.0.1, cluster_legacy.c:705) restores
-        // whether a PING was outstanding and whether a PONG had arrived.
-        if plan.cluster.is_some() {
-            warm_up.send(index, &["CLUSTER", "SAVECONFIG"]);
-        }
-        // As in the model, save points count from time zero.
-        if node.config.persistence != Persistence::None || node.config.save.is_some() {
-            warm_up.send(index, &["SAVE"]);
-        }
-    }
-    warm_up.advance(Duration::millis(10))?;
-    warm_up.refresh_statuses()?;
+    warm_up.settle_nodes()?;
+
     // Only established connections are made again in the scenario's network.
     while let Some((_, dial)) = warm_up.redials.take_due(Time::NEVER) {
         warm_up.connect(dial)?;
@@ -151,6 +116,51 @@ pub(super) fn run(
 }
 
 impl WarmUpScheduler<'_, '_> {
+    /// Waits for a random time, so that the scenario starts at a random phase of the crons.
+    fn advance_to_random_phase(&mut self) -> Result<(), ServerError> {
+        let mut period = SECOND;
+        for config in self.deployment.plan().nodes.iter().map(|node| &node.config) {
+            // Where an idle link can time out, the phase of the stream's `PING` matters too.
+            let pings = Duration::secs(config.repl_ping_replica_period.into());
+            if config.repl_timeout <= pings {
+                period = period.max(pings.min(SYNC_TIMEOUT));
+            }
+        }
+
+        let stream = self.deployment.random_stream();
+        let phase = self
+            .context
+            .chooser
+            .between(stream, "phase", Duration::ZERO, period);
+        self.advance(phase)
+    }
+
+    /// Brings the nodes' acknowledged offsets, files and statuses up to date for time zero.
+    fn settle_nodes(&mut self) -> Result<(), ServerError> {
+        let plan = self.deployment.plan().clone();
+        for (index, node) in plan.nodes.iter().enumerate() {
+            // A replica acknowledges its offset at once, and a primary ignores this.
+            self.deployment.send_as_observer(index, |observer| {
+                observer.send_without_reply(&["REPLCONF", "GETACK", "*"]);
+            });
+
+            // A node last wrote `nodes.conf` before its peers had answered. After a restart it
+            // would ping them at once, because `clusterLoadConfig` (8.0.1, cluster_legacy.c:705)
+            // restores whether a PING was outstanding and whether a PONG had arrived.
+            if plan.cluster.is_some() {
+                self.send(index, &["CLUSTER", "SAVECONFIG"]);
+            }
+
+            // As in the model, save points count from time zero.
+            if node.config.persistence != Persistence::None || node.config.save.is_some() {
+                self.send(index, &["SAVE"]);
+            }
+        }
+
+        self.advance(Duration::millis(10))?;
+        self.refresh_statuses()
+    }
+
     /// Starts those of `servers` that are not running, at random times within `spread`. The times
     /// decide the phases of their crons.
     fn start(
@@ -204,12 +214,13 @@ impl WarmUpScheduler<'_, '_> {
     /// replica for its primary. Outside a cluster, each waits for the one before it.
     fn start_pods(&mut self, spread: Duration) -> Result<(), ServerError> {
         let plan = self.deployment.plan().clone();
-        let mut order = Vec::from_iter(0..self.deployment.servers().len());
+        let mut order: Vec<usize> = (0..self.deployment.servers().len()).collect();
         order.sort_by_key(|index| match plan.nodes.get(*index) {
             Some(node) if node.replica_of.is_none() => 0,
             Some(_) => 1,
             None => 2,
         });
+
         if plan.cluster.is_some() {
             self.start(order.drain(..), spread)?;
             self.await_scripts()?;
@@ -226,7 +237,8 @@ impl WarmUpScheduler<'_, '_> {
 
     /// Fails unless the scripts have started every node in the role that the scenario gives it.
     fn check_scripted_start(&mut self) -> Result<(), ServerError> {
-        let (plan, servers) = (self.deployment.plan().clone(), self.deployment.servers());
+        let plan = self.deployment.plan().clone();
+        let servers = self.deployment.servers();
         if let Some((_, failure)) = self
             .deployment
             .scripts()
@@ -235,6 +247,7 @@ impl WarmUpScheduler<'_, '_> {
         {
             return Err(initial_start_error(servers, failure));
         }
+
         self.advance(POLL_INTERVAL)?;
         self.refresh_statuses()?;
         for (index, node) in plan.nodes.iter().enumerate() {
@@ -310,6 +323,8 @@ impl WarmUpScheduler<'_, '_> {
         (covered && !view.ok).then_some("reach cluster_state:ok")
     }
 
+    /// Advances until every node is in its initial state. It is an error if that takes too long
+    /// after `since`, unless the scenario restricts access and every node has reported a status.
     fn await_replication(&mut self, since: Time) -> Result<(), ServerError> {
         let plan = self.deployment.plan().clone();
         let delays = plan
@@ -317,6 +332,7 @@ impl WarmUpScheduler<'_, '_> {
             .iter()
             .map(|node| node.config.repl_diskless_sync_delay);
         let limit = delays.fold(SYNC_TIMEOUT, |sum, delay| sum + delay);
+
         loop {
             self.advance(POLL_INTERVAL)?;
             self.refresh_statuses()?;
@@ -327,6 +343,7 @@ impl WarmUpScheduler<'_, '_> {
             else {
                 return Ok(());
             };
+
             if self.context.now > since + limit {
                 let is_observed = |index| self.deployment.observer(index).status().is_some();
                 if plan.access_restriction().is_some() && (0..plan.nodes.len()).all(is_observed) {
@@ -361,6 +378,7 @@ impl WarmUpScheduler<'_, '_> {
         if (1..plan.nodes.len()).any(|index| name_at(index) != name_at(0)) {
             return Ok(());
         }
+
         for (index, node) in plan.nodes.iter().enumerate() {
             if node.replica_of.is_some() {
                 continue;
@@ -369,6 +387,8 @@ impl WarmUpScheduler<'_, '_> {
                 self.send(index, &["PUBLISH", "rebound:warm-up", ""]);
                 continue;
             }
+
+            // The write must pass even if too few replicas are in sync.
             let required = node.config.min_replicas_to_write;
             if required > 0 {
                 self.send(index, &["CONFIG", "SET", "min-replicas-to-write", "0"]);
@@ -439,6 +459,7 @@ impl WarmUpScheduler<'_, '_> {
                 } else {
                     None
                 };
+
                 let dial = WarmUpDial {
                     socket,
                     from,
@@ -465,6 +486,8 @@ impl WarmUpScheduler<'_, '_> {
                 return Err(self.deployment.servers()[index]
                     .server_error(&format!("failed before the scenario's start: {why}")));
             }
+
+            // Handling an effect may have caused more.
             effects.extend(self.context.effects.drain(..));
         }
         Ok(())

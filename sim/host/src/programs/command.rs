@@ -65,6 +65,7 @@ impl ProgramCommand {
         for (name, value) in &variables {
             register_secret(&name.to_string_lossy(), value.as_encoded_bytes());
         }
+
         let name = arguments
             .first()
             .filter(|name| !name.is_empty())
@@ -77,12 +78,15 @@ impl ProgramCommand {
             ));
         }
         let found = find(name).map_err(ProgramError)?;
+
+        // The hash covers the program, and each file that an argument names.
         let mut hashes = (File::open(&found).and_then(binary_hash))
             .map_err(|error| ProgramError(format!("cannot be read: {error}")))?;
         let files = arguments[1..]
             .iter()
             .filter(|path| Path::new(path).is_file());
         hashes.extend(files.flat_map(|path| File::open(path).and_then(binary_hash)));
+
         let inherit = |name: &str| Some((name.into(), std::env::var_os(name)?));
         Ok(ProgramCommand {
             executable: if is_bare { found } else { name.to_owned() },
@@ -167,7 +171,7 @@ impl ProgramCommand {
         let secret = self
             .variables
             .get(OsStr::new(name))
-            .and_then(|it| it.to_str());
+            .and_then(|value| value.to_str());
         secret.or(self.plain_variables.get(name).map(String::as_str))
     }
 

@@ -37,16 +37,20 @@ pub(super) fn export_files(
     output: &str,
     directory: &Path,
 ) -> Vec<(PathBuf, io::Error)> {
+    let mut failures = Vec::new();
     let log = directory.join("output.log");
-    let logged = write_masked(&log, output.as_bytes());
-    let mut failures = Vec::from_iter(logged.err().map(|error| (log, error)));
+    if let Err(error) = write_masked(&log, output.as_bytes()) {
+        failures.push((log, error));
+    }
+
     for (path, source) in kernel.written_files() {
         let name = kernel.name_of_copy(&path);
         let copy = directory.join(OsStr::from_bytes(&mask_secret_bytes(
             name.as_os_str().as_bytes(),
         )));
-        let copied = source.and_then(|source| copy_masked(&source, &copy));
-        failures.extend(copied.err().map(|error| (copy, error)));
+        if let Err(error) = source.and_then(|source| copy_masked(&source, &copy)) {
+            failures.push((copy, error));
+        }
     }
     failures
 }

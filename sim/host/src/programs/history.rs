@@ -77,12 +77,14 @@ impl ProgramHistory {
         line
     }
 
-    /// `is_foreground` says that the parent is a shell which waits for the child.
+    /// Records a child that has failed. `is_foreground` says that the parent is a shell which waits
+    /// for the child.
     fn on_child_exit(&mut self, now: Time, pid: u32, wait_status: i32, is_foreground: bool) {
         let command = self.commands.remove(&pid).unwrap_or_default();
         let message = self.messages.remove(&pid);
         let exit_code = libc::WIFEXITED(wait_status).then(|| libc::WEXITSTATUS(wait_status));
         let signal = exit_code.is_none().then(|| libc::WTERMSIG(wait_status));
+
         let is_ended_by =
             |orderly| signal == Some(orderly) || exit_code == Some(SIGNAL_EXIT_BASE + orderly);
         // Scripts and launchers such as pyenv test conditions with commands like `grep -q`.
@@ -90,14 +92,13 @@ impl ProgramHistory {
         if exit_code == Some(0) || is_condition || ORDERLY_SIGNALS.into_iter().any(is_ended_by) {
             return;
         }
+
         self.failed_children_total += 1;
         let last_message = message.map(|line| truncate(&line, MAX_LINE_CHARS));
         let failed = &mut self.failed_children;
-        let kind = (&command, exit_code, signal);
-        match failed
-            .iter_mut()
-            .find(|child| (&child.command, child.exit_code, child.signal) == kind)
-        {
+        match failed.iter_mut().find(|child| {
+            child.command == command && child.exit_code == exit_code && child.signal == signal
+        }) {
             Some(same) => {
                 same.count += 1;
                 same.last_message = last_message.or(same.last_message.take());
@@ -111,6 +112,7 @@ impl ProgramHistory {
                 last_message,
             }),
         }
+
         // Silent failures must not crowd out a crash.
         failed.sort_by_key(|child| child.signal.is_none() && child.last_message.is_none());
         failed.truncate(MAX_FAILED_COMMANDS);

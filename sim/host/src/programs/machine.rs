@@ -118,6 +118,8 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
         .variables
         .iter()
         .map(|(name, value)| (&**name, &**value));
+
+    // A later source overrides an earlier one.
     let mut variables = command.search_paths.clone();
     variables.extend(
         (fixed.into_iter().chain(simulated)).map(|(name, value)| (name.into(), value.into())),
@@ -126,6 +128,7 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
     let plain = command.plain_variables.iter();
     variables.extend(plain.map(|(name, value)| (name.into(), value.into())));
     variables.extend(command.variables.clone());
+
     if let Some(path) = variables.get_mut(OsStr::new("PATH")) {
         pad_search_path(path);
     }
@@ -206,6 +209,7 @@ impl ProgramMachine {
                 &[]
             },
         })?;
+
         kernel.server_profile = options.is_self_contained.then_some(&SUITE_SERVERS);
         if let Some(substitute) = substitute {
             kernel.substitute_servers(substitute);
@@ -215,6 +219,7 @@ impl ProgramMachine {
         }
         kernel.follow_file(super::CALLS_FILE.as_ref());
         kernel.call_log = crate::call_logs::create(&options.host_name)?;
+
         Ok(ProgramMachine {
             kernel,
             history: ProgramHistory::default(),
@@ -247,7 +252,8 @@ impl ProgramMachine {
     /// Like [`run`](Self::run), with every detail.
     #[doc(hidden)]
     pub fn run_observed(&mut self, now: Time) -> Result<Vec<ProgramActivity>, ProgramError> {
-        let (mut outputs, mut last_thread) = (Vec::new(), None);
+        let mut outputs = Vec::new();
+        let mut last_thread = None;
         let turn = self.kernel.run(now);
         for output in turn.map_err(|error| self.with_output(&error))? {
             match output {
@@ -321,16 +327,21 @@ impl ProgramMachine {
     /// Returns the options that a socket had before its connection, which have not been reported.
     #[doc(hidden)]
     pub fn initial_options(&self, socket: ProgramSocket) -> Vec<ProgramActivity> {
-        let (files, id) = (&self.kernel.files, FileId(socket.0));
-        let (keepalive, limits) = (files.keepalive(id), files.time_limits(id));
-        let mut options =
-            Vec::from_iter(keepalive.map(|_| ProgramOutput::Keepalive(socket, keepalive).into()));
+        let id = FileId(socket.0);
+        let keepalive = self.kernel.files.keepalive(id);
+        let limits = self.kernel.files.time_limits(id);
+
+        let mut options = Vec::new();
+        if keepalive.is_some() {
+            options.push(ProgramOutput::Keepalive(socket, keepalive).into());
+        }
         if limits != TcpTimeLimits::default() {
             options.push(ProgramActivity::TimeLimits(socket, limits));
         }
         options
     }
 
+    /// Adds the activity that one output of a socket stands for to `outputs`.
     fn translate(
         &mut self,
         process: u32,
@@ -375,7 +386,8 @@ impl ProgramMachine {
             }
             KernelOutput::Reset(socket) => self.resetting = Some(socket),
             KernelOutput::Closed(socket) if self.connections.remove(&socket) => {
-                let (reset, socket) = (self.resetting.take() == Some(socket), public(socket));
+                let reset = self.resetting.take() == Some(socket);
+                let socket = public(socket);
                 outputs.push(ProgramOutput::Closed { socket, reset }.into());
             }
             KernelOutput::Keepalive(..)

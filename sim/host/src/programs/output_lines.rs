@@ -29,20 +29,18 @@ pub(super) fn is_quotable(line: &str) -> bool {
     let is_numbered = line
         .strip_prefix('#')
         .is_some_and(|rest| rest.starts_with(char::is_numeric));
-    !(line.is_empty()
-        || is_call
-        || is_numbered
-        || TRAILERS.split('|').any(|it| line.starts_with(it)))
+    let is_trailer = TRAILERS.split('|').any(|trailer| line.starts_with(trailer));
+    !(line.is_empty() || is_call || is_numbered || is_trailer)
 }
 
 /// Returns whether a line names an error. A count, as in "0 errors, 0 failed", does not.
 pub(super) fn states_error(line: &str) -> bool {
     const ENDINGS: [&str; 6] = ["Error", "Exception", "ERROR", "error:", "panic:", "FATAL"];
-    let mut words = line.split(|it: char| !it.is_alphanumeric() && it != ':');
+    let mut words = line.split(|letter: char| !letter.is_alphanumeric() && letter != ':');
     let is_error = |word: &str| {
         ENDINGS
             .iter()
-            .any(|it| word.ends_with(it) || word.trim_end_matches(':').ends_with(it))
+            .any(|ending| word.ends_with(ending) || word.trim_end_matches(':').ends_with(ending))
     };
     is_quotable(line) && (reports_test_failure(line) || words.any(is_error))
 }

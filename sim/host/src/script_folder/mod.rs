@@ -89,6 +89,7 @@ impl ScriptFolder {
         if let Some(problem) = find_mistake(&list) {
             return Err(ScriptFolderError::new(&file, problem));
         }
+
         let entries = read_entries(path)?;
         let mut hash = Xxh3::new();
         hash.update(text.as_bytes());
@@ -102,6 +103,7 @@ impl ScriptFolder {
                 hash.update(part);
             }
         }
+
         Ok(ScriptFolder {
             path: path.to_owned(),
             pods: list.pods,
@@ -132,15 +134,19 @@ pub fn leads_downward(path: &Path) -> bool {
             .all(|part| matches!(part, Component::Normal(_)))
 }
 
+/// Reads everything below the folder's directories of volumes and of the image, by relative path.
 fn read_entries(folder: &Path) -> Result<BTreeMap<PathBuf, ScriptFolderEntry>, ScriptFolderError> {
-    let (mut entries, mut bytes) = (BTreeMap::new(), 0_u64);
+    let mut entries = BTreeMap::new();
+    let mut bytes = 0_u64;
     let mut pending = Vec::from([VOLUMES_DIRECTORY, IMAGE_DIRECTORY].map(PathBuf::from));
     pending.retain(|name| folder.join(name).is_dir());
+
     while let Some(directory) = pending.pop() {
         let real = folder.join(&directory);
         let listed = fs::read_dir(&real).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         for item in listed.map_err(|error| ScriptFolderError::new(&real, error))? {
-            let (path, name) = (item.path(), directory.join(item.file_name()));
+            let path = item.path();
+            let name = directory.join(item.file_name());
             let failed = |error| ScriptFolderError::new(&path, error);
             let metadata = item.metadata().map_err(failed)?;
             bytes = bytes.saturating_add(metadata.len());
@@ -152,6 +158,7 @@ fn read_entries(folder: &Path) -> Result<BTreeMap<PathBuf, ScriptFolderEntry>, S
                     ),
                 ));
             }
+
             if metadata.is_dir() {
                 pending.push(name);
             } else if metadata.is_symlink() {
@@ -171,6 +178,7 @@ fn read_entries(folder: &Path) -> Result<BTreeMap<PathBuf, ScriptFolderEntry>, S
     Ok(entries)
 }
 
+/// Describes the first mistake in `pods.json`, with its place.
 fn find_mistake(list: &ScriptPodList) -> Option<String> {
     if list.schema != ScriptPodList::SCHEMA {
         return Some(format!(
@@ -179,6 +187,7 @@ fn find_mistake(list: &ScriptPodList) -> Option<String> {
             ScriptPodList::SCHEMA
         ));
     }
+
     let mut servers = BTreeSet::new();
     for (index, pod) in list.pods.iter().enumerate() {
         if !(1..=64).contains(&pod.name.len()) {
@@ -196,6 +205,7 @@ fn find_mistake(list: &ScriptPodList) -> Option<String> {
                 quoted(name)
             ));
         }
+
         for (number, container) in pod.containers.iter().enumerate() {
             let place = format!("pods[{index}].containers[{number}]");
             if container.command.is_empty() {

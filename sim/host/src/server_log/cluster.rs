@@ -189,10 +189,8 @@ const DETAILED: [(&str, DetailParser); 14] = [
         number_after(text, "for epoch ").map(ClusterLogEvent::ElectionStarted)
     }),
     ("Failover election in progress for epoch ", |text| {
-        let (epoch, why) = (
-            number_after(text, "for epoch ")?,
-            first_match(text, &RESETS)?,
-        );
+        let epoch = number_after(text, "for epoch ")?;
+        let why = first_match(text, &RESETS)?;
         Some(ClusterLogEvent::ElectionReset(epoch, why))
     }),
     ("Failover auth granted to ", |text| {

@@ -27,6 +27,7 @@ impl SentinelLogEvent<'_> {
     pub fn parse(text: &str) -> Option<SentinelLogEvent<'_>> {
         let words: Vec<&str> = text.split(' ').collect();
         let kind = SentinelEvent::events().find(|event| event.name() == words[0])?;
+
         let address_at = |index: usize| {
             let port = words.get(index + 1)?.parse().ok()?;
             Some(SentinelLogSubject::Address(words[index], port))
@@ -40,8 +41,12 @@ impl SentinelLogEvent<'_> {
             // `event type name host port …`.
             address_at(3)
         };
-        let epoch = words.get(1).filter(|_| kind == SentinelEvent::NewEpoch);
-        let new_epoch = epoch.and_then(|epoch| epoch.parse().ok());
+
+        let new_epoch = if kind == SentinelEvent::NewEpoch {
+            words.get(1).and_then(|epoch| epoch.parse().ok())
+        } else {
+            None
+        };
         Some(SentinelLogEvent {
             kind,
             subject,

@@ -38,24 +38,25 @@ enum BlockingRole {
 }
 
 impl BlockingRole {
+    /// Classifies the command `words`, whose upper-case name is `name`.
     fn of(name: &str, words: &[&[u8]], is_write: bool, table: &ServerCommandTable) -> BlockingRole {
         let text = |word: &&[u8]| String::from_utf8_lossy(word).into_owned();
-        let keys = |most| {
+        let keys = |limit| {
             let positions = table
                 .describe(words)
                 .and_then(|request| request.keys)
                 .unwrap_or_default();
-            Vec::from_iter(
-                positions
-                    .iter()
-                    .take(most)
-                    .map(|index| text(&words[*index])),
-            )
+            positions
+                .iter()
+                .take(limit)
+                .map(|index| text(&words[*index]))
+                .collect::<Vec<_>>()
         };
-        let pop = |probe, most| BlockingRole::Pop {
+        let pop = |probe, limit| BlockingRole::Pop {
             probe,
-            keys: keys(most),
+            keys: keys(limit),
         };
+
         match (name, words) {
             ("BLPOP" | "BRPOP" | "BLMPOP", _) => pop("LLEN", usize::MAX),
             ("BLMOVE" | "BRPOPLPUSH", _) => pop("LLEN", 1),
@@ -114,12 +115,12 @@ impl BlockedClientCheck {
         table: &ServerCommandTable,
         now: Time,
     ) {
-        let own = self.connections.entry(connection).or_default();
-        if own.awaited.is_empty() {
-            own.waits_since = now;
+        let sender = self.connections.entry(connection).or_default();
+        if sender.awaited.is_empty() {
+            sender.waits_since = now;
         }
         self.sent += 1;
-        own.awaited.push_back(AwaitedCommand {
+        sender.awaited.push_back(AwaitedCommand {
             number: self.sent,
             name: name.to_owned(),
             role: BlockingRole::of(name, words, is_write, table),
@@ -146,19 +147,26 @@ impl BlockedClientCheck {
         observer: &mut ProcessObserver,
         now: Time,
     ) {
-        let own = self.connections.entry(connection).or_default();
-        own.waits_since = now;
-        let has_run = !matches!(reply, Resp::Error(_) | Resp::Nil)
-            && !matches!(reply, Resp::Simple(status) if status == "QUEUED");
-        let Some(command) = own.awaited.pop_front().filter(|_| has_run) else {
+        let sender = self.connections.entry(connection).or_default();
+        sender.waits_since = now;
+        let Some(command) = sender.awaited.pop_front() else {
             return;
         };
-        if let BlockingRole::Select(database) = &command.role {
-            own.database = Some(database.clone()).filter(|database| database != "0");
-        } else if command.name == "INCR" {
-            own.wrote_at = command.sent_at;
+        let has_run = !matches!(reply, Resp::Error(_) | Resp::Nil)
+            && !matches!(reply, Resp::Simple(status) if status == "QUEUED");
+        if !has_run {
+            return;
         }
-        let (wrote_at, database) = (own.wrote_at, own.database.clone());
+
+        if let BlockingRole::Select(database) = &command.role {
+            sender.database = (database != "0").then(|| database.clone());
+        } else if command.name == "INCR" {
+            sender.wrote_at = command.sent_at;
+        }
+        let wrote_at = sender.wrote_at;
+        let database = sender.database.clone();
+
+        // Look for the blocked clients that this reply should have released too.
         for other in self.connections.values_mut() {
             let blocked_by = other.waits_since + HEAD_START;
             let Some(waiter) = other
@@ -168,7 +176,9 @@ impl BlockedClientCheck {
             else {
                 continue;
             };
+
             match (&waiter.role, &command.role) {
+                // A later wait has been given at least the counts that the waiter wants.
                 (BlockingRole::Wait(wanted), BlockingRole::Wait(_))
                     if waiter.name == command.name && blocked_by <= wrote_at =>
                 {
@@ -182,6 +192,7 @@ impl BlockedClientCheck {
                     );
                     waiter.due = suffices.then_some((now, 0));
                 }
+                // A later write may have filled the waiter's key. Its length will show that.
                 (BlockingRole::Pop { probe, keys }, BlockingRole::Write(written))
                     if blocked_by <= command.sent_at
                         && !observer.is_exempt_from_pauses()
@@ -216,8 +227,8 @@ impl BlockedClientCheck {
 
     /// Handles the reply to [`ObserverQuery::AwaitedKey`].
     pub(super) fn on_length(&mut self, number: usize, reply: &Resp, now: Time) {
-        if let (Resp::Int(1..), Some(waiter)) =
-            (reply, self.waiters().find(|waiter| waiter.number == number))
+        if let Resp::Int(1..) = reply
+            && let Some(waiter) = self.waiters().find(|waiter| waiter.number == number)
         {
             waiter.due.get_or_insert((now, 0));
         }
@@ -241,7 +252,8 @@ impl BlockedClientCheck {
                     waiter.name
                 );
                 effects.push(Effect::Violation(Cause::ConditionHolds, why));
-                (waiter.role, waiter.due) = (BlockingRole::None, None);
+                waiter.role = BlockingRole::None;
+                waiter.due = None;
             }
         }
     }

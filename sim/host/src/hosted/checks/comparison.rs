@@ -128,7 +128,9 @@ impl ReplicaComparisons {
 
     pub(super) fn end_turn(&mut self, index: usize) {
         let sampling = &mut self.processes[index];
-        (sampling.is_requested, sampling.has_asked, sampling.offset) = (false, false, None);
+        sampling.is_requested = false;
+        sampling.has_asked = false;
+        sampling.offset = None;
     }
 
     /// Starts no more snapshots.
@@ -146,8 +148,9 @@ impl ReplicaComparisons {
     fn compare(&mut self, node: NodeId, replica: &KeyspaceSnapshot, now: Time) {
         let found = self.snapshots.iter().find_map(|(primary, snapshots)| {
             let mut newest_first = snapshots.iter().rev().map(|(_, snapshot)| snapshot);
-            let same = newest_first
-                .find(|own| own.replid == replica.replid && own.offset == replica.offset)?;
+            let same = newest_first.find(|snapshot| {
+                snapshot.replid == replica.replid && snapshot.offset == replica.offset
+            })?;
             Some((*primary, same.differences(replica, self.compares_metadata)))
         });
         if let Some((primary, differences)) = found.filter(|(_, all)| !all.is_empty()) {
@@ -167,27 +170,30 @@ impl ReplicaComparisons {
         now: Time,
     ) -> bool {
         let sampling = &mut self.processes[usize::from(node.0)];
-        let Some(status) = observer
-            .status()
-            .filter(|status| !status.loading && self.is_periodic)
-        else {
+        let Some(status) = observer.status() else {
             return false;
         };
+        if status.loading || !self.is_periodic {
+            return false;
+        }
         if !observer.is_idle() || observer.is_exempt_from_pauses() {
             return sampling.replies.is_some();
         }
+
         if observer.is_primary() {
+            // A primary is read once per period, which grows with the cost of its last snapshot.
             let period = if sampling.has_logged {
                 PERIOD_AFTER_LOG
             } else {
                 PERIODS[usize::from(!is_exercised)]
             };
-            let (last, weight) = (sampling.last_time, sampling.last_weight);
-            let period = period.as_nanos() * weight.max(FULL_RATE_WEIGHT) / FULL_RATE_WEIGHT;
-            if status.online_replicas == 0 || now < last + Duration(period) {
+            let weight = sampling.last_weight.max(FULL_RATE_WEIGHT);
+            let period = period.as_nanos() * weight / FULL_RATE_WEIGHT;
+            if status.online_replicas == 0 || now < sampling.last_time + Duration(period) {
                 return false;
             }
-            (sampling.last_time, sampling.has_logged) = (now, false);
+            sampling.last_time = now;
+            sampling.has_logged = false;
         } else {
             let passed = sampling.passed_snapshot;
             // The numbers and offsets of the snapshots in its history that it has not passed.
@@ -204,6 +210,8 @@ impl ReplicaComparisons {
             {
                 return false;
             }
+
+            // A replica is first asked for its offset, and read only if a snapshot has that offset.
             if !std::mem::replace(&mut sampling.has_asked, true) {
                 observer.send(&["ROLE"], ObserverQuery::ReplicaOffset);
                 return true;
@@ -211,12 +219,14 @@ impl ReplicaComparisons {
             let Some(offset) = sampling.offset.take() else {
                 return false;
             };
+
             let reached = pending().filter(|(_, wanted)| *wanted <= offset).max();
             sampling.passed_snapshot = reached.map_or(passed, |(number, _)| number);
             if reached.is_none_or(|(_, wanted)| wanted != offset) {
                 return false;
             }
         }
+
         for (number, query) in (1..).zip(&self.queries) {
             let last = number == self.queries.len();
             observer.send(query, ObserverQuery::Snapshot { last });
@@ -237,14 +247,19 @@ impl ReplicaComparisons {
     ) {
         let sampling = &mut self.processes[usize::from(node.0)];
         sampling.replies.get_or_insert_default().push(reply);
-        let replies = sampling.replies.take_if(|_| last);
-        let snapshot = replies.and_then(KeyspaceSnapshot::parse);
+        if !last {
+            return;
+        }
+
+        let snapshot = sampling.replies.take().and_then(KeyspaceSnapshot::parse);
         let Some(snapshot) = snapshot.filter(|snapshot| snapshot.is_replicating) else {
             return;
         };
         if !snapshot.is_primary {
             return self.compare(node, &snapshot, context.now);
         }
+
+        // Wake the replicas of this history, and keep the snapshot until they reach its offset.
         sampling.last_weight = snapshot.read_cost();
         for (index, server) in servers.iter().enumerate() {
             if let Some(status) = observers[index].status()
@@ -255,6 +270,7 @@ impl ReplicaComparisons {
                 context.effects.push(Effect::Wake(server.id()));
             }
         }
+
         self.last_snapshot += 1;
         let kept = self.snapshots.entry(node).or_default();
         if kept.len() == KEPT_SNAPSHOTS {

@@ -85,16 +85,16 @@ pub(crate) fn text_with_lines(bytes: &[u8]) -> Option<String> {
 }
 
 fn reply_digest(reply: &Resp, is_unordered: bool) -> u64 {
-    match reply.items().filter(|_| is_unordered) {
-        Some(items) => items.iter().map(digest).fold(0, u64::wrapping_add),
-        None => digest(reply),
+    match reply.items() {
+        Some(items) if is_unordered => items.iter().map(digest).fold(0, u64::wrapping_add),
+        Some(_) | None => digest(reply),
     }
 }
 
 fn role_digest(server: &RealServerInstance, observer: &ProcessObserver) -> u64 {
     digest(observer.status().zip(server.node()).map(|(status, node)| {
         let is_ok = status.cluster.as_ref().map(|cluster| cluster.ok);
-        let slots = status.member(node).map(|own| &own.slots);
+        let slots = status.member(node).map(|member| &member.slots);
         (observer.is_primary(), is_ok, slots)
     }))
 }
@@ -158,8 +158,8 @@ impl ExchangeRecorder {
     /// Gives each node the commands for whose failure it has blamed itself.
     pub(super) fn hand_over_failures(&self, finals: &mut [FinalNodeState]) {
         for exchange in &self.exchanges {
-            if let (ExchangeOutcome::Answered(reply), Some(node)) =
-                (&exchange.outcome, self.plan.node_at(exchange.host))
+            if let ExchangeOutcome::Answered(reply) = &exchange.outcome
+                && let Some(node) = self.plan.node_at(exchange.host)
                 && reply.is_server_error
             {
                 finals[usize::from(node.0)]
@@ -201,6 +201,7 @@ impl ExchangeRecorder {
         }
     }
 
+    /// Records a command that was sent to the server at `index`.
     pub(crate) fn on_sent(
         &mut self,
         servers: &RealServers,
@@ -212,10 +213,15 @@ impl ExchangeRecorder {
         if !self.is_recording {
             return;
         }
+
+        // Look the command up by its first two words, since it may be a subcommand.
         let texts = words
             .iter()
             .map(|word| String::from_utf8_lossy(word.as_ref()));
-        let names = Vec::from_iter(texts.take(2).map(|word| word.to_ascii_uppercase()));
+        let names: Vec<_> = texts
+            .take(2)
+            .map(|word| word.to_ascii_uppercase())
+            .collect();
         let table = servers[index].binary().commands().unwrap_or_default();
         let found = table.find(&names);
         let name = found.map(|(name, _)| name).or(names.first());
@@ -224,8 +230,11 @@ impl ExchangeRecorder {
         let runs_others = has("@scripting") || name == "EXEC";
         // Redis 6.2 has the flag `sort_for_script` in place of the tip.
         let is_unordered = has("nondeterministic_output_order") || has("sort_for_script");
-        let arguments = Vec::from_iter(words.iter().map(AsRef::as_ref));
+
+        let arguments: Vec<&[u8]> = words.iter().map(AsRef::as_ref).collect();
         self.blocked[index].on_sent(connection, &name, &arguments, has("write"), &table, now);
+
+        // Beyond the limit, a command is not kept, but its reply is still checked.
         let queue = self.open.entry((index, connection)).or_default();
         queue.push_back(OpenExchange {
             position: self.exchanges.len(),
@@ -245,6 +254,8 @@ impl ExchangeRecorder {
         }
     }
 
+    /// Records the reply to the oldest open command of `connection`. An internal error is reported
+    /// once for each command name.
     pub(crate) fn on_reply(
         &mut self,
         servers: &RealServers,
@@ -262,7 +273,9 @@ impl ExchangeRecorder {
             return;
         };
         self.blocked[index].on_reply(connection, reply, &mut observers[index], context.now);
-        let (server, observer) = (&servers[index], &observers[index]);
+
+        let server = &servers[index];
+        let observer = &observers[index];
         if let Some(error) = internal_error(&open.name, reply)
             && self.reported_commands.insert(open.name.clone())
         {
@@ -276,6 +289,7 @@ impl ExchangeRecorder {
                 .effects
                 .push(Effect::Violation(Cause::InternalError, why));
         }
+
         let Some(exchange) = self.exchanges.get_mut(open.position) else {
             return;
         };
@@ -286,6 +300,7 @@ impl ExchangeRecorder {
         };
         let clock_ms = server.wall_clock(servers.clock(), context.now).as_nanos() / 1_000_000;
         let replication = observer.replication_status();
+
         exchange.outcome = ExchangeOutcome::Answered(RecordedReply {
             at: context.now,
             text: quote(&reply.json().to_string()),
@@ -302,7 +317,7 @@ impl ExchangeRecorder {
                 .status()
                 .zip(server.node())
                 .and_then(|(status, node)| status.member(node))
-                .map_or(Vec::new(), |own| own.slots.clone()),
+                .map_or(Vec::new(), |member| member.slots.clone()),
             input_digest: digest((replication, clock_ms, self.received_bytes[index])),
         });
     }
@@ -320,8 +335,10 @@ impl ExchangeRecorder {
     /// Marks the command for which each connection waits. The final inspection may release it.
     pub(super) fn stop(&mut self, servers: &RealServers, observers: &Observers) {
         for ((index, _), queue) in std::mem::take(&mut self.open) {
-            let first = queue.front().filter(|_| servers[index].is_running());
-            if let Some(exchange) = first.and_then(|open| self.exchanges.get_mut(open.position)) {
+            if let Some(first) = queue.front()
+                && servers[index].is_running()
+                && let Some(exchange) = self.exchanges.get_mut(first.position)
+            {
                 let role_digest = role_digest(&servers[index], &observers[index]);
                 exchange.outcome = ExchangeOutcome::Unanswered { role_digest };
             }

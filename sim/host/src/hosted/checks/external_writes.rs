@@ -65,7 +65,7 @@ impl ChangeCountInterval {
         let mut written = Vec::new();
         for alike in ended
             .undecided
-            .chunk_by(|one, other| rank(one) == rank(other))
+            .chunk_by(|left, right| rank(left) == rank(right))
         {
             let possible = alike
                 .iter()

@@ -38,7 +38,11 @@ impl SnapshotOptions {
             ("EVAL", "PTTL")
         };
         let fields = if self.has_field_expiry { "fields" } else { "" };
-        let mut queries = Vec::from_iter(self.is_cluster.then(|| to_query(&["READONLY"])));
+
+        let mut queries = Vec::new();
+        if self.is_cluster {
+            queries.push(to_query(&["READONLY"]));
+        }
         queries.extend([
             to_query(&[eval, include_str!("keyspace.lua"), "0", expiry, fields]),
             to_query(&[
@@ -68,10 +72,10 @@ impl KeyContents {
 
     /// Returns the number of fields of a hash, including expired ones.
     fn hash_length(&self) -> Option<i64> {
-        let ("hash", [_, _, Resp::Int(length)]) = (&*self.kind, self.value.items()?) else {
+        let [_, _, Resp::Int(length)] = self.value.items()? else {
             return None;
         };
-        Some(*length)
+        (self.kind == "hash").then_some(*length)
     }
 
     fn describe(&self) -> String {
@@ -126,6 +130,7 @@ impl KeyspaceSnapshot {
         let [info, Resp::Int(clock), Resp::Array(databases)] = into_items(replies.pop()?)? else {
             return None;
         };
+
         let info = info.text()?;
         let info = info::fields(&info);
         let library =
@@ -147,6 +152,7 @@ impl KeyspaceSnapshot {
             }),
             ..KeyspaceSnapshot::default()
         };
+
         for database in databases {
             let [Resp::Int(number), Resp::Int(size), Resp::Array(keys)] = into_items(database)?
             else {
@@ -158,6 +164,7 @@ impl KeyspaceSnapshot {
                 let Resp::Bulk(name) = items.next()? else {
                     return None;
                 };
+                // A key in a slot that the node does not serve has only its name.
                 let contents = match (items.next(), items.next(), items.next()) {
                     (Some(kind), Some(expiry), Some(value)) => Some(KeyContents {
                         kind: kind.text()?,
@@ -218,26 +225,36 @@ impl KeyspaceSnapshot {
         let mut found: Vec<KeyDifference> = (keys.into_iter())
             .filter_map(|key| key_difference(nodes, key, with_metadata))
             .collect();
+
         if found.is_empty() {
             // A replica keeps an expired key until its primary replicates the deletion.
             let databases: BTreeSet<_> = self.sizes.keys().chain(replica.sizes.keys()).collect();
-            found.extend(databases.into_iter().filter_map(|database| {
+            for database in databases {
                 let sizes = nodes.map(|node| node.sizes.get(database).copied().unwrap_or(0));
-                let what =
-                    format!("the number of keys in database {database}, including expired ones,");
-                (sizes[0] != sizes[1])
-                    .then(|| non_key_difference(what, sizes.map(|size| Some(size.to_string()))))
-            }));
+                if sizes[0] != sizes[1] {
+                    let what = format!(
+                        "the number of keys in database {database}, including expired ones,"
+                    );
+                    found.push(non_key_difference(
+                        what,
+                        sizes.map(|size| Some(size.to_string())),
+                    ));
+                }
+            }
         }
-        if let (Some(own), Some(other)) = (&self.libraries, &replica.libraries) {
-            let names: BTreeSet<&String> = own.keys().chain(other.keys()).collect();
-            found.extend(names.into_iter().filter_map(|name| {
-                let code = [own.get(name), other.get(name)];
-                let what = format!("the function library {}", quoted(name));
-                (code[0] != code[1]).then(|| {
-                    non_key_difference(what, code.map(|code| code.map(|code| quoted(code))))
-                })
-            }));
+
+        if let (Some(on_primary), Some(on_replica)) = (&self.libraries, &replica.libraries) {
+            let names: BTreeSet<&String> = on_primary.keys().chain(on_replica.keys()).collect();
+            for name in names {
+                let code = [on_primary.get(name), on_replica.get(name)];
+                if code[0] != code[1] {
+                    let what = format!("the function library {}", quoted(name));
+                    found.push(non_key_difference(
+                        what,
+                        code.map(|code| code.map(|code| quoted(code))),
+                    ));
+                }
+            }
         }
         found
     }
@@ -250,7 +267,7 @@ fn key_difference(
     with_metadata: bool,
 ) -> Option<KeyDifference> {
     let both = nodes.map(|node| node.keys.get(key));
-    let whole = || {
+    let describe_both = || {
         both.map(|contents| {
             let unserved = || "present in a slot that the node does not serve".to_owned();
             contents.map(|contents| {
@@ -260,20 +277,21 @@ fn key_difference(
             })
         })
     };
+
     let values = match both {
-        [Some(Some(one)), Some(Some(other))] if one == other => return None,
-        [Some(Some(one)), Some(Some(other))]
-            if one.kind != other.kind || one.expiry != other.expiry =>
+        [Some(Some(primary)), Some(Some(replica))] if primary == replica => return None,
+        [Some(Some(primary)), Some(Some(replica))]
+            if primary.kind != replica.kind || primary.expiry != replica.expiry =>
         {
-            whole()
+            describe_both()
         }
-        [Some(Some(one)), Some(Some(other))] => {
-            let parts = [one, other].map(|contents| contents.parts(with_metadata));
+        [Some(Some(primary)), Some(Some(replica))] => {
+            let parts = [primary, replica].map(|contents| contents.parts(with_metadata));
             let differing = ValueParts::first_difference(&parts, nodes.map(|node| node.clock))?;
-            if one.kind == "string" {
-                whole()
+            if primary.kind == "string" {
+                describe_both()
             } else {
-                differing.map(|part| Some(format!("a {} {part}", one.kind)))
+                differing.map(|part| Some(format!("a {} {part}", primary.kind)))
             }
         }
         [Some(_), Some(_)] | [None, None] => return None,
@@ -288,17 +306,18 @@ fn key_difference(
             if may_be_hidden {
                 return None;
             }
-            whole()
+            describe_both()
         }
     };
+
     let name = quoted(&String::from_utf8_lossy(&key.1));
     let name = match key.0 {
         0 => name,
         database => format!("{name} of database {database}"),
     };
     let mut difference = KeyDifference::new(name, values);
-    let name = FindingDetail::Key(String::from_utf8_lossy(&key.1).into_owned());
-    difference.details.push(name);
+    let key_name = String::from_utf8_lossy(&key.1).into_owned();
+    difference.details.push(FindingDetail::Key(key_name));
     difference.details.extend(kind_of_difference(nodes, key));
     Some(difference)
 }
@@ -310,17 +329,18 @@ fn kind_of_difference(
     match nodes.map(|node| node.keys.get(key)) {
         [None, Some(None)] => Some(FindingDetail::ExtraUnservedKey),
         [Some(Some(hash)), None] if hash.hash_length() == Some(0) => Some(FindingDetail::EmptyHash),
-        [Some(Some(one)), Some(Some(other))]
-            if one.expiry == other.expiry && one.kind == "stream" =>
+        [Some(Some(primary)), Some(Some(replica))]
+            if primary.expiry == replica.expiry && primary.kind == "stream" =>
         {
-            let rest = [one, other].map(|stream| stream.parts(true).without_idle_consumers());
+            let rest = [primary, replica].map(|stream| stream.parts(true).without_idle_consumers());
             let remaining = ValueParts::first_difference(&rest, nodes.map(|node| node.clock));
             remaining.is_none().then_some(FindingDetail::IdleConsumers)
         }
-        [Some(Some(one)), Some(Some(other))]
-            if one.expiry == other.expiry && one.hash_length()? < other.hash_length()? =>
+        [Some(Some(primary)), Some(Some(replica))]
+            if primary.expiry == replica.expiry
+                && primary.hash_length()? < replica.hash_length()? =>
         {
-            let fields = [one, other].map(|hash| hash.parts(false).into_contents());
+            let fields = [primary, replica].map(|hash| hash.parts(false).into_contents());
             let visible = ValueParts::first_difference(&fields, nodes.map(|node| node.clock));
             visible
                 .is_none()

@@ -307,7 +307,7 @@ impl Checks {
                 let fields = info::fields(&text);
                 let count = fields
                     .get("rdb_changes_since_last_save")
-                    .and_then(|it| it.parse().ok());
+                    .and_then(|count| count.parse().ok());
                 if let Some(external) = &mut context.external {
                     let changes = self.change_counts[index].undecided_changes(count);
                     for (call, write) in self.change_counts[index].advance(count) {
@@ -334,17 +334,16 @@ impl Checks {
     ) {
         let index = usize::from(node.0);
         self.safety.on_status(servers, node, status);
-        if !status.loading {
-            self.durability.judge_recovered_file(
-                servers,
-                index,
-                &mut observers[index],
-                self.comparisons.queries(),
-            );
+        if status.loading {
+            return;
         }
-        if let Some(kernel) = servers[index].kernel_mut().filter(|_| !status.loading) {
-            let (role, observer) = (status.replication.role, &mut observers[index]);
-            self.durability.probe_promised_writes(index, role, observer);
+
+        let observer = &mut observers[index];
+        self.durability
+            .judge_recovered_file(servers, index, observer, self.comparisons.queries());
+        if let Some(kernel) = servers[index].kernel_mut() {
+            self.durability
+                .probe_promised_writes(index, status.replication.role, observer);
             observer.flush(&mut kernel.files);
         }
     }
@@ -359,10 +358,10 @@ impl Checks {
                 .observe_slots(now, node, status, cluster.keys_per_tag);
         }
         if self.plan.visit.is_some()
-            && let Some(own) = status.member(node)
+            && let Some(member) = status.member(node)
         {
             self.written_slots
-                .add_claims(self.plan.root_of(node), &own.slots);
+                .add_claims(self.plan.root_of(node), &member.slots);
         }
         self.replicated_writes.observe(now, node, status);
     }
@@ -494,10 +493,10 @@ impl Checks {
     /// Returns the keys whose final values can prove that a write is lost, in ascending order.
     pub(super) fn keys_to_read(&self) -> Vec<u32> {
         let is_readable = self.plan.checks.lost_write.enabled && !operator_changes_keys(&self.plan);
-        self.set_commands
-            .keys_only_set()
-            .filter(|_| is_readable)
-            .collect()
+        if !is_readable {
+            return Vec::new();
+        }
+        self.set_commands.keys_only_set().collect()
     }
 
     /// Returns a node's final state. `replication` is its last status, and `values` has the answers
@@ -517,13 +516,16 @@ impl Checks {
                 .get(&key)
                 .is_none_or(|found| !found.iter().all(refutes))
         };
+
         let mut state = FinalNodeState::default();
-        state.is_primary = replication.is_some_and(|it| it.role == Role::Primary);
+        state.is_primary = replication.is_some_and(|status| status.role == Role::Primary);
         // A linked replica is credited only with what the primaries return.
-        let was_read = state.is_primary || replication.is_some_and(|it| it.link == LinkState::Up);
+        let was_read =
+            state.is_primary || replication.is_some_and(|status| status.link == LinkState::Up);
         (state.data, state.dropped) = self
             .replicated_writes
             .take_final_data(node, |op| !was_read || survives(op));
+
         for write in self.written_slots.moved_writes() {
             // This operation fits a key of any type.
             let _ = state.data.apply(opaque_op(write));

@@ -121,14 +121,21 @@ impl ReplicatedWriteTracker {
     /// one, any replica of the new history has received all earlier writes in a snapshot. Every
     /// replica is presumed to have the node's local writes.
     fn start_history(&mut self, node: NodeId, continues: bool) {
-        let (history, data) = (self.histories.len(), self.data_of(node, |_| true));
+        let history = self.histories.len();
+        let data = self.data_of(node, |_| true);
         let state = &mut self.nodes[usize::from(node.0)];
+
         let local = state.local_writes.drain(..);
-        let mut entries = Vec::from_iter(local.map(|op| WriteAtReplOffset { offset: 0, op }));
+        let mut entries: Vec<_> = local
+            .map(|op| WriteAtReplOffset { offset: 0, op })
+            .collect();
         entries.extend(&self.histories[state.position.history][..state.position.len]);
         if !continues {
-            entries.iter_mut().for_each(|entry| entry.offset = 0);
+            for entry in &mut entries {
+                entry.offset = 0;
+            }
         }
+
         let len = entries.len();
         state.position = ReplHistoryPosition { history, len };
         state.own_data = Some(data);
@@ -192,7 +199,8 @@ impl ReplicatedWriteTracker {
             && position.history == state.position.history
         {
             let state = self.node_mut(node);
-            (state.offset, state.position.len) = (offset, position.len.max(state.position.len));
+            state.offset = offset;
+            state.position.len = position.len.max(state.position.len);
         }
     }
 
@@ -232,7 +240,8 @@ impl ReplicatedWriteTracker {
     /// Records that a node's process has died. Its next status shows what the disk has kept.
     pub(super) fn on_process_killed(&mut self, node: NodeId, keeps_files: bool) {
         let state = self.node_mut(node);
-        (state.restarting, state.keeps_files) = (true, keeps_files);
+        state.restarting = true;
+        state.keeps_files = keeps_files;
     }
 
     /// Deletes a primary's keys in the slots that another node has taken over since its last status
@@ -248,6 +257,7 @@ impl ReplicatedWriteTracker {
         let Some(myself) = view.members.get(&node) else {
             return;
         };
+
         let state = self.node_mut(node);
         let earlier = std::mem::replace(&mut state.myself, myself.clone());
         // 8.0 keeps the keys of its last slots.
@@ -255,9 +265,13 @@ impl ReplicatedWriteTracker {
             && !state.restarting
             && earlier.slots != myself.slots
             && (!myself.slots.is_empty() || status.keys == 0);
-        let Some(old) = state.own_data.take_if(|_| deletes) else {
+        if !deletes {
+            return;
+        }
+        let Some(old) = state.own_data.take() else {
             return;
         };
+
         let is_lost = |key: &u32| {
             let slot = HashSlot::of_key(*key, keys_per_tag);
             earlier.has_slot(slot)
@@ -275,6 +289,8 @@ impl ReplicatedWriteTracker {
         }));
         let len = history.len();
         self.node_mut(node).position.len = len;
+
+        // Record the writes that went with the slots.
         let new = self.data_of(node, |_| true);
         let how = WriteLossCause::WithSlots;
         let dropped = DroppedWrites::between(at, how, (offset, &old), (offset, &new));
@@ -286,13 +302,17 @@ impl ReplicatedWriteTracker {
     /// Places a node by a status, which must not be of a loading server.
     pub(super) fn observe(&mut self, at: Time, node: NodeId, status: &NodeStatus) {
         let state = &self.nodes[usize::from(node.0)];
-        let (before, old_offset, restarting) = (state.position, state.offset, state.restarting);
+        let before = state.position;
+        let old_offset = state.offset;
+        let restarting = state.restarting;
         let is_primary = status.replication.role == Role::Primary;
         let same_id = state.replid == status.replid && !restarting;
         let appends = state.own_data.is_some() && !restarting;
         if same_id && appends {
             return;
         }
+
+        // Find its position by its current replication ID, or else by its previous one.
         let current = self.locate(&status.replid, status.offset);
         let previous =
             (status.previous.as_ref()).and_then(|(replid, offset)| self.locate(replid, *offset));
@@ -305,19 +325,26 @@ impl ReplicatedWriteTracker {
             None if emptied => ReplHistoryPosition::default(),
             None => state.aof_end.unwrap_or(before),
         };
+
+        // If it may have dropped writes, keep its old data to compare them with the new.
         let link = status.replication.link;
         let is_replaced = emptied || (state.is_syncing && link == LinkState::Up);
         let may_drop =
             is_replaced || position.history != before.history || position.len < before.len;
         let old = may_drop.then(|| self.data_of(node, |_| true));
+
         let state = self.node_mut(node);
         if is_replaced {
             state.local_writes.clear();
         }
         state.is_syncing = link == LinkState::Sync;
         state.replid.clone_from(&status.replid);
-        (state.position, state.offset) = (position, status.offset);
-        (state.own_data, state.restarting, state.aof_end) = (None, false, None);
+        state.position = position;
+        state.offset = status.offset;
+        state.own_data = None;
+        state.restarting = false;
+        state.aof_end = None;
+
         if let Some(old) = old {
             let of = status.primary.unwrap_or(AddressBook::of(node));
             let how = if restarting {
@@ -330,10 +357,13 @@ impl ReplicatedWriteTracker {
                 DroppedWrites::between(at, how, (old_offset, &old), (status.offset, &new));
             self.node_mut(node).dropped.extend(dropped);
         }
+
         if is_primary {
             // The status may come after the first writes of the new history.
-            let start = status.previous.as_ref().filter(|_| previous.is_some());
-            self.node_mut(node).offset = start.map_or(0, |(_, offset)| *offset);
+            self.node_mut(node).offset = match &status.previous {
+                Some((_, start)) if previous.is_some() => *start,
+                Some(_) | None => 0,
+            };
             self.start_history(node, previous.is_some());
             self.by_replid
                 .insert(status.replid.clone(), self.histories.len() - 1);

@@ -109,11 +109,13 @@ impl ReplicationStreamReader {
                     self.snapshot = None;
                     unread.len()
                 }
+                // Keep the last bytes, which may be the start of the mark.
                 (Some(SnapshotEnd::Mark(mark)), _) => unread
                     .len()
                     .checked_sub(mark.len())
                     .filter(|count| *count > 0)?,
                 (None, b'\n') => 1,
+                // The header of a snapshot gives its length, or the mark that ends it.
                 (None, b'$') => {
                     let end = unread.iter().position(|byte| *byte == b'\n')?;
                     let header = String::from_utf8_lossy(unread[1..end].trim_ascii());
@@ -125,6 +127,7 @@ impl ReplicationStreamReader {
                 }
                 (None, _) => return Some(()),
             };
+
             self.frames.skip(count);
         }
     }

@@ -144,6 +144,8 @@ impl ValueParts {
             }
             _ => parts.add("value", String::new(), text(value)),
         }
+
+        // The parts after the contents are attributes.
         parts.content_count = parts.parts.len();
         if let ("hash", [_, _, length]) = (kind, items) {
             parts.add(
@@ -158,12 +160,11 @@ impl ValueParts {
     }
 
     fn add(&mut self, noun: &str, name: String, value: String) {
-        let (noun, expiry) = (noun.to_owned(), Expiry::Never);
         self.parts.push(ValuePart {
-            noun,
+            noun: noun.to_owned(),
             name,
             value,
-            expiry,
+            expiry: Expiry::Never,
         });
     }
 
@@ -176,11 +177,13 @@ impl ValueParts {
                 .unwrap_or_default()
                 .iter()
                 .filter_map(Resp::items);
+
             match &*name {
                 "groups" | "consumers" => {
                     for child in children {
-                        let own = quoted(&field(child, "name").unwrap_or_default());
-                        let child_name = format!("{} {own}{owner}", name.trim_end_matches('s'));
+                        let quoted_name = quoted(&field(child, "name").unwrap_or_default());
+                        let child_name =
+                            format!("{} {quoted_name}{owner}", name.trim_end_matches('s'));
                         self.add(&child_name, String::new(), String::new());
                         self.add_stream_attributes(child, &format!(" of {child_name}"));
                     }
@@ -246,7 +249,9 @@ impl ValueParts {
     ) -> Option<[String; 2]> {
         let maps = values.each_ref().map(|value| {
             let parts = value.parts.iter();
-            BTreeMap::from_iter(parts.map(|part| ((&part.noun, &part.name), part)))
+            parts
+                .map(|part| ((&part.noun, &part.name), part))
+                .collect::<BTreeMap<_, _>>()
         });
         let contents = values
             .iter()
@@ -254,32 +259,38 @@ impl ValueParts {
         let attributes = values
             .iter()
             .flat_map(|value| &value.parts[value.content_count..]);
+
         let mut seen = BTreeSet::new();
-        contents.chain(attributes).find_map(|part| {
+        for part in contents.chain(attributes) {
             let id = (&part.noun, &part.name);
+            if !seen.insert(id) {
+                continue;
+            }
+
             let both = maps.each_ref().map(|map| map.get(&id).copied());
-            let differs = seen.insert(id)
-                && match both {
-                    [Some(one), Some(other)] => {
-                        (&one.value, one.expiry) != (&other.value, other.expiry)
-                    }
-                    [Some(_), None] => !part.expiry.may_have_passed(clocks[1]),
-                    [None, _] => !part.expiry.may_have_passed(clocks[0]),
-                };
-            differs.then(|| {
-                both.map(|own| match own {
+            let differs = match both {
+                [Some(first), Some(second)] => {
+                    first.value != second.value || first.expiry != second.expiry
+                }
+                // A node may lack a part because that has expired by its clock.
+                [Some(_), None] => !part.expiry.may_have_passed(clocks[1]),
+                [None, _] => !part.expiry.may_have_passed(clocks[0]),
+            };
+            if differs {
+                return Some(both.map(|found| match found {
                     None => format!("without {}", part.label()),
-                    Some(own) if own.value.is_empty() => {
-                        format!("with {}{}", own.label(), own.expiry)
+                    Some(found) if found.value.is_empty() => {
+                        format!("with {}{}", found.label(), found.expiry)
                     }
-                    Some(own) => format!(
+                    Some(found) => format!(
                         "whose {} is {}{}",
-                        own.label(),
-                        quoted(&own.value),
-                        own.expiry
+                        found.label(),
+                        quoted(&found.value),
+                        found.expiry
                     ),
-                })
-            })
-        })
+                }));
+            }
+        }
+        None
     }
 }

@@ -100,6 +100,7 @@ impl WaitCommandContext {
             self.queued.push(effect);
             return Vec::new();
         }
+
         // A transaction's writes are replicated at its end, so a `WAIT` inside does not cover them.
         let covered = self.last_set.clone();
         let effects = if effect == CommandEffectOnWait::Exec {
@@ -108,6 +109,7 @@ impl WaitCommandContext {
         } else {
             vec![(effect, reply)]
         };
+
         let mut waits = Vec::new();
         for (effect, reply) in effects {
             match (effect, reply) {
@@ -122,7 +124,9 @@ impl WaitCommandContext {
                 }
                 (CommandEffectOnWait::Wait, Resp::Int(count @ 1..)) => {
                     let count = u32::try_from(*count).unwrap_or(u32::MAX);
-                    waits.extend(covered.clone().map(|set| (count, set)));
+                    if let Some(set) = &covered {
+                        waits.push((count, set.clone()));
+                    }
                 }
                 (CommandEffectOnWait::Select(database), Resp::Simple(_)) => {
                     self.database = Some(database)
@@ -203,14 +207,15 @@ impl WaitChecks {
         if !self.plan.checks.overstated_wait.enabled {
             return;
         }
+
         let is_cluster = self.plan.cluster.is_some();
         let session = self
             .sessions
             .entry((primary.0.into(), command.connection))
             .or_default();
-        for (replicas, set) in
-            session.on_reply(context.now, CommandEffectOnWait::of(command.words()), reply)
-        {
+        let waits = session.on_reply(context.now, CommandEffectOnWait::of(command.words()), reply);
+
+        for (replicas, set) in waits {
             let mut reply = WaitReply::new(context.now, replicas, quoted(&set.key), set.at);
             // Nothing is concluded until the primary confirms that the value is current.
             reply.lacking.push(primary);
@@ -219,6 +224,7 @@ impl WaitChecks {
                 reply,
                 value: set.value,
             };
+
             let read_key = |observer: &mut ProcessObserver, purpose| {
                 observer.set_exempt_from_pauses(false);
                 if is_cluster {

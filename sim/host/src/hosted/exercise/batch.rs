@@ -70,16 +70,18 @@ pub(super) fn slot_of(tag: u32) -> HashSlot {
 impl BatchWriter<'_> {
     /// Returns the commands of a row. A command is left out while its payload is not known.
     pub(super) fn expand(&mut self, row: &TemplateRow) -> Vec<CommandWords> {
-        let any = *self.random.pick(&ANY_KEYS).expect("there are keys");
+        let any_key = *self.random.pick(&ANY_KEYS).expect("there are keys");
         let mut commands = Vec::new();
         for command in &row.commands {
-            let (mut words, mut repeats, mut is_complete) = (Vec::new(), false, true);
+            let mut words = Vec::new();
+            let mut is_prefix = false;
+            let mut is_complete = true;
             for position in command {
                 for word in self.random.pick(position).into_iter().flatten() {
                     match word.strip_prefix('$') {
                         None | Some("") => words.push(word.clone().into_bytes()),
-                        Some("each") => repeats = true,
-                        Some("any") => words.push(self.key_name(any)),
+                        Some("each") => is_prefix = true,
+                        Some("any") => words.push(self.key_name(any_key)),
                         // More members than a listpack holds by default.
                         Some("many") => {
                             words.extend((0..140).map(|n| format!("m{n}").into_bytes()))
@@ -91,17 +93,14 @@ impl BatchWriter<'_> {
                     }
                 }
             }
-            if repeats {
-                let inner = self
-                    .random
-                    .pick(self.plain_writes)
-                    .map(|row| self.expand(row));
-                commands.extend(
-                    inner
-                        .into_iter()
-                        .flatten()
-                        .map(|inner| [words.clone(), inner].concat()),
-                );
+
+            if is_prefix {
+                // `$each` puts these words before each command of a plain write.
+                if let Some(write) = self.random.pick(self.plain_writes) {
+                    for inner in self.expand(write) {
+                        commands.push([words.clone(), inner].concat());
+                    }
+                }
             } else if is_complete {
                 commands.push(words);
             }
@@ -114,10 +113,12 @@ impl BatchWriter<'_> {
         format!("{}{name}{suffix}", hash_tag(self.tag)).into_bytes()
     }
 
+    /// Draws a value for the placeholder `name`. Returns `None` for a payload that is not known yet.
     fn expand_placeholder(&mut self, name: &str) -> Option<Vec<u8>> {
         if name == "anchor" || KEYS.contains(&name) {
             return Some(self.key_name(name));
         }
+
         let mut between = |low: u64, high: u64| low + self.random.next_below(high - low + 1);
         let text = match name {
             "dump" => return self.payloads.get("DUMP").cloned(),

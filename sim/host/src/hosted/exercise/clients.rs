@@ -143,7 +143,8 @@ impl ExerciseClients {
 
     /// Returns the time at which a connection blocked, if it still is blocked.
     pub(super) fn blocked_at(&self, connection: usize) -> Option<Time> {
-        (self.batches[connection].blocked_at).filter(|_| !self.is_idle(connection))
+        let blocked_at = self.batches[connection].blocked_at?;
+        (!self.is_idle(connection)).then_some(blocked_at)
     }
 
     /// Returns the connections that are blocked on a key.
@@ -190,15 +191,15 @@ impl ExerciseClients {
         table: &ServerCommandTable,
         files: &mut OpenFileTable,
     ) {
-        let (kind, link) = (
-            Self::row_kind_of(connection),
-            &mut self.connections[connection],
-        );
+        let kind = Self::row_kind_of(connection);
+        let link = &mut self.connections[connection];
+
         for (index, words) in commands.iter().enumerate() {
             let is_last = index + 1 == commands.len();
             let Some((name, command)) = table.find(words) else {
                 continue;
             };
+
             // A blocking command writes long after the commands before it.
             let opens = match kind {
                 RowKind::Write | RowKind::Wait => index == 0,
@@ -208,6 +209,7 @@ impl ExerciseClients {
             if opens {
                 link.send(&["ROLE"], BatchPart::Opening);
             }
+
             if kind == RowKind::Wait && is_last {
                 link.send(&["ROLE"], BatchPart::Closing);
                 link.send_bytes(words, BatchPart::Wait(name.clone()));
@@ -216,10 +218,12 @@ impl ExerciseClients {
                 let may_write = runs_others || command.has_flag("write");
                 link.send_bytes(words, BatchPart::Command(name.clone(), may_write));
             }
+
             batch.last_command.clone_from(name);
             self.newly_sent
                 .push((connection, batch.database, words.clone()));
         }
+
         if matches!(kind, RowKind::Write | RowKind::Block) {
             link.send(&["ROLE"], BatchPart::Closing);
         }

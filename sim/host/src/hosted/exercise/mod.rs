@@ -86,7 +86,9 @@ impl ExerciseState {
         *clients = servers.iter().map(ExerciseClients::new).collect();
         tags.clear();
         writes.clear();
-        write_commands.values_mut().for_each(|sent| *sent = false);
+        for has_succeeded in write_commands.values_mut() {
+            *has_succeeded = false;
+        }
     }
 
     pub(super) fn process_started(&mut self, servers: &RealServers, index: usize) {
@@ -167,6 +169,7 @@ impl ExerciseState {
             let rows = ExerciseRows::new(&self.plan, &exercise.families, &tables);
             entry.insert(Arc::new(rows));
         }
+
         // The name keeps the nodes' commands distinct when a schedule leaves every draw at zero.
         let seed = context.chooser.below(self.stream, "commands", 1 << 32);
         let seed = xxh3_64_with_seed(servers[index].name().as_bytes(), seed);
@@ -192,18 +195,22 @@ impl ExerciseState {
         if self.next_batch(index) > now {
             return;
         }
+
         let clock = servers[index].wall_clock(servers.clock(), now).as_nanos() / 1_000_000;
         let Some(kernel) = servers[index].kernel_mut() else {
             return;
         };
-        let line_of = |node| observers[index].status()?.member(node);
-        let tags = match line_of(NodeId(index as u16)) {
+
+        // The keys must be in the slots of the node, or of its primary.
+        let member_of = |node| observers[index].status()?.member(node);
+        let tags = match member_of(NodeId(index as u16)) {
             None => vec![0],
-            Some(own) => {
-                let owner = own.primary.map_or(Some(own), line_of);
+            Some(member) => {
+                let owner = member.primary.map_or(Some(member), member_of);
                 owner.map(|owner| self.tags_of(owner)).unwrap_or_default()
             }
         };
+
         let mut process = ExercisedProcess {
             may_reconnect: !observers.is_any_failing_over(),
             clients: &mut self.clients[index],
@@ -227,7 +234,8 @@ impl ExerciseState {
         reply: ExerciseReply,
         context: &mut Context<'_>,
     ) {
-        let (node, now) = (NodeId(index as u16), context.now);
+        let node = NodeId(index as u16);
+        let now = context.now;
         if matches!(reply.part, BatchPart::Command(..) | BatchPart::Wait(_)) {
             let connection = ExchangeConnection::Exercise(reply.connection);
             checks.exchanges_mut().on_reply(
@@ -239,6 +247,7 @@ impl ExerciseState {
                 context,
             );
         }
+
         match replies::interpret(&mut self.clients[index], reply, now) {
             Some(BatchResult::WriteSucceeded(name)) => {
                 if let Some(has_succeeded) = self.write_commands.get_mut(&name) {
@@ -246,7 +255,8 @@ impl ExerciseState {
                 }
             }
             Some(BatchResult::Replicated { batch, offsets }) => {
-                let (id, [before, after]) = (*context.next_write, offsets);
+                let id = *context.next_write;
+                let [before, after] = offsets;
                 if checks.opaque_write_acknowledged(node, &batch.replid, offsets, id) {
                     context.next_write.0 += 1;
                     let description = format!(
@@ -283,17 +293,16 @@ impl ExerciseState {
         if self.plan.real.exercises.is_empty() {
             return;
         }
-        let (Some(steps), Some(kernel)) = (
-            self.running_steps.get_mut(index),
-            servers[index].kernel_mut(),
-        ) else {
+        let Some(steps) = self.running_steps.get_mut(index) else {
             return;
         };
-        let (node, now, streamed) = (
-            NodeId(index as u16),
-            context.now,
-            observers[index].streamed(),
-        );
+        let Some(kernel) = servers[index].kernel_mut() else {
+            return;
+        };
+        let node = NodeId(index as u16);
+        let now = context.now;
+        let streamed = observers[index].streamed();
+
         let clients = &mut self.clients[index];
         let (last_turn, streamed_before) =
             std::mem::replace(&mut clients.last_turn, (now, streamed));
@@ -312,17 +321,21 @@ impl ExerciseState {
                 now,
             );
         }
+
         let Some(status) = observers[index].status() else {
             return;
         };
-        if let Some(own) = status.member(node) {
-            for (_, shards) in
-                (self.tags.iter_mut()).filter(|(tag, _)| own.has_slot(slot_of(**tag)))
-            {
-                shards.insert(self.plan.root_of(node));
+        // Remember each shard that has owned the slot of a tag.
+        if let Some(member) = status.member(node) {
+            for (tag, shards) in &mut self.tags {
+                if member.has_slot(slot_of(*tag)) {
+                    shards.insert(self.plan.root_of(node));
+                }
             }
         }
-        let (server, elapsed) = (&servers[index], now.since(last_turn));
+
+        let server = &servers[index];
+        let elapsed = now.since(last_turn);
         let within = self.plan.extensions().checks.still_blocked.within;
         replies::check_blocked_clients(clients, server, status, elapsed, within, context.effects);
     }

@@ -57,12 +57,11 @@ pub(super) fn interpret(
         part,
         reply,
     } = reply;
-    let (batch, kind) = (
-        &mut clients.batches[connection],
-        ExerciseClients::row_kind_of(connection),
-    );
+    let batch = &mut clients.batches[connection];
+    let kind = ExerciseClients::row_kind_of(connection);
     let has_failed = matches!(reply, Resp::Error(_));
     batch.blocked_at = None;
+
     match part {
         BatchPart::Ignored => {}
         BatchPart::DatabaseProbe => clients.has_databases = Some(!has_failed),
@@ -81,6 +80,7 @@ pub(super) fn interpret(
                 }
                 return Some(BatchResult::WriteSucceeded(name));
             }
+
             if let Resp::Bulk(bytes) = reply
                 && PAYLOAD_COMMANDS.contains(&name.as_str())
                 && bytes.len() <= MAX_PAYLOAD_BYTES
@@ -102,8 +102,8 @@ pub(super) fn interpret(
         BatchPart::Wait(command) => {
             // `WAITAOF` counts the node itself first, and then its replicas.
             let count = reply.items().map_or(Some(&reply), <[Resp]>::last);
-            if let (Some(Resp::Int(count @ 1..)), Some((offset, written_at))) =
-                (count, batch.offset_after)
+            if let Some(Resp::Int(count @ 1..)) = count
+                && let Some((offset, written_at)) = batch.offset_after
             {
                 let replicas = u32::try_from(*count).unwrap_or(u32::MAX);
                 return Some(BatchResult::Waited {
@@ -135,31 +135,32 @@ pub(super) fn check_blocked_clients(
     {
         return;
     }
+
     for connection in clients.blocked_on_keys().collect::<Vec<_>>() {
         let slot = || slot_of(clients.batches[connection].tag);
         let unserved = match server.node().and_then(|node| status.member(node)) {
-            Some(own) if own.is_importing => None,
+            Some(member) if member.is_importing => None,
             // A cluster node releases only the clients that it can redirect by a key
             // (`disconnectOrRedirectAllBlockedClients`, 9.1.2, blocked.c).
             Some(_) if clients.batches[connection].last_command == "WAIT" => None,
             _ if status.replication.role != Role::Primary => {
                 Some((Cause::NodeDemoted, "been a replica".to_owned()))
             }
-            Some(own) if !own.has_slot(slot()) => Some((
+            Some(member) if !member.has_slot(slot()) => Some((
                 Cause::SlotLost,
                 format!("not owned the key's slot {}", slot().0),
             )),
             Some(_) | None => None,
         };
+
         let batch = &mut clients.batches[connection];
         let Some((cause, state)) = unserved else {
             batch.unserved_for = Duration::ZERO;
             continue;
         };
         batch.unserved_for += elapsed.min(LONGEST_TURN);
-        if let Some(since) = batch
-            .blocked_at
-            .take_if(|_| batch.unserved_for >= release_within)
+        if batch.unserved_for >= release_within
+            && let Some(since) = batch.blocked_at.take()
         {
             let why = format!(
                 "A client has been blocked in {} at {name} since {since}, although {name} has {state} for {release_within} or more.",

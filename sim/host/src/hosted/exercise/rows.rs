@@ -81,6 +81,8 @@ impl TemplateRow {
             only_reads &= callees
                 .iter()
                 .all(|(_, callee)| callee.has_flag("readonly"));
+
+            // An upper-case word is an option, which every called command must know.
             let is_known = |word: &String| {
                 !word.bytes().all(|byte| byte.is_ascii_uppercase())
                     || (callees.iter())
@@ -93,6 +95,7 @@ impl TemplateRow {
                 return None;
             }
         }
+
         let kind = if text.contains("$timeout") || text.contains("$block") {
             RowKind::Block
         } else if family == CommandFamily::Wait {
@@ -127,6 +130,7 @@ fn derive_argument(argument: &DocumentedArgument, key: &str) -> Option<Alternati
     const MAX_ALTERNATIVES: usize = 16;
     let word = |word: &str| vec![vec![word.to_owned()]];
     let name = argument.name.as_str();
+
     let mut alternatives = match &*argument.kind {
         "pure-token" => vec![Vec::new()],
         "key" => word(key),
@@ -144,6 +148,7 @@ fn derive_argument(argument: &DocumentedArgument, key: &str) -> Option<Alternati
                 .flatten()
                 .collect()
         }
+        // The arguments of a block follow each other, in every combination.
         "block" => {
             let mut products = vec![Vec::new()];
             for child in &argument.children {
@@ -156,6 +161,7 @@ fn derive_argument(argument: &DocumentedArgument, key: &str) -> Option<Alternati
         }
         _ => Vec::new(),
     };
+
     for alternative in &mut alternatives {
         alternative.splice(0..0, argument.token.clone());
     }
@@ -181,6 +187,7 @@ fn derive_row(name: &str, command: &ServerCommand) -> Option<TemplateRow> {
         "generic" => "$copy",
         _ => return None,
     };
+
     let mut positions: Vec<_> = name
         .split(' ')
         .map(|word| vec![vec![word.to_owned()]])
@@ -188,6 +195,7 @@ fn derive_row(name: &str, command: &ServerCommand) -> Option<TemplateRow> {
     for argument in &command.arguments {
         positions.push(derive_argument(argument, key)?);
     }
+
     let names_key = positions.iter().flatten().flatten().any(|word| word == key);
     let is_unsafe = ["admin", "blocking", "@dangerous"]
         .iter()

@@ -61,7 +61,8 @@ impl NodeExercise {
         seed: u64,
         now: Time,
     ) -> NodeExercise {
-        let (lasts, end) = (plan.real.exercises[step].lasts, plan.limits.load_until);
+        let lasts = plan.real.exercises[step].lasts;
+        let end = plan.limits.load_until;
         NodeExercise {
             step,
             rows,
@@ -96,16 +97,23 @@ impl NodeExercise {
             .observer
             .status()
             .is_some_and(|status| !status.loading);
+
         let exercise = &plan.real.exercises[self.step];
         let period = exercise.every.as_nanos() * if is_primary { 1 } else { REPLICA_SLOWDOWN };
         self.next_batch = now + Duration(period / 2 + self.random.next_below(period));
+
         // Consecutive writes to one database need no `SELECT` in the replication stream.
         if exercise.families.contains(&CommandFamily::Database) && self.random.once_in(8) {
             self.database = self.random.next_below(4).saturating_sub(1);
         }
-        let Some(&tag) = self.random.pick(tags).filter(|_| is_ready) else {
+
+        let Some(&tag) = self.random.pick(tags) else {
             return;
         };
+        if !is_ready {
+            return;
+        }
+
         let is_cluster = plan.cluster.is_some();
         let mut target = BatchTarget {
             process,
@@ -157,6 +165,7 @@ impl NodeExercise {
         writer.expand(row)
     }
 
+    /// Sends a batch on `connection`, after the commands that prepare it and select its database.
     fn send(&self, connection: usize, commands: &[CommandWords], target: &mut BatchTarget<'_, '_>) {
         let process = &mut *target.process;
         let clients = &mut *process.clients;
@@ -170,6 +179,7 @@ impl NodeExercise {
             clients.prepare(connection, &["SET", &anchor, "1"], BatchPart::Ignored);
             clients.prepare(connection, &["SELECT", "2"], BatchPart::DatabaseProbe);
         }
+
         let database = if clients.has_databases == Some(true) {
             self.database
         } else {
@@ -182,6 +192,7 @@ impl NodeExercise {
                 BatchPart::Ignored,
             );
         }
+
         let status = process.observer.status();
         let batch = BatchProgress {
             tag: target.tag,
@@ -211,7 +222,8 @@ impl NodeExercise {
         let rows = Arc::clone(&self.rows);
         let mut parked = PARKED.zip(rows.of_kind(RowKind::Block));
         let clients = &target.process.clients;
-        if let Some((connection, row)) = parked.find(|(own, _)| clients.is_idle(*own)) {
+        if let Some((connection, row)) = parked.find(|(connection, _)| clients.is_idle(*connection))
+        {
             let commands = self.expand(row, target, true);
             self.send(connection, &commands, target);
         }
@@ -221,19 +233,21 @@ impl NodeExercise {
     fn send_to_primary(&mut self, target: &mut BatchTarget<'_, '_>) {
         let rows = Arc::clone(&self.rows);
         self.park(target);
-        let mut writes = Vec::new();
+
         let has_blocked = target
             .process
             .clients
             .blocked_on_keys()
-            .any(|own| !PARKED.contains(&own));
-        if let Some(row) = rows
-            .serve_blocked
-            .as_ref()
-            .filter(|_| has_blocked && self.random.once_in(6))
+            .any(|connection| !PARKED.contains(&connection));
+        let mut writes = Vec::new();
+        if let Some(row) = &rows.serve_blocked
+            && has_blocked
+            && self.random.once_in(6)
         {
             writes = self.expand(row, target, false);
         }
+
+        // The writes are gathered into one batch. Any other row needs an idle connection of its kind.
         for _ in 0..ROWS_PER_BATCH {
             let Some(row) = self.random.pick(&rows.rows) else {
                 break;
@@ -248,17 +262,21 @@ impl NodeExercise {
             if row.flushes_all_keys() && !self.random.once_in(8) {
                 continue;
             }
+
             let commands = self.expand(row, target, false);
             if row.kind == RowKind::Write {
                 writes.extend(commands);
             } else if let Some(connection) = target.process.clients.idle_connection(row.kind) {
                 self.send(connection, &commands, target);
             }
+
             // Other clients can run between the reads of a large row, and would split a later one.
             if row.family == CommandFamily::Large {
                 break;
             }
         }
+
+        // Even an empty batch is sent while it is unknown whether the node has other databases.
         let clients = &target.process.clients;
         if let Some(connection) = clients.idle_connection(RowKind::Write)
             && (!writes.is_empty() || clients.has_databases.is_none())

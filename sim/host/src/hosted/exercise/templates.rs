@@ -288,6 +288,6 @@ pub(super) fn family_rows(family: CommandFamily) -> &'static [&'static str] {
         (CommandFamily::Wait, WAIT),
         (CommandFamily::Large, LARGE),
     ];
-    let found = ROWS.iter().find(|(own, _)| *own == family);
+    let found = ROWS.iter().find(|(listed, _)| *listed == family);
     found.map_or(&[], |(_, rows)| rows)
 }

@@ -32,6 +32,7 @@ pub(super) fn check(
     if !reloads_aof(deployment.plan()) {
         return Ok(());
     }
+
     for index in 0..deployment.plan().nodes.len() {
         // Redis 6.2 writes relative expiry times to the file.
         if !deployment.checks_mut().durability().has_judged_aof(index)
@@ -39,6 +40,7 @@ pub(super) fn check(
         {
             continue;
         }
+
         let mut node = InspectedNode::new(deployment, NodeId(index as u16), context);
         let Some([before, after]) = reload(&mut node)? else {
             continue;
@@ -72,6 +74,7 @@ fn reload(node: &mut InspectedNode<'_, '_>) -> Answer<[KeyspaceSnapshot; 2]> {
     if !(COMPLETE_AOF.iter()).all(|(name, value)| fields.get(name) == Some(value)) {
         return Ok(None);
     }
+
     // No key expires between commands that arrive together.
     let read = &node.data_queries();
     let queries = [read, &[to_query(&["DEBUG", "LOADAOF"])][..], read].concat();
@@ -79,8 +82,12 @@ fn reload(node: &mut InspectedNode<'_, '_>) -> Answer<[KeyspaceSnapshot; 2]> {
     let Some(mut before) = node.ask(&queries)? else {
         return Ok(None);
     };
+
     let after = before.split_off(count + 1);
     let has_loaded = matches!(before.pop(), Some(Resp::Simple(_)));
+    if !has_loaded {
+        return Ok(None);
+    }
     let both = KeyspaceSnapshot::parse(before).zip(KeyspaceSnapshot::parse(after));
-    Ok(both.filter(|_| has_loaded).map(Into::into))
+    Ok(both.map(Into::into))
 }

@@ -34,6 +34,8 @@ pub(super) fn run(
 ) -> Result<Vec<FinalNodeState>, ServerError> {
     let plan = Arc::clone(deployment.plan());
     let mut finals = read_writes(deployment, context)?;
+
+    // Read each node's slots and data, and check them against each other.
     let mut datasets = Vec::new();
     for (node, state) in (0..).map(NodeId).zip(&mut finals) {
         let mut inspected = InspectedNode::new(deployment, node, context);
@@ -47,6 +49,7 @@ pub(super) fn run(
             view.contradictions
                 .extend(own_state::compare_with_file(&plan, node, &reply, &file));
         }
+
         let is_compared = plan.checks.diverged_replica.enabled && plan.nodes.len() > 1;
         if (is_compared || state.inspection.slots.is_some())
             && let Some((status, keys)) = inspected.read_data()?
@@ -60,24 +63,29 @@ pub(super) fn run(
                 view.contradictions
                     .extend(own_state::find_stray_key(&plan, node, &status, &keys));
             }
-            datasets.extend(is_compared.then_some(NodeData { node, status, keys }));
+            if is_compared {
+                datasets.push(NodeData { node, status, keys });
+            }
         }
     }
+
+    // Compare each replica with its primary.
     for replica in &datasets {
         let difference = compare_with_primary(deployment, replica, &datasets, context)?;
         let index = usize::from(replica.node.0);
         let source = deployment.relay().replication_source(index);
+
         // A node that takes a new ID disconnects its replicas (`replicationUnsetPrimary`, 8.0.1).
         let primary = datasets.iter().find(|other| {
-            Some(usize::from(other.node.0)) == source
+            replica.status.replication.link == LinkState::Up
+                && Some(usize::from(other.node.0)) == source
                 && other.status.online_replicas > 0
                 && other.status.replid != replica.status.replid
         });
-        finals[index].inspection.primary_with_other_id = primary
-            .filter(|_| replica.status.replication.link == LinkState::Up)
-            .map(|primary| primary.node);
+        finals[index].inspection.primary_with_other_id = primary.map(|primary| primary.node);
         finals[index].inspection.data = difference;
     }
+
     deployment.hand_over(&mut finals);
     // This comes last, because it replaces the nodes' data.
     aof_reload::check(deployment, context)?;
@@ -90,19 +98,23 @@ fn read_writes(
     deployment: &mut RealServerDeployment,
     context: &mut Context<'_>,
 ) -> Result<Vec<FinalNodeState>, ServerError> {
-    let (plan, keys) = (
-        Arc::clone(deployment.plan()),
-        deployment.checks_mut().keys_to_read(),
-    );
+    let plan = Arc::clone(deployment.plan());
+    let keys = deployment.checks_mut().keys_to_read();
+
     // For each key, the answers of the primaries that serve it.
     let mut values: BTreeMap<u32, Vec<Resp>> = BTreeMap::new();
     let mut statuses = Vec::new();
     for index in 0..plan.nodes.len() {
         let observer = deployment.observer(index);
         statuses.push(observer.status().map(|status| status.replication));
-        let reads: Vec<Query> = (keys.iter().filter(|_| observer.is_primary()))
-            .map(|number| to_query(&["GET", &key(*number, plan.cluster.as_ref())]))
-            .collect();
+        let reads: Vec<Query> = if observer.is_primary() {
+            keys.iter()
+                .map(|number| to_query(&["GET", &key(*number, plan.cluster.as_ref())]))
+                .collect()
+        } else {
+            Vec::new()
+        };
+
         // The status gives the node's final place in its replication history.
         deployment.request_status(index);
         // A paused server does not answer, and then nothing is known to be lost.
@@ -113,6 +125,7 @@ fn read_writes(
             }
         }
     }
+
     let nodes = (0..).map(NodeId).zip(statuses);
     let finals =
         nodes.map(|(node, status)| deployment.checks_mut().final_state(node, status, &values));
@@ -129,12 +142,14 @@ fn compare_with_primary(
 ) -> Result<Option<ReplicaDataDiff>, ServerError> {
     let NodeData { node, status, keys } = replica;
     let primary = datasets.iter().find(|other| {
-        (other.status.replication.role, status.replication.link) == (Role::Primary, LinkState::Up)
+        other.status.replication.role == Role::Primary
+            && status.replication.link == LinkState::Up
             && other.status.replid == status.replid
     });
     let Some(primary) = primary else {
         return Ok(None);
     };
+
     let is_behind = primary.status.offset != status.offset;
     let compares_metadata = deployment.checks_mut().comparisons().compares_metadata();
     let mut differences = primary.keys.differences(keys, compares_metadata);

@@ -85,11 +85,13 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
     /// Returns its reply to `CLUSTER NODES` and its `nodes.conf`, unless it may have been unable to save.
     pub(super) fn read_node_tables(&mut self) -> Answer<(String, String)> {
         let reply = self.ask_for_text(&["CLUSTER", "NODES"])?;
-        let (servers, index) = (self.deployment.servers(), usize::from(self.node.0));
+        let servers = self.deployment.servers();
+        let index = usize::from(self.node.0);
+        if servers[index].disk().has_refused_write {
+            return Ok(None);
+        }
         let file = std::fs::read_to_string(servers.directory_of(index).join("nodes.conf")).ok();
-        Ok(reply
-            .zip(file)
-            .filter(|_| !servers[index].disk().has_refused_write))
+        Ok(reply.zip(file))
     }
 
     /// Returns whether a pause may be holding back a replica's stream.

@@ -17,11 +17,16 @@ use crate::hosted::observe::status::NodeStatus;
 /// Describes the role and the slots of each node that a restart must remember, by its ID.
 fn describe_members(table: &str) -> BTreeMap<&str, String> {
     let describe = |line: &ClusterNodesLine<'_>| {
-        let slots = Vec::from_iter(line.slot_words().filter(|word| !word.starts_with('[')));
+        let slots: Vec<_> = line
+            .slot_words()
+            .filter(|word| !word.starts_with('['))
+            .collect();
         if slots.is_empty() {
             // Gossip restores the rest, and a node does not save each change of it at once.
-            let primary = line.primary.filter(|_| line.has_flag("myself"))?;
-            return Some(format!("a replica of {primary}"));
+            if !line.has_flag("myself") {
+                return None;
+            }
+            return Some(format!("a replica of {}", line.primary?));
         }
         Some(format!(
             "the owner of {} with config epoch {}",
@@ -29,6 +34,7 @@ fn describe_members(table: &str) -> BTreeMap<&str, String> {
             line.epoch()?
         ))
     };
+
     let lines = table.lines().filter_map(ClusterNodesLine::parse);
     lines
         .filter_map(|line| Some((line.id, describe(&line)?)))
@@ -92,13 +98,13 @@ pub(super) fn find_stray_key(
     status: &NodeStatus,
     data: &KeyspaceSnapshot,
 ) -> Option<SlotContradiction> {
-    let own = status.member(node)?;
-    if status.primary.is_some() || own.is_importing {
+    let member = status.member(node)?;
+    if status.primary.is_some() || member.is_importing {
         return None;
     }
     let key = data
         .key_names()
-        .find(|key| !own.has_slot(HashSlot::of(key)))?;
+        .find(|key| !member.has_slot(HashSlot::of(key)))?;
     let text = format!(
         "{} has the key {}, but neither owns nor imports its slot {}.",
         plan.quoted_node(node),

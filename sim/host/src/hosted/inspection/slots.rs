@@ -8,19 +8,25 @@ use crate::hosted::checks::keyspace::to_query;
 use crate::hosted::cluster_ids::ClusterIds;
 use crate::reply::{Resp, field, field_items};
 
+/// Returns a node's slot map from `CLUSTER NODES`, with its listings from `CLUSTER SLOTS` and
+/// `CLUSTER SHARDS`.
 pub(super) fn read(node: &mut InspectedNode<'_, '_>) -> Answer<NodeSlotMapView> {
     let Some(cluster) = node.read_status()?.and_then(|status| status.cluster) else {
         return Ok(None);
     };
+
     let mut view = NodeSlotMapView::default();
     for (node, member) in cluster.members {
         view.known.push(node);
-        view.owners
-            .extend(member.slots.iter().map(|&(first, last)| {
-                let (first, last) = (HashSlot(first as u16), HashSlot(last as u16));
-                (SlotRange { first, last }, node)
-            }));
+        for &(first, last) in &member.slots {
+            let range = SlotRange {
+                first: HashSlot(first as u16),
+                last: HashSlot(last as u16),
+            };
+            view.owners.push((range, node));
+        }
     }
+
     let Some(replies) = node.ask(&[
         to_query(&["CLUSTER", "SLOTS"]),
         to_query(&["CLUSTER", "SHARDS"]),
@@ -50,8 +56,10 @@ fn slot_range(first: &Resp, last: &Resp) -> Option<SlotRange> {
             .or_else(|| end.text()?.parse().ok())
             .map(HashSlot)
     };
-    let (first, last) = (slot(first)?, slot(last)?);
-    Some(SlotRange { first, last })
+    Some(SlotRange {
+        first: slot(first)?,
+        last: slot(last)?,
+    })
 }
 
 /// Parses an entry of `CLUSTER SLOTS` into its range and its primary.

@@ -94,9 +94,11 @@ pub(super) fn server_config_lines<'a>(
             lines.push(format!("{name} {value}"));
             continue;
         };
+
         let standard = earlier.standard_name(old);
         // `MODULE` is already disabled, and must not return under another name.
         if standard != "MODULE" {
+            // An empty name would disable the command for Rebound too.
             let new = if new.is_empty() {
                 &hidden_name(&standard)
             } else {
@@ -110,6 +112,7 @@ pub(super) fn server_config_lines<'a>(
         }
         earlier.renamed_commands.insert(standard, new.clone());
     }
+
     if access.restricts_default_user {
         lines.push(format!("user {0} on >{0} ~* &* +@all", admin_user()));
     }

@@ -120,9 +120,10 @@ impl VerifiedServerBinary {
         let problem = |why: String| {
             ServerError::new(format!("--server {}: the program {why}", given.display()))
         };
+
         let program = find_server(given).map_err(problem)?;
         let directory = run_files::create_directory()?;
-        let failed = |error: KernelError| {
+        let explain_failure = |error: KernelError| {
             if let KernelError::NotHosted { output, .. } = &error {
                 let is_server = output.lines().any(|line| parse_version(line).is_some());
                 return problem(if is_server {
@@ -138,6 +139,7 @@ impl VerifiedServerBinary {
             }
             problem(error.to_string())
         };
+
         let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &program,
             arguments: &["--version"],
@@ -148,15 +150,19 @@ impl VerifiedServerBinary {
             files: OpenFileTable::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
             watch_files: false,
         })
-        .map_err(failed)?;
+        .map_err(explain_failure)?;
         kernel.set_wall_clock(EPOCH);
         let executable = kernel.executable().unwrap_or_else(|| program.clone());
         let sanitizer_runtime = kernel.sanitizer_runtime();
         let mut now = Time::ZERO;
         while now < Time::ZERO + Duration::secs(1) {
-            kernel.run(now, &mut |_| Duration::ZERO).map_err(failed)?;
+            kernel
+                .run(now, &mut |_| Duration::ZERO)
+                .map_err(explain_failure)?;
             now = kernel.next_turn().max(now + Duration::millis(1));
         }
+
+        // Read the product and the version from its output.
         let mut output = String::new();
         for item in &kernel.files.output {
             if let KernelOutput::Log(line) = item {
@@ -171,8 +177,10 @@ impl VerifiedServerBinary {
         }
         let (product, version) = (output.lines().find_map(parse_version))
             .ok_or_else(|| problem(not_a_server(&output)))?;
+
         let mut build = ServerBuild::default();
-        (build.product, build.version) = (product.to_owned(), version.to_owned());
+        build.product = product.to_owned();
+        build.version = version.to_owned();
         let unreadable = |error| problem(format!("cannot be read: {error}"));
         let contents = fs::read(&executable).map_err(unreadable)?;
         build.hash = binary_hash(&contents[..]).map_err(unreadable)?;
@@ -190,6 +198,7 @@ impl VerifiedServerBinary {
             executable,
             commands: OnceLock::new(),
         };
+
         if !binary.is_at_least(6, 2) {
             return Err(problem(format!(
                 "has version {version}; Rebound needs 6.2 or later"
@@ -282,6 +291,7 @@ pub(crate) struct VerifiedBinarySet {
 }
 
 impl VerifiedBinarySet {
+    /// Identifies each selected binary, and checks that the scripts and watched lines can be used.
     pub(crate) fn probe(
         selection: ServerBinarySelection,
     ) -> Result<VerifiedBinarySet, ServerError> {
@@ -294,18 +304,21 @@ impl VerifiedBinarySet {
         let probe = |program: &Path| {
             VerifiedServerBinary::probe(program, &modules, watched_lines).map(Arc::new)
         };
+
         let default = probe(&selection.default)?;
         // A hook may start late in a run, or only with some seeds.
         if !selection.scripts.is_empty() || selection.script_folder.is_some() {
             TracedKernel::check_tracing()
                 .map_err(|error| ServerError::new(format!("the scripts {error}")))?;
         }
+
         let overrides = (selection.overrides.into_iter())
             .map(|(name, program)| Ok((name, probe(&program)?)))
             .collect::<Result<_, ServerError>>()?;
         let alternatives = (selection.alternatives.iter())
             .map(|program| probe(program))
             .collect::<Result<_, ServerError>>()?;
+
         let binaries = VerifiedBinarySet {
             alternatives,
             default,
@@ -320,7 +333,10 @@ impl VerifiedBinarySet {
             script_folder: selection.script_folder,
             script_variable_options: selection.script_variable_options,
         };
-        watched_lines.map_or(Ok(()), |lines| binaries.check_watchable(lines))?;
+
+        if let Some(lines) = watched_lines {
+            binaries.check_watchable(lines)?;
+        }
         Ok(binaries)
     }
 
@@ -366,9 +382,11 @@ impl VerifiedBinarySet {
 
     /// Returns the binary that is nearest to a version, or `None` if there is no choice.
     pub(crate) fn nearest_to_version(&self, version: &str) -> Option<&Arc<VerifiedServerBinary>> {
+        if self.alternatives.is_empty() {
+            return None;
+        }
         let all = [&self.default].into_iter().chain(&self.alternatives);
-        let nearest = all.min_by_key(|binary| version_distance(version, &binary.build));
-        nearest.filter(|_| !self.alternatives.is_empty())
+        all.min_by_key(|binary| version_distance(version, &binary.build))
     }
 
     /// Returns the binary on which a node or Sentinel starts.
@@ -378,11 +396,13 @@ impl VerifiedBinarySet {
         process: InstanceId,
     ) -> Arc<VerifiedServerBinary> {
         let name = &plan.names().party(process);
-        let own = match process {
+        let process_version = match process {
             InstanceId::Node(node) => &plan.written["nodes"][usize::from(node.0)]["behaviour"],
             InstanceId::Sentinel(_) => &plan.written["sentinel"]["version"],
         };
-        let version = own.as_str().or(plan.written["behaviour"].as_str());
+        let version = process_version
+            .as_str()
+            .or(plan.written["behaviour"].as_str());
         let default = self
             .nearest_to_version(version.unwrap_or(plan.behaviour.name))
             .unwrap_or(&self.default);
@@ -425,7 +445,7 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
     }
 
     fn options(&self) -> String {
-        let option = |prefix: &str, binary: &VerifiedServerBinary| {
+        let server_option = |prefix: &str, binary: &VerifiedServerBinary| {
             let path = binary.given_path.display().to_string();
             // Without a directory in front, such a path would be read as an option or as NODE=PATH.
             let ambiguous = path.starts_with('-')
@@ -439,8 +459,16 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
                 shell_word(&format!("{prefix}{directory}{path}"))
             )
         };
-        let overrides =
-            (self.overrides.iter()).map(|(name, binary)| option(&format!("{name}="), binary));
+
+        let servers: String = [&self.default]
+            .into_iter()
+            .chain(&self.alternatives)
+            .map(|binary| server_option("", binary))
+            .collect();
+        let overrides = (self.overrides.iter())
+            .map(|(name, binary)| server_option(&format!("{name}="), binary));
+
+        // `--build` pins the binaries and the scripts by their hashes.
         let builds = self.builds();
         let labels = self.script_labels();
         let script_hashes = labels.iter().filter_map(|label| label.rsplit('@').next());
@@ -449,6 +477,7 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
             .map(ServerBuild::short_hash)
             .chain(script_hashes)
             .collect();
+
         let folder = self.script_folder.iter().map(|folder| {
             format!(
                 "--scripts={}",
@@ -463,14 +492,9 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
             .chain(self.default.modules.iter().map(ServerModule::option))
             .chain(self.script_variable_options.clone())
             .map(|option| option + " ");
-        format!(
-            "{}{}--build {}",
-            ([&self.default].into_iter().chain(&self.alternatives))
-                .map(|binary| option("", binary))
-                .collect::<String>(),
-            overrides.chain(scripts).collect::<String>(),
-            hashes.join(",")
-        )
+
+        let others: String = overrides.chain(scripts).collect();
+        format!("{servers}{others}--build {}", hashes.join(","))
     }
 }
 

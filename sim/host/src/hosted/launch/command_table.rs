@@ -31,8 +31,9 @@ impl ServerCommand {
     /// Returns whether the command has this option, or `true` if it is undocumented.
     pub(crate) fn has_token(&self, token: &str) -> bool {
         fn search(arguments: &[DocumentedArgument], token: &str) -> bool {
-            (arguments.iter())
-                .any(|one| one.token.as_deref() == Some(token) || search(&one.children, token))
+            (arguments.iter()).any(|argument| {
+                argument.token.as_deref() == Some(token) || search(&argument.children, token)
+            })
         }
         self.group.is_none() || search(&self.arguments, token)
     }
@@ -113,7 +114,9 @@ impl ServerCommandTable {
                 key_specs: ServerKeySpec::all_of(entry),
                 ..ServerCommand::default()
             };
-            (self.0).extend(entry.first().and_then(name_of).map(|name| (name, command)));
+            if let Some(name) = entry.first().and_then(name_of) {
+                self.0.insert(name, command);
+            }
             self.add_commands(subcommands);
         }
     }
@@ -122,7 +125,8 @@ impl ServerCommandTable {
         for pair in pairs.chunks_exact(2) {
             let docs = pair[1].items().unwrap_or_default();
             if let Some(command) = name_of(&pair[0]).and_then(|name| self.0.get_mut(&name)) {
-                (command.group, command.arguments) = (field(docs, "group"), parse_arguments(docs));
+                command.group = field(docs, "group");
+                command.arguments = parse_arguments(docs);
                 command.is_internal =
                     to_strings(field_items(docs, "doc_flags")).any(|flag| flag == "syscmd");
             }
@@ -145,10 +149,11 @@ impl CommandCatalog for ServerCommandTable {
     fn describe(&self, words: &[&[u8]]) -> Option<CatalogedRequest> {
         // The second word may be a key of any length, but no subcommand's name is long.
         let to_name = |word: &&[u8]| word[..word.len().min(64)].to_ascii_uppercase();
-        let names = Vec::from_iter(words.iter().take(2).map(to_name));
+        let names: Vec<_> = words.iter().take(2).map(to_name).collect();
         // Libraries probe for subcommands that the server may lack.
         let container = self.0.get(str::from_utf8(names.first()?).ok()?)?;
         let command = self.find(&names).map_or(container, |(_, command)| command);
+
         let specs = command.key_specs.iter();
         let is_located = specs.len() > 0 || !command.has_flag("movablekeys");
         Some(CatalogedRequest {

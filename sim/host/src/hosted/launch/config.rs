@@ -86,7 +86,7 @@ pub(crate) fn initial_files(
     match process {
         InstanceId::Node(node) => {
             lines.extend(node_lines(plan, node, binary));
-            files.extend(plan.cluster.as_ref().map(|cluster| {
+            if let Some(cluster) = &plan.cluster {
                 let text = if incarnation == 0 {
                     nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
                         let address = addresses::of_process(plan, InstanceId::Node(other));
@@ -95,11 +95,12 @@ pub(crate) fn initial_files(
                 } else {
                     blank_nodes_conf(node, incarnation, binary.is_at_least(7, 2))
                 };
-                ("nodes.conf", text)
-            }));
+                files.push(("nodes.conf", text));
+            }
         }
         InstanceId::Sentinel(id) => lines.extend(sentinel_lines(plan, id, incarnation)),
     }
+
     lines.extend(hostnames::settings(plan, process));
     lines.extend(server_config_lines(
         plan.real.settings_of(process),
@@ -140,13 +141,15 @@ pub(crate) fn reserve_admin_connections(command: Command) -> Command {
     }
 }
 
+/// Returns the settings of a node, from its configuration in the model.
 fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<String> {
-    let own = &plan.nodes[usize::from(node.0)];
+    let planned = &plan.nodes[usize::from(node.0)];
     let config = Config {
-        maxclients: own.config.maxclients + ADMIN_CONNECTIONS,
-        ..own.config.clone()
+        maxclients: planned.config.maxclients + ADMIN_CONNECTIONS,
+        ..planned.config.clone()
     };
     let mut lines = node_settings(&config, binary.is_at_least(7, 0));
+
     if config.save.is_none() {
         lines.push("save \"\"".to_owned());
         if config.persistence != Persistence::None {
@@ -157,20 +160,24 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
     if config.persistence == Persistence::Everything {
         lines.extend(["appendonly yes", "appendfsync always"].map(str::to_owned));
     }
-    for (name, on) in [
+
+    for (name, is_set) in [
         ("requirepass", config.requirepass),
         ("masterauth", config.primaryauth),
     ] {
-        lines.extend(on.then(|| format!("{name} {}", quote(plan.shared_password()))));
+        if is_set {
+            lines.push(format!("{name} {}", quote(plan.shared_password())));
+        }
     }
     if config.dual_channel_replication_enabled {
         lines.push("dual-channel-replication-enabled yes".to_owned());
     }
+
     lines.extend(simulation_lines(plan, node, binary));
     if plan.cluster.is_some() {
         let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
         lines.extend(cluster_settings(&config, since_8_1));
-    } else if let Some(primary) = own.replica_of {
+    } else if let Some(primary) = planned.replica_of {
         let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
         lines.push(format!("replicaof {host} {port}"));
     }
@@ -208,7 +215,7 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
         format!("{host} {port}")
     };
     let nodes = (0..).map(NodeId).zip(&plan.nodes);
-    let replicas = nodes.filter(|(_, own)| own.replica_of == Some(sentinels.primary));
+    let replicas = nodes.filter(|(_, node)| node.replica_of == Some(sentinels.primary));
     let replicas = replicas.map(|(node, _)| node);
     // A Sentinel knows a replica that announces a name only if it can resolve that name.
     let replicas = replicas.filter(|node| !plan.dns().announces_name(InstanceId::Node(*node)));
@@ -238,6 +245,7 @@ pub(crate) fn why_unsupported(plan: &Plan) -> Option<String> {
             plan.nodes.len()
         ));
     }
+
     for node in &plan.nodes {
         let config = &node.config;
         for (name, span) in [
@@ -255,6 +263,7 @@ pub(crate) fn why_unsupported(plan: &Plan) -> Option<String> {
             }
         }
     }
+
     plan.operators_commands().find_map(|command| {
         let words = request(*command, plan.cluster.as_ref(), |addr| {
             addresses::host_and_port(plan, addr)

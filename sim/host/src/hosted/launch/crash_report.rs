@@ -26,9 +26,11 @@ pub(super) fn site(report: &[String]) -> Option<String> {
         "raise",
         "sigsegvHandler",
     ];
+
     if let Some((file, condition)) = report.iter().find_map(|line| assertion(line)) {
         return Some(format!("{file}: {condition}"));
     }
+
     // A panic looks like `Guru Meditation: message #db.c:9`.
     let mut panics = report
         .iter()
@@ -36,6 +38,7 @@ pub(super) fn site(report: &[String]) -> Option<String> {
     if let Some((message, _)) = panics.next() {
         return Some(FindingDetail::site_of_exit("panic", message));
     }
+
     // The report has the stacks of idle threads too, and marks the crashed one with an asterisk.
     let crashed = report.iter().position(|line| line.ends_with(" *"));
     let stack = crashed.map_or(report, |heading| {
@@ -72,7 +75,9 @@ pub(super) fn details(report: &[String]) -> Vec<FindingDetail> {
         } else if let Some(address) = line.strip_prefix("Accessing address: ") {
             let number = u64::from_str_radix(address.trim_start_matches("0x"), 16);
             let is_null = address == "(nil)" || number.is_ok_and(|number| number < PAGE_BYTES);
-            details.extend(is_null.then_some(FindingDetail::NullDereference));
+            if is_null {
+                details.push(FindingDetail::NullDereference);
+            }
         }
     }
     details

@@ -44,8 +44,10 @@ impl DiskFaultState {
             .lose_power(at, draw as u32)
             .map_err(|error| write_error(&error))?;
         self.has_torn_write |= damage.torn.is_some();
+
         if damage.unsynced_changes > 0 {
-            let (lost, unsynced) = (damage.lost_changes.len(), damage.unsynced_changes);
+            let lost = damage.lost_changes.len();
+            let unsynced = damage.unsynced_changes;
             let torn = damage
                 .torn
                 .map(|path| format!(", and tears a write to {path}"));
@@ -72,6 +74,7 @@ impl DiskFaultState {
         } else if let Some(position) = active.iter().position(|other| *other == fault) {
             active.remove(position);
         }
+
         let is_full = active.contains(&DiskFault::Full);
         let latency = active
             .iter()
@@ -80,6 +83,7 @@ impl DiskFaultState {
         let room = context.chooser.below(stream, "free-space", LAST_BYTES);
         disk.free_bytes = is_full.then(|| disk.free_bytes.unwrap_or(room));
         disk.sync_latency = latency;
+
         context.effects.push(Effect::Annotate(if begins {
             Annotation::DiskFaultBegins(fault)
         } else {

@@ -49,7 +49,7 @@ impl ServerKeySpec {
                 .iter()
                 .filter_map(|spec| Self::parse(spec.items()?))
                 .collect(),
-            None => Vec::from_iter(Self::parse_range(entry)),
+            None => Self::parse_range(entry).into_iter().collect(),
         }
     }
 
@@ -66,7 +66,9 @@ impl ServerKeySpec {
 
     fn parse(spec: &[Resp]) -> Option<ServerKeySpec> {
         let part = |name| field_items(field_items(spec, name)?, "spec");
-        let (search, find) = (part("begin_search")?, part("find_keys")?);
+        let search = part("begin_search")?;
+        let find = part("find_keys")?;
+
         Some(ServerKeySpec {
             start: match field(search, "keyword") {
                 Some(keyword) => {
@@ -90,6 +92,7 @@ impl ServerKeySpec {
 
     /// Returns the indices of the keys among `words`, or `None` if the request lacks this run.
     pub(super) fn positions(&self, words: &[&[u8]]) -> Option<impl Iterator<Item = usize> + use<>> {
+        // A negative index counts from the end. This returns the position after the word at it.
         let after_negative = |index: i64| (words.len() + 1).checked_add_signed(index as isize);
         let start = match &self.start {
             KeySearchStart::Index(index) => *index,
@@ -102,6 +105,7 @@ impl ServerKeySpec {
                 }
             }
         };
+
         let step = self.step.max(1);
         let (first, length) = match self.extent {
             KeyExtent::Range {

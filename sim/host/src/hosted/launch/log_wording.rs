@@ -87,7 +87,7 @@ const MESSAGES: [(LogTopic, &str, &[&str]); 6] = [
 pub(super) fn reworded_topics(executable: &[u8]) -> BTreeSet<LogTopic> {
     // The string literals are a small part of the file, most of which is code and debug information.
     let file = object::File::parse(executable).ok();
-    let literals = file.and_then(|it| it.section_by_name(".rodata")?.data().ok());
+    let literals = file.and_then(|file| file.section_by_name(".rodata")?.data().ok());
     let has = |text: &&str| memmem::find(literals.unwrap_or(executable), text.as_bytes()).is_some();
     let reworded = MESSAGES
         .iter()

@@ -121,7 +121,8 @@ impl RealServers {
 
     /// Returns the hosts of a server in the simulated network, each with its port.
     pub(super) fn hosts(&self, index: usize) -> impl Iterator<Item = (HostId, u16)> + use<> {
-        let (id, port) = (self[index].id(), self[index].address().port());
+        let id = self[index].id();
+        let port = self[index].address().port();
         let bus = match id {
             InstanceId::Node(node) if self.plan.cluster.is_some() => {
                 Some((self.plan.bus_host(node), addresses::bus_port(port)))
@@ -136,7 +137,7 @@ impl RealServers {
     /// Returns the index of the server at a host of the simulated network, and the host's port.
     pub(super) fn listener_at(&self, host: HostId) -> Option<(usize, u16)> {
         let index = self.index_of(addresses::process_at(&self.plan, host)?);
-        let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
+        let (_, port) = self.hosts(index).find(|(listener, _)| *listener == host)?;
         Some((index, port))
     }
 
@@ -147,11 +148,10 @@ impl RealServers {
         file: FileId,
         change: impl FnOnce(&mut OpenFileTable) -> T,
     ) -> T {
-        let kernel = self[owning_server(file)].kernel_mut();
-        kernel
-            .filter(|_| !is_script_socket(file))
-            .map(|kernel| change(&mut kernel.files))
-            .unwrap_or_default()
+        match self[owning_server(file)].kernel_mut() {
+            Some(kernel) if !is_script_socket(file) => change(&mut kernel.files),
+            Some(_) | None => T::default(),
+        }
     }
 
     /// Prepares a run in which no process has started yet. `stream` chooses its wall clock.
@@ -163,15 +163,20 @@ impl RealServers {
     ) -> Result<(), ServerError> {
         self.end_run()?;
         self.check_plan()?;
-        self.servers.iter_mut().for_each(RealServerInstance::reset);
+
+        for server in &mut self.servers {
+            server.reset();
+        }
         self.cluster_ids = ClusterIds::new(&self.plan);
         self.breakpoint = self.binaries.take_breakpoint();
+
         // A server that does not answer `COMMAND` fails with a better message when it starts.
         if let Some(external) = &mut context.external
             && let Some(Ok(table)) = self.binaries.all().next().map(|binary| binary.commands())
         {
             external.set_command_catalog(table);
         }
+
         // Real clients may compute deadlines from their own clock.
         let date = context
             .external
@@ -183,6 +188,7 @@ impl RealServers {
         // A build that reads the clock more often is ahead by about this much.
         let skew = Duration::micros(self.plan.extensions().entropy_salt % 8);
         self.clock = RunClock::new(date.map_or(EPOCH, |date| date.max(EPOCH)) + fraction + skew);
+
         self.resources = Some(RunOsResources {
             logs: (self.binaries.logs.as_ref()).and_then(|logs| logs.claim(&self.plan, seed)),
             directory: run_files::create_directory()?,
@@ -193,7 +199,9 @@ impl RealServers {
 
     fn check_plan(&self) -> Result<(), ServerError> {
         let mut names: Vec<&str> = self.servers.iter().map(|server| server.name()).collect();
-        names.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
+        if self.plan.sentinel.is_some() {
+            names.push("sentinel");
+        }
         let mut overrides = self.binaries.overrides.iter();
         if let Some((name, _)) = overrides.find(|(name, _)| !names.contains(&name.as_str())) {
             let problem = no_such("node", "nodes", name, &names);
@@ -213,9 +221,9 @@ impl RealServers {
     /// Makes the kernels' time `now` the scenario's time zero.
     pub(super) fn end_warm_up(&mut self, now: Time) {
         self.clock.end_warm_up(now);
-        self.servers
-            .iter_mut()
-            .for_each(RealServerInstance::end_warm_up);
+        for server in &mut self.servers {
+            server.end_warm_up();
+        }
     }
 
     pub(super) fn has_scripts(&self) -> bool {
@@ -297,7 +305,9 @@ impl RealServers {
         for server in &mut self.servers {
             if let Some(kernel) = server.kernel_mut() {
                 kernel.may_be_debugged = true;
-                running.extend(kernel.real_pid().map(|pid| (server.name().to_owned(), pid)));
+                if let Some(pid) = kernel.real_pid() {
+                    running.push((server.name().to_owned(), pid));
+                }
             }
         }
         (breakpoint.on_stop)(&running);

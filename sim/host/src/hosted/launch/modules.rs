@@ -27,10 +27,13 @@ impl ServerModule {
                 shell_word(given)
             ))
         };
-        let (path, arguments) = given
-            .split_once(' ')
-            .filter(|_| !Path::new(given).exists())
-            .unwrap_or((given, ""));
+
+        // The path itself may contain a space.
+        let (path, arguments) = match given.split_once(' ') {
+            Some(parts) if !Path::new(given).exists() => parts,
+            Some(_) | None => (given, ""),
+        };
+
         let library = fs::canonicalize(path).map_err(|error| problem(&error.to_string()))?;
         if !library.is_file() {
             return Err(problem("it is not a file"));
@@ -39,6 +42,7 @@ impl ServerModule {
         if !contents.starts_with(b"\x7fELF") {
             return Err(problem("it is not an ELF file"));
         }
+
         Ok(ServerModule {
             given: given.to_owned(),
             library,

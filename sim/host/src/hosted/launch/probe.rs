@@ -60,6 +60,7 @@ impl ProbedProgram<'_> {
         );
         fs::write(directory.path().join(FILE), config)
             .map_err(|error| ServerProbeError::Directory(error.to_string()))?;
+
         let modules = if options.contains(&"--sentinel") {
             &[]
         } else {
@@ -67,15 +68,14 @@ impl ProbedProgram<'_> {
         };
         let loads = modules::install(modules, directory.path(), "")
             .map_err(|error| ServerProbeError::Directory(error.to_string()))?;
+
+        let mut arguments = vec![FILE];
+        arguments.extend(options);
+        arguments.extend(loads.iter().map(String::as_str));
         let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program: self.path,
             sanitizer_runtime: self.sanitizer_runtime,
-            arguments: &[
-                &[FILE],
-                options,
-                &Vec::from_iter(loads.iter().map(String::as_str)),
-            ]
-            .concat(),
+            arguments: &arguments,
             directory: directory.path(),
             seed: 0,
             address_salt: 0,
@@ -86,6 +86,7 @@ impl ProbedProgram<'_> {
         if !modules.is_empty() {
             kernel.enable_preemption();
         }
+
         Ok(ServerProbe {
             kernel,
             connection: AdminConnection::new(PORT, None),

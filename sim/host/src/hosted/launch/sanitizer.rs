@@ -58,14 +58,16 @@ pub(super) fn site(report: &[String], executable: &Path) -> Option<String> {
 pub(super) fn summary(report: &[String], executable: &Path) -> Option<String> {
     let start = report.iter().position(|line| error_line(line).is_some())?;
     let mut summary = format!("{}.", error_line(&report[start])?);
+
     let bytes = fs::read(executable).unwrap_or_default();
     let Some(parsed) = Executable::parse(&bytes) else {
         return Some(summary);
     };
     let table = parsed.line_table().unwrap_or_default();
+
     let is_frame = |line: &String| line.trim_start().starts_with('#');
     let mut heading = "";
-    let groups = report[start..].chunk_by(|one, next| is_frame(one) == is_frame(next));
+    let groups = report[start..].chunk_by(|line, next| is_frame(line) == is_frame(next));
     // The first stack is that of the error, and the second says where the memory came from.
     for lines in groups.take(4) {
         if !is_frame(&lines[0]) {
@@ -77,6 +79,7 @@ pub(super) fn summary(report: &[String], executable: &Path) -> Option<String> {
             };
             continue;
         }
+
         let frames: Vec<String> = (lines.iter().filter_map(|line| parse_frame(line)))
             .filter(|(module, _)| Path::new(module) == executable)
             .filter_map(|(_, address)| name_frame(&parsed, &table, address))

@@ -51,6 +51,7 @@ struct SettingProber<'a> {
 }
 
 impl SettingProber<'_> {
+    /// Finds out whether a setting can change at run time, and which other values it accepts.
     fn probe_setting(
         &mut self,
         name: &str,
@@ -58,6 +59,7 @@ impl SettingProber<'_> {
     ) -> Result<ProbedSetting, ServerProbeError> {
         let is_mutable = self.try_value(name, default, default)?.is_none();
         let complaint = self.try_value(name, TEXT, default)?;
+
         let mut values = Vec::new();
         for value in candidates(default, complaint.as_deref()) {
             if value == default
@@ -66,9 +68,11 @@ impl SettingProber<'_> {
             {
                 continue;
             }
+
             let is_accepted = if is_mutable {
                 self.try_value(name, &value, default)?.is_none()
             } else {
+                // An immutable setting can be tried only at the start of another process.
                 let mut other = self.program.start(&[&format!("--{name}"), &value])?;
                 other.ask(&["PING"]).is_ok()
             };
@@ -76,6 +80,7 @@ impl SettingProber<'_> {
                 values.push(value);
             }
         }
+
         Ok(ProbedSetting {
             default: default.to_owned(),
             values,

@@ -136,7 +136,8 @@ impl NodeStateTracker {
                 return self.status.is_some().then_some(event);
             }
             LogOnlyEvent::FailoverRequested(target) => {
-                (self.failover_target, self.failover_reason) = (target, None);
+                self.failover_target = target;
+                self.failover_reason = None;
             }
             LogOnlyEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
             LogOnlyEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
@@ -164,28 +165,40 @@ impl NodeStateTracker {
                 None => (DatasetOrigin::Disk, config.dataset_load),
                 Some(_) => (DatasetOrigin::Primary, config.snapshot_load),
             };
-            events.extend(
-                (!was_loading).then_some(ServerEvent::Process(ProcessEvent::Loads { from, takes })),
-            );
+            if !was_loading {
+                events.push(ServerEvent::Process(ProcessEvent::Loads { from, takes }));
+            }
             return events;
         }
+
         let before = self.status.take();
         let mut health_after_demotion = None;
         if let Some(view) = &now.cluster {
-            let earlier = before.as_ref().and_then(|status| status.cluster.as_ref());
-            let changes = earlier.map(|earlier| member_events(me, earlier, view, &now));
-            events.extend(changes.into_iter().flatten().map(ServerEvent::Cluster));
-            let exports = earlier.filter(|_| self.has_reworded_migrations);
-            events.extend(exports.and_then(|earlier| finished_export(me, earlier, view)));
-            let health = self.health_event(view).map(ServerEvent::Cluster);
-            // `clusterUpdateState` runs after the demotion, in `clusterBeforeSleep` (8.0.1). In the
-            // reverse order, the node would count as a serving primary for an instant.
-            let was_primary = before.as_ref().is_some_and(|it| it.primary.is_none());
-            if was_primary && now.primary.is_some() {
-                health_after_demotion = health;
-            } else {
-                events.extend(health);
+            if let Some(earlier) = before.as_ref().and_then(|status| status.cluster.as_ref()) {
+                let changes = member_events(me, earlier, view, &now);
+                events.extend(changes.into_iter().map(ServerEvent::Cluster));
+                // The log would show the end of a migration, unless the binary has reworded it.
+                if self.has_reworded_migrations
+                    && let Some(export) = finished_export(me, earlier, view)
+                {
+                    events.push(export);
+                }
             }
+
+            if let Some(health) = self.health_event(view).map(ServerEvent::Cluster) {
+                // `clusterUpdateState` runs after the demotion, in `clusterBeforeSleep` (8.0.1). In
+                // the reverse order, the node would count as a serving primary for an instant.
+                let was_primary = before
+                    .as_ref()
+                    .is_some_and(|status| status.primary.is_none());
+                if was_primary && now.primary.is_some() {
+                    health_after_demotion = Some(health);
+                } else {
+                    events.push(health);
+                }
+            }
+
+            // A replica belongs to the shard of its primary.
             let primary = view.members.get(&me).and_then(|myself| myself.primary);
             if let Some(formed_by) = primary.map(|primary| ids.shards[usize::from(primary.0)])
                 && std::mem::replace(&mut ids.shards[usize::from(me.0)], formed_by) != formed_by
@@ -195,9 +208,11 @@ impl NodeStateTracker {
                 }));
             }
         }
+
         let old_state = before.as_ref().map(|status| status.replication.failover);
         let first_failover_event = events.len();
         self.add_failover_events(old_state.unwrap_or_default(), &now, &mut events);
+
         // The link or the role changes before a failover ends (`syncWithPrimary` and
         // `abortFailover`, 8.0.1, replication.c). A crash that the end triggers drops later events.
         let role_position = if now.replication.failover == FailoverState::NoFailover {
@@ -205,15 +220,13 @@ impl NodeStateTracker {
         } else {
             events.len()
         };
-        let shown = |status: &NodeStatus| {
-            (
-                status.replication.role,
-                status.replication.link,
-                status.primary,
-                status.replid.clone(),
-            )
-        };
-        if was_loading || before.as_ref().map(shown) != Some(shown(&now)) {
+        let has_same_role = before.as_ref().is_some_and(|before| {
+            before.replication.role == now.replication.role
+                && before.replication.link == now.replication.link
+                && before.primary == now.primary
+                && before.replid == now.replid
+        });
+        if was_loading || !has_same_role {
             let role = ServerEvent::Role {
                 role: now.replication.role,
                 primary: now.primary,
@@ -224,7 +237,10 @@ impl NodeStateTracker {
             };
             events.insert(role_position, role);
         }
-        events.extend(health_after_demotion);
+        if let Some(health) = health_after_demotion {
+            events.push(health);
+        }
+
         // `resetManualFailover` logs nothing when the failover succeeds.
         if before.is_some_and(|status| status.primary != now.primary)
             && std::mem::take(&mut self.in_manual_failover)
@@ -234,6 +250,7 @@ impl NodeStateTracker {
                 how,
             }));
         }
+
         self.status = Some(now);
         events
     }
@@ -252,6 +269,7 @@ impl NodeStateTracker {
         (before != state).then_some(ClusterEvent::State { state })
     }
 
+    /// Adds the steps of `FAILOVER` that lead from the state `before` to that of `now`.
     fn add_failover_events(
         &mut self,
         before: FailoverState,
@@ -262,15 +280,17 @@ impl NodeStateTracker {
         if state == before {
             return;
         }
+
         // If the target has already caught up, both steps happen within one turn.
-        if (before, state) == (FailoverState::NoFailover, FailoverState::InProgress) {
+        if before == FailoverState::NoFailover && state == FailoverState::InProgress {
             events.push(ServerEvent::Failover {
                 state: FailoverState::WaitForSync,
                 target: self.failover_target,
                 how: FailoverEnd::Underway,
             });
         }
-        let usual = match state {
+
+        let default_reason = match state {
             FailoverState::NoFailover if now.primary.is_none() => FailoverEnd::Aborted,
             FailoverState::NoFailover => FailoverEnd::Success,
             FailoverState::WaitForSync => FailoverEnd::Underway,
@@ -282,7 +302,7 @@ impl NodeStateTracker {
         events.push(ServerEvent::Failover {
             state,
             target: self.failover_target,
-            how: self.failover_reason.take().unwrap_or(usual),
+            how: self.failover_reason.take().unwrap_or(default_reason),
         });
     }
 }
@@ -294,16 +314,18 @@ fn finished_export(me: NodeId, before: &ClusterView, now: &ClusterView) -> Optio
         if peer == me || before.members.get(&peer)?.primary.is_some() {
             return None;
         }
-        let mut overlaps = owned.iter().flat_map(|own| {
+        let mut overlaps = owned.iter().flat_map(|range| {
             member
                 .slots
                 .iter()
-                .map(|taken| (own.0.max(taken.0), own.1.min(taken.1)))
+                .map(|taken| (range.0.max(taken.0), range.1.min(taken.1)))
         });
         let (first, last) = overlaps.find(|(first, last)| first <= last)?;
-        let (first, last) = (HashSlot(first as u16), HashSlot(last as u16));
         Some(ServerEvent::Cluster(ClusterEvent::SlotMigration {
-            slots: SlotRange { first, last },
+            slots: SlotRange {
+                first: HashSlot(first as u16),
+                last: HashSlot(last as u16),
+            },
             peer,
             step: MigrationStep::Succeeds,
         }))
@@ -325,12 +347,14 @@ fn member_events(
     let mut events: Vec<ClusterEvent> = gone
         .map(|&peer| ClusterEvent::NodeForgotten { peer })
         .collect();
+
     for (&peer, member) in &now.members {
         let earlier = before.members.get(&peer).unwrap_or_else(|| {
             events.push(ClusterEvent::NodeMet { peer });
             &unknown
         });
-        if (member.failed, member.possibly_failing) != (earlier.failed, earlier.possibly_failing) {
+
+        if member.failed != earlier.failed || member.possibly_failing != earlier.possibly_failing {
             events.push(if member.failed {
                 ClusterEvent::Failed { peer }
             } else if member.possibly_failing {
@@ -339,6 +363,7 @@ fn member_events(
                 ClusterEvent::Reachable { peer }
             });
         }
+
         let count = member.slots_gained_since(earlier);
         if count > 0 {
             events.push(ClusterEvent::SlotsMoved {

@@ -184,7 +184,8 @@ impl ProcessObserver {
     /// and can do so now.
     pub(crate) fn request_status(&mut self, plan: &Plan, kernel: &mut EmulatedKernel) -> bool {
         if self.status_is_stale && self.is_idle() && kernel.is_polling() {
-            (self.status_is_stale, self.streamed) = (false, 0);
+            self.status_is_stale = false;
+            self.streamed = 0;
             let queries = status::status_queries(plan);
             for (number, query) in (1..).zip(queries) {
                 let last = number == queries.len();
@@ -253,8 +254,15 @@ impl ProcessObserver {
                 if self.has_reworded_events && event.kind == SentinelEvent::ObjectivelyDown {
                     return None;
                 }
+
                 self.sentinel_epoch = event.new_epoch.unwrap_or(self.sentinel_epoch);
-                let scripted = servers.iter().find(|server| matches!(event.subject, Some(SentinelLogSubject::Id(id)) if server.has_scripted_sentinel_id(id)));
+                // A Sentinel that a script configures may have an ID that the script chose.
+                let scripted = match event.subject {
+                    Some(SentinelLogSubject::Id(id)) => servers
+                        .iter()
+                        .find(|server| server.has_scripted_sentinel_id(id)),
+                    _ => None,
+                };
                 Some(Event::Sentinel {
                     by,
                     what: event.kind,

@@ -104,10 +104,10 @@ impl ClusterMember {
 
     /// Returns how many of its slots `earlier` did not have.
     pub(crate) fn slots_gained_since(&self, earlier: &ClusterMember) -> u32 {
-        let pairs =
-            (self.slots.iter()).flat_map(|own| earlier.slots.iter().map(move |other| (own, other)));
-        let overlaps =
-            pairs.map(|(own, other)| (own.1.min(other.1) + 1).saturating_sub(own.0.max(other.0)));
+        let pairs = (self.slots.iter())
+            .flat_map(|range| earlier.slots.iter().map(move |other| (range, other)));
+        let overlaps = pairs
+            .map(|(range, other)| (range.1.min(other.1) + 1).saturating_sub(range.0.max(other.0)));
         self.slot_count().saturating_sub(overlaps.sum())
     }
 }
@@ -123,6 +123,7 @@ impl NodeStatus {
         let fields = info::fields(text);
         let field = |name: &str| fields.get(name).copied();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
+
         let mut lines: Vec<_> = text.lines().filter_map(ClusterNodesLine::parse).collect();
         // A node with a new ID can also be listed under its old ones, and the last line counts.
         lines.sort_by_key(|line| {
@@ -136,6 +137,7 @@ impl NodeStatus {
             .iter()
             .filter_map(|line| ClusterMember::parse(ids, line))
             .collect();
+
         // A restarted cluster replica calls itself a primary in `INFO` until its first cron.
         let in_cluster = members.get(&me).and_then(|myself| myself.primary);
         let primary = field("master_host").and_then(|host| addresses::lookup(plan, host));
@@ -143,6 +145,7 @@ impl NodeStatus {
         let replicas = fields.iter().filter(|(name, _)| name.starts_with("slave"));
         let online = replicas.filter(|(_, list)| info::member(list, "state") == Some("online"));
         let previous = field("master_replid2").zip(number("second_repl_offset"));
+
         Some(NodeStatus {
             replication: info::replication_status(&fields, in_cluster.is_some())?,
             primary: primary.or(in_cluster.map(AddressBook::of)),

@@ -133,12 +133,14 @@ impl ServerSideClientConnection {
         verdict: GateVerdict,
         replication: ReplicationStatus,
     ) -> ServerEvent {
+        let number = if request.command == Command::Asking {
+            None
+        } else {
+            request.tag.number()
+        };
         ServerEvent::Gate {
             peer: self.client,
-            number: request
-                .tag
-                .number()
-                .filter(|_| request.command != Command::Asking),
+            number,
             command: request.command.kind(),
             verdict,
             belief: replication,
@@ -187,6 +189,7 @@ impl ServerSideClientConnection {
         if self.is_external(plan) {
             return Ok(self.send_to_real_client(plan, bytes, replies, context));
         }
+
         self.decoder.push(bytes);
         let mut answered_writes = 0;
         while let Some(frame) = self.decoder.next_frame()? {
@@ -216,7 +219,7 @@ impl ServerSideClientConnection {
         plan.visit.is_some()
             && plan
                 .client_at(self.client)
-                .is_some_and(|it| plan.is_external(it))
+                .is_some_and(|client| plan.is_external(client))
     }
 
     fn reply_effect(&self, tag: RequestTag, reply: Reply) -> Effect {
@@ -239,10 +242,12 @@ impl ServerSideClientConnection {
         let Some(external) = &mut context.external else {
             return 0;
         };
+
         let replication = replies.replication_at_reply(true);
         let read_error = |text: &str| translate_failover_error(plan, self.node, text, replication);
         let server = ReplyingRealServer::new(self.node, &read_error);
         let was_primary = replies.replication()[0].role == Role::Primary;
+
         let mut answered_writes = 0;
         for (request, reply) in external.server_wrote(self.slot, bytes, &server) {
             replies.count_reply(false);
@@ -262,17 +267,20 @@ impl ServerSideClientConnection {
                     replies.push(ReplyOutcome::ExternalRequest(call, write));
                 }
             }
+
             let tag = request.map_or(RequestTag::PUSHED, |request| request.tag);
             context.effects.push(self.reply_effect(tag, reply));
         }
+
         for intervention in external.take_interventions(self.slot) {
             let annotation = Annotation::Intervention(intervention);
             context.effects.push(Effect::Annotate(annotation));
         }
-        let send = |message| Effect::Send(self.socket.0.into(), message, Duration::ZERO);
-        context
-            .effects
-            .extend(external.take_partial_reply(self.slot).map(send));
+        if let Some(message) = external.take_partial_reply(self.slot) {
+            context
+                .effects
+                .push(Effect::Send(self.socket.0.into(), message, Duration::ZERO));
+        }
         answered_writes
     }
 
@@ -296,6 +304,7 @@ impl ServerSideClientConnection {
                 )
             })?;
         replies.count_reply(std::mem::take(&mut self.postponed));
+
         if self.node.is_none() {
             return Ok(reply);
         }
@@ -304,19 +313,22 @@ impl ServerSideClientConnection {
             let event = self.gate_event(pending.request, verdict(reply), replication);
             replies.push(ReplyOutcome::Event(event));
         }
+
+        // Record the writes that have taken effect. Those of a transaction do so with `EXEC`.
         let peer = self.client;
         let succeeded = !matches!(reply, Reply::Error(_) | Reply::Redirect(_) | Reply::Nil);
         if reply == Reply::Queued {
             self.queued_writes.extend(to_repl_op(command));
         } else if let Command::Exec | Command::Discard = command {
-            for op in self
-                .queued_writes
-                .drain(..)
-                .filter(|_| succeeded && command == Command::Exec)
-            {
-                replies.push(ReplyOutcome::Executed(peer, op));
+            let queued = self.queued_writes.drain(..);
+            if succeeded && command == Command::Exec {
+                for op in queued {
+                    replies.push(ReplyOutcome::Executed(peer, op));
+                }
             }
-        } else if let (Command::Publish(channel), true) = (command, succeeded) {
+        } else if let Command::Publish(channel) = command
+            && succeeded
+        {
             let message = pending.message;
             replies.push(ReplyOutcome::Event(ServerEvent::Published {
                 peer,

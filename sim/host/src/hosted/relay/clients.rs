@@ -104,8 +104,13 @@ impl ClientConnections {
         request: Request,
         context: &Context<'_>,
     ) -> Option<Vec<u8>> {
-        let server = Some(&servers[owning_server(socket)]).filter(|server| server.is_running())?;
-        let (command, value_size) = (request.command, server.config().value_size as usize);
+        let server = &servers[owning_server(socket)];
+        if !server.is_running() {
+            return None;
+        }
+
+        let command = request.command;
+        let value_size = server.config().value_size as usize;
         self.last_message.0 += u32::from(matches!(command, Command::Publish(_)));
         let bytes = encode(&command_words(
             &self.plan,
@@ -218,11 +223,16 @@ impl ClientConnections {
             .filter(|connection| connection.is_blocked());
         let are_counted =
             count_blocked_pops(info, connections, others) >= known.count() + waiting_pops.len();
+
         // An external client's pop may have no timeout and many keys, so it can escape that count.
         let is_presumed = |socket: &FileId| {
-            let pop = self.connections.get(socket).and_then(|it| it.waiting_pop());
+            let pop = self
+                .connections
+                .get(socket)
+                .and_then(|connection| connection.waiting_pop());
             pop.is_some_and(|pop| pop.command.call().is_some()) && !shows_pause(info, replication)
         };
+
         let blocked: Vec<FileId> = waiting_pops
             .extract_if(.., |socket| are_counted || is_presumed(socket))
             .collect();

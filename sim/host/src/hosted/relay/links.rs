@@ -68,6 +68,8 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) 
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
     let tag = RequestTag::own(0);
+
+    // A request is an array, in which each word follows the line with its length.
     if lines[0].starts_with('*') {
         let count = lines[0][1..].parse().ok()?;
         let words: Vec<&str> = lines.into_iter().skip(2).step_by(2).take(count).collect();
@@ -86,6 +88,7 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) 
         };
         return Some(Message::Request(Request { tag, command }));
     }
+
     let reply = match lines[0].split(' ').collect::<Vec<_>>()[..] {
         ["+PONG"] => Reply::Pong,
         ["+OK"] => Reply::Ok,
@@ -126,7 +129,8 @@ impl PeerConnectionEnd {
             return None;
         };
         if let Reply::Continue { .. } | Reply::FullResync { .. } = reply {
-            (self.in_handshake, self.replicates) = (false, true);
+            self.in_handshake = false;
+            self.replicates = true;
         }
         std::mem::take(&mut self.fails_over).then_some(TriggerMessage::PsyncFailoverReply)
     }
@@ -207,7 +211,8 @@ impl PeerLinks {
         }
         let socket = open()?;
         let link = self.ends.get_mut(&initiator)?;
-        (link.peer, link.target) = (Some(socket), Some(host));
+        link.peer = Some(socket);
+        link.target = Some(host);
         let accepted = PeerConnectionEnd {
             peer: Some(initiator),
             in_handshake,
@@ -220,7 +225,8 @@ impl PeerLinks {
     /// Holds back the output of all connections until the world has made them again.
     pub(super) fn detach_all(&mut self) {
         for link in self.ends.values_mut() {
-            (link.held_effects, link.nagle) = (Some(Vec::new()), false);
+            link.held_effects = Some(Vec::new());
+            link.nagle = false;
             link.last_refusal = None;
         }
     }
@@ -232,8 +238,11 @@ impl PeerLinks {
             .iter()
             .filter(|(socket, _)| owning_server(**socket) == server)
         {
-            if let (Some(from), Some(target)) = (link.origin, link.target) {
-                let (socket, to) = (socket.0.into(), ConnectDestination::Host(target));
+            if let Some(from) = link.origin
+                && let Some(target) = link.target
+            {
+                let socket = socket.0.into();
+                let to = ConnectDestination::Host(target);
                 effects.push(Effect::Dial { socket, from, to });
             }
         }
@@ -285,11 +294,15 @@ impl PeerLinks {
             .replication_status()
             .failover
             != FailoverState::NoFailover;
-        effects.extend(self.note_refusal(servers, socket, bytes));
+        if let Some(refusal) = self.note_refusal(servers, socket, bytes) {
+            effects.push(refusal);
+        }
+
         for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
             let Some(link) = self.ends.get_mut(&socket) else {
                 return;
             };
+            // The network carries a digest of the segment, or the model's message for a handshake.
             let mut message = Message::Bytes {
                 len: segment.len() as u32,
                 sum: xxh3_64(segment) as u32,
@@ -299,7 +312,7 @@ impl PeerLinks {
                 && let Some(described) = handshake_message(segment, node, observers.repl_ids_mut())
             {
                 message = described;
-                let ping = matches!(
+                let is_ping = matches!(
                     message,
                     Message::Request(Request {
                         command: Command::Ping,
@@ -308,9 +321,12 @@ impl PeerLinks {
                 );
                 let awaited = link
                     .advance_handshake(message)
-                    .or((ping && failing_over).then_some(TriggerMessage::HandshakePing));
-                effects.extend(awaited.map(|name| Effect::Trigger(Trigger::Sends(node, name))));
+                    .or((is_ping && failing_over).then_some(TriggerMessage::HandshakePing));
+                if let Some(name) = awaited {
+                    effects.push(Effect::Trigger(Trigger::Sends(node, name)));
+                }
             }
+
             if link.replicates
                 && link.origin.is_none()
                 && !self.plan.real.exercises.is_empty()
@@ -323,6 +339,7 @@ impl PeerLinks {
                 );
                 effects.push(Effect::Violation(Cause::SplitTransaction, why));
             }
+
             let after = Duration((index * SEGMENT_BYTES) as u64);
             let outbox = link.held_effects.as_mut().unwrap_or(effects);
             // `nagle` is the opposite of the option, so equality means that the option has changed.
@@ -360,18 +377,21 @@ impl PeerLinks {
         effects: &mut Vec<Effect>,
     ) -> Option<Vec<u8>> {
         let link = self.ends.get_mut(&socket)?;
-        if let (Some(node), Some(name)) = (
-            servers[owning_server(socket)].node(),
-            link.advance_handshake(message),
-        ) {
+        let awaited = link.advance_handshake(message);
+        if let Some(node) = servers[owning_server(socket)].node()
+            && let Some(name) = awaited
+        {
             effects.push(Effect::Trigger(Trigger::Receives(node, name)));
         }
+
         let bytes = link.arriving_payloads.pop_front()?;
         // An empty segment stands for the FIN of a half-close.
         if bytes.is_empty() {
             servers.with_files(socket, |files| files.end_input(socket));
             return None;
         }
+
+        // Note when a linked replica receives each part of its replication stream.
         if servers.clock().in_scenario()
             && link.replicates
             && link.origin.is_some()
@@ -388,18 +408,18 @@ impl PeerLinks {
 
     /// Returns the server from which the one at `index` replicates, if neither has closed the link.
     pub(super) fn replication_source(&self, index: usize) -> Option<usize> {
-        let own = self.ends.iter().filter(|(socket, link)| {
+        let ends = self.ends.iter().filter(|(socket, link)| {
             owning_server(**socket) == index && link.replicates && link.origin.is_some()
         });
-        own.filter_map(|(_, link)| link.peer)
+        ends.filter_map(|(_, link)| link.peer)
             .find(|peer| self.ends.contains_key(peer))
             .map(owning_server)
     }
 
     /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
     pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
-        let mut own = (self.ends.iter()).filter(|(socket, _)| owning_server(**socket) == index);
-        own.find_map(|(_, link)| link.stream.first_beyond(offset))
+        let mut ends = (self.ends.iter()).filter(|(socket, _)| owning_server(**socket) == index);
+        ends.find_map(|(_, link)| link.stream.first_beyond(offset))
     }
 
     /// Opens the peer's window by what a server has read. The acknowledgement takes no time.
@@ -439,11 +459,11 @@ impl PeerLinks {
 
     /// Forgets all ends of the server at `index`.
     pub(super) fn remove_all(&mut self, servers: &mut RealServers, index: usize) {
-        let own = self
+        let sockets = self
             .ends
             .keys()
             .filter(|socket| owning_server(**socket) == index);
-        for socket in own.copied().collect::<Vec<_>>() {
+        for socket in sockets.copied().collect::<Vec<_>>() {
             self.remove(servers, socket);
         }
     }

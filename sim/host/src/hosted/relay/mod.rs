@@ -181,18 +181,18 @@ impl Relay {
         let (bytes, write) = if let Message::Request(request) = message
             && self.clients.contains(socket)
         {
-            let external = context.external.as_mut();
-            match external.filter(|_| request.command.call().is_some()) {
-                Some(external) => {
-                    let bytes = external.request_bytes(request);
-                    self.clients.add_request(socket, request, bytes.len());
-                    (bytes, None)
-                }
-                None => (
-                    self.clients
-                        .encode_request(servers, socket, request, context)?,
-                    translation::to_repl_op(request.command),
-                ),
+            if let Some(external) = &mut context.external
+                && request.command.call().is_some()
+            {
+                // A real client's request is passed on as it was written.
+                let bytes = external.request_bytes(request);
+                self.clients.add_request(socket, request, bytes.len());
+                (bytes, None)
+            } else {
+                let bytes = self
+                    .clients
+                    .encode_request(servers, socket, request, context)?;
+                (bytes, translation::to_repl_op(request.command))
             }
         } else if self.clients.contains(socket) {
             if message == HALF_CLOSE {
@@ -201,13 +201,17 @@ impl Relay {
             }
             (self.clients.take_opaque_bytes(socket, context)?, None)
         } else {
-            let (now, effects) = (context.now, &mut *context.effects);
-            (
-                self.links
-                    .on_message_arrived(servers, observers, socket, message, now, effects)?,
-                None,
-            )
+            let bytes = self.links.on_message_arrived(
+                servers,
+                observers,
+                socket,
+                message,
+                context.now,
+                context.effects,
+            )?;
+            (bytes, None)
         };
+
         let stream = servers[owning_server(socket)].streams().reads;
         let splits =
             servers.clock().in_scenario() && context.chooser.happens(stream, "split", SPLIT_READ);
@@ -250,8 +254,10 @@ impl Relay {
         match output {
             KernelOutput::Listening { port, up } => {
                 servers[index].mark_listened();
-                let host = servers.hosts(index).find(|(_, own)| *own == port);
-                effects.extend(host.map(|(host, _)| Effect::Listen(host, up)));
+                let mut hosts = servers.hosts(index);
+                if let Some((host, _)) = hosts.find(|(_, host_port)| *host_port == port) {
+                    effects.push(Effect::Listen(host, up));
+                }
             }
             KernelOutput::Connect { socket, to } => self.links.dial(servers, socket, to, effects),
             KernelOutput::Wrote { socket, bytes, .. } if self.clients.contains(socket) => {

@@ -58,6 +58,7 @@ impl OperatorCommand {
         let service = plan.sentinel_service();
         let mut commands =
             vec![command.words(service, |addr| addresses::host_and_port(plan, addr))];
+
         // The new entry lacks the credentials and command names of the old one.
         if matches!(command, SentinelCommand::Monitor(..)) {
             let set = |option: &str| {
@@ -77,6 +78,7 @@ impl OperatorCommand {
                 }
             }
         }
+
         let source = OperatorCommandSource::Sentinel(command);
         commands
             .into_iter()
@@ -113,7 +115,7 @@ impl OperatorCommand {
         let is = |index: usize, word: &str| {
             self.words
                 .get(index)
-                .is_some_and(|own| own.eq_ignore_ascii_case(word))
+                .is_some_and(|given| given.eq_ignore_ascii_case(word))
         };
         is(0, "CLIENT") && is(1, "PAUSE") && !is(3, "WRITE")
     }
@@ -195,14 +197,16 @@ impl OperatorConnections {
     }
 
     pub(crate) fn begin_turn(&mut self, now: Time) {
-        (self.open.values_mut()).for_each(|connection| connection.begin_turn(now));
+        for connection in self.open.values_mut() {
+            connection.begin_turn(now);
+        }
     }
 
     /// Delivers the commands that have waited for the server to listen.
     pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
-        self.open
-            .values_mut()
-            .for_each(|connection| connection.flush(files));
+        for connection in self.open.values_mut() {
+            connection.flush(files);
+        }
     }
 
     /// Takes bytes from the server and returns the replies that they complete.
@@ -256,6 +260,7 @@ fn record_node_reply(
         );
         context.effects.push(Effect::Log { text, hashed: true });
     }
+
     let event = ServerEvent::Operator {
         command,
         reply,

@@ -46,7 +46,7 @@ impl DecodedReplyBatch {
     /// have refused a command only before that.
     pub(super) fn replication_at_reply(&self, refused: bool) -> ReplicationStatus {
         let [before, after] = self.replication;
-        let promoted = (before.role, after.role) == (Role::Replica, Role::Primary);
+        let promoted = before.role == Role::Replica && after.role == Role::Primary;
         if promoted && refused { before } else { after }
     }
 

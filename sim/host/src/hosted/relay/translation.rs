@@ -80,10 +80,12 @@ pub(super) fn command_words(
         let left = plan.limits.load_until.nanos().saturating_sub(now.nanos());
         *timeout = (left / 1_000_000 + 1) as u32;
     }
+
     let mut words = request(command, plan.cluster.as_ref(), |addr| {
         addresses::host_and_port(plan, addr)
     })
     .ok()?;
+
     // The checks recognize a value or a message by its contents.
     if let Command::Script(Script::Set(write), _) = command {
         words[1] = "return redis.call('SET',KEYS[1],ARGV[1])".to_owned();
@@ -93,6 +95,7 @@ pub(super) fn command_words(
     } else if command == Command::Sentinel(rebound_sim::sentinel::SentinelQuery::PrimaryAddress) {
         plan.sentinel_service().clone_into(&mut words[2]);
     }
+
     let has_value = matches!(
         command,
         Command::Set(..)
@@ -102,7 +105,7 @@ pub(super) fn command_words(
             | Command::Publish(_)
             | Command::Script(Script::Set(_), _)
     );
-    if let Some(last) = words.last_mut().filter(|_| has_value) {
+    if has_value && let Some(last) = words.last_mut() {
         // With leading zeros it is still the same number.
         last.insert_str(0, &"0".repeat(value_size.saturating_sub(last.len())));
     }
@@ -123,7 +126,10 @@ pub(super) fn translate(
     {
         return Some(Reply::Topology(context.topologies.intern(table)));
     }
-    if let (CommandKind::MGet, Resp::Array(items)) = (kind, reply) {
+
+    if kind == CommandKind::MGet
+        && let Resp::Array(items) = reply
+    {
         let values = items.iter().map(|item| {
             let Resp::Bulk(bytes) = item else {
                 return StoredValue::Absent;
@@ -132,6 +138,7 @@ pub(super) fn translate(
         });
         return Some(Reply::Elements(context.elements.store(values)));
     }
+
     answer(kind, reply, replication, address).ok().or_else(|| {
         // Clients act on an error's code, whatever text a version gives it.
         let Resp::Error(text) = reply else {

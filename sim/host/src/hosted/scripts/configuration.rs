@@ -83,6 +83,7 @@ impl ScriptedConfiguration {
         {
             return Err("asked the server for its version, which Rebound does not support: use valkey-cli --version".to_owned());
         }
+
         let mut configuration = ScriptedConfiguration {
             is_complete,
             ..ScriptedConfiguration::default()
@@ -116,11 +117,13 @@ impl ScriptedConfiguration {
             .filter(|(name, _)| *name == CONFIG_FILE)
             .flat_map(|(_, text)| text.lines());
         let base = generated.filter(|line| !line.starts_with("replicaof "));
-        let own = self
+        let scripted = self
             .settings
             .iter()
             .map(|(name, value)| format!("{name} {value}\n"));
-        base.map(|line| format!("{line}\n")).chain(own).collect()
+        base.map(|line| format!("{line}\n"))
+            .chain(scripted)
+            .collect()
     }
 
     fn is_incidental(&self, name: &str, value: &str) -> bool {
@@ -160,10 +163,12 @@ impl ScriptedConfiguration {
         Ok(())
     }
 
+    /// Adds one line of configuration. A setting that Rebound does not apply is noted as ignored.
     fn add(&mut self, words: &[String], read_file: ReadFile<'_>) -> Result<(), String> {
         let [name, values @ ..] = words else {
             return Ok(());
         };
+
         let name = name.to_ascii_lowercase();
         let (prefix, name, values) = match (&*name, values) {
             ("include", [path]) => return self.include(path, read_file),
@@ -177,6 +182,7 @@ impl ScriptedConfiguration {
             }
             _ => ("", name, values),
         };
+
         if name.is_empty()
             || !name
                 .chars()
@@ -184,9 +190,12 @@ impl ScriptedConfiguration {
         {
             return Err("gave the server a setting with a malformed name".to_owned());
         }
+
         let name = format!("{prefix}{name}");
         let values: Vec<String> = values.iter().map(|word| quote_config_word(word)).collect();
-        let (value, current_name) = (values.join(" "), setting_name(&name));
+        let value = values.join(" ");
+        let current_name = setting_name(&name);
+
         let is_refused =
             server_config_refusal(&name, &value).is_some() && !TOPOLOGY.contains(&&*current_name);
         if self.is_complete && is_refused {

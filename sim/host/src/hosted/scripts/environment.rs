@@ -21,7 +21,8 @@ pub(super) fn machine_options(
     index: usize,
     seed: u64,
 ) -> ProgramMachineOptions {
-    let (server, clock) = (&servers[index], servers.clock());
+    let server = &servers[index];
+    let clock = servers.clock();
     let mut options = ProgramMachineOptions::new(seed, *server.address().ip());
     options.host_name = plan.dns().records[index].short_name().to_owned();
     options.variables = variables(plan, servers, server);
@@ -33,10 +34,11 @@ pub(super) fn machine_options(
     options
 }
 
+/// Returns the variables that tell a script of `owner` about its server and the deployment.
 fn variables(
     plan: &Plan,
     servers: &RealServers,
-    own: &RealServerInstance,
+    owner: &RealServerInstance,
 ) -> Vec<(String, String)> {
     let dns = plan.dns();
     let host = |server: &RealServerInstance| {
@@ -48,29 +50,34 @@ fn variables(
     };
     let address =
         |server: &RealServerInstance| format!("{}:{}", host(server), server.address().port());
-    let all: Vec<String> = servers.iter().map(address).collect();
-    let (nodes, sentinels) = all.split_at(plan.nodes.len());
-    let primary = own
+
+    let endpoints: Vec<String> = servers.iter().map(address).collect();
+    let (nodes, sentinels) = endpoints.split_at(plan.nodes.len());
+    let primary = owner
         .node()
-        .map_or(own.id(), |node| InstanceId::Node(plan.root_of(node)));
+        .map_or(owner.id(), |node| InstanceId::Node(plan.root_of(node)));
+
     let always = [
-        ("PATH", search_path(own)),
-        ("REBOUND_HOST", host(own)),
-        ("REBOUND_PORT", own.address().port().to_string()),
-        ("REBOUND_IP", own.address().ip().to_string()),
+        ("PATH", search_path(owner)),
+        ("REBOUND_HOST", host(owner)),
+        ("REBOUND_PORT", owner.address().port().to_string()),
+        ("REBOUND_IP", owner.address().ip().to_string()),
         (
             "REBOUND_INITIAL_PRIMARY",
-            all[servers.index_of(primary)].clone(),
+            endpoints[servers.index_of(primary)].clone(),
         ),
         ("REBOUND_NODES", nodes.join(",")),
         ("REBOUND_SENTINELS", sentinels.join(",")),
         ("REBOUND_SERVICE", plan.sentinel_service().to_owned()),
     ];
-    let password = own.access().settings().required_password.clone();
-    let all = always
+
+    let password = owner.access().settings().required_password.clone();
+    let password = password.map(|password| ("REBOUND_PASSWORD", password));
+    always
         .into_iter()
-        .chain(password.map(|it| ("REBOUND_PASSWORD", it)));
-    all.map(|(name, value)| (name.to_owned(), value)).collect()
+        .chain(password)
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect()
 }
 
 /// Returns the caller's `PATH`, and then the server's directory for its `valkey-cli`.
@@ -88,10 +95,12 @@ pub(super) fn in_container(
     seed: u64,
 ) -> io::Result<(ProgramCommand, ProgramMachineOptions)> {
     const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-    let (spec, server) = (pod.spec(), &host.servers[host.index]);
+    let spec = pod.spec();
+    let server = &host.servers[host.index];
     let container = &spec.containers[script.container];
     let ip = *host.servers[pod.members[0]].address().ip();
     let expand = |text: &String| text.replace(POD_IP_REFERENCE, &ip.to_string());
+
     let mut options = ProgramMachineOptions::new(seed, ip);
     options.host_name.clone_from(&spec.name);
     options.wall_clock = server.with_clock_error(host.servers.clock().epoch());
@@ -105,10 +114,9 @@ pub(super) fn in_container(
             .iter()
             .map(|(name, value)| (name.clone(), expand(value))),
     );
-    let (data, client) = (
-        host.servers.directory_of(pod.members[0]),
-        find_client(server),
-    );
+
+    let data = host.servers.directory_of(pod.members[0]);
+    let client = find_client(server);
     // The client's libraries may be in `../lib`.
     let prefix = client
         .as_ref()
@@ -133,6 +141,7 @@ pub(super) fn in_container(
         dns_name: spec.dns_name.clone(),
         user: container.user,
     });
+
     let command = ProgramCommand::in_container(
         script.words.iter().map(expand),
         pod.files.folder.variables.clone(),

@@ -182,13 +182,14 @@ impl NodeScriptRunner {
         let index = host.index;
         self.carry_rewrites_over(host)?;
         self.rewrite_targets.remove(&index);
-        let is_empty = self.pod_members(index).into_iter().all(|member| {
+
+        let is_pod_idle = self.pod_members(index).into_iter().all(|member| {
             !host.servers[member].is_running()
                 && self.foreground(member).is_none()
                 && !self.resumptions.contains_key(&member)
         });
         if let Some(pod) = self.pod_mut(index) {
-            pod.prepare_start(host.servers, index, is_empty)?;
+            pod.prepare_start(host.servers, index, is_pod_idle)?;
             pod.set_ready(false, host.servers, context);
         } else if host
             .servers
@@ -200,6 +201,7 @@ impl NodeScriptRunner {
             host.servers.prepare_start(index, StartMethod::Direct)?;
             return Ok(false);
         }
+
         // The simulated disk does not see a script's changes, and could not undo older ones later.
         host.servers[index].sync_disk();
         self.resume_start(host, context)?;
@@ -265,6 +267,7 @@ impl NodeScriptRunner {
             }
             return Ok(true);
         }
+
         if input == Input::GraceOver
             && let Some(script) = self.foreground(host.index)
         {
@@ -281,8 +284,9 @@ impl NodeScriptRunner {
             // A scenario whose node has no volume means that the pod is replaced instead.
             pod.is_deleted |= host.servers[host.index]
                 .node()
-                .is_some_and(|it| host.plan.loses_volume(InstanceId::Node(it), false));
+                .is_some_and(|node| host.plan.loses_volume(InstanceId::Node(node), false));
         }
+
         Ok(input == Input::Terminate && self.terminate(host, context)?)
     }
 
@@ -318,7 +322,8 @@ impl NodeScriptRunner {
         self.running.retain(|(owner, _)| *owner != index);
         self.resumptions.remove(&index);
         if let Some(pod) = self.pod_mut(index) {
-            (pod.is_ready, pod.ready_at) = (false, None);
+            pod.is_ready = false;
+            pod.ready_at = None;
         }
     }
 
@@ -341,8 +346,9 @@ impl NodeScriptRunner {
 
     /// Returns the world's time at which the scripts of the server at `index` need a turn.
     pub(super) fn next_turn(&self, index: usize, clock: RunClock) -> Time {
-        let own = self.running.iter().filter(|(owner, _)| *owner == index);
-        own.map(|(_, script)| script.next_turn(clock))
+        let scripts = self.running.iter().filter(|(owner, _)| *owner == index);
+        scripts
+            .map(|(_, script)| script.next_turn(clock))
             .chain(self.resumptions.get(&index).copied())
             .chain(self.pod(index).and_then(|pod| pod.ready_at))
             .fold(Time::NEVER, Time::min)
@@ -354,17 +360,22 @@ impl NodeScriptRunner {
         host: &mut ScriptHost<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<AfterScript>, ServerError> {
-        let (index, now, clock) = (host.index, context.now, host.servers.clock());
+        let index = host.index;
+        let now = context.now;
+        let clock = host.servers.clock();
+
         if let Some(pod) = self.pod_mut(index)
             && pod.ready_at.is_some_and(|at| at <= now)
         {
             pod.set_ready(true, host.servers, context);
             host.log("(the pod is ready)", context.effects);
         }
+
         if self.resumptions.get(&index).is_some_and(|at| *at <= now) {
             self.resumptions.remove(&index);
             self.resume_start(host, context)?;
         }
+
         let Some(due) = self
             .running
             .iter()
@@ -372,6 +383,7 @@ impl NodeScriptRunner {
         else {
             return Ok(None);
         };
+
         self.carry_rewrites_over(host)?;
         let (_, mut script) = self.running.remove(due);
         let end = script

@@ -44,13 +44,15 @@ pub(super) fn report_missing_files(
     let Some(text) = script.describe_missing(host.servers, host.index) else {
         return Ok(());
     };
-    let (binaries, in_scenario) = (host.servers.binaries(), host.servers.clock().in_scenario());
+    let binaries = host.servers.binaries();
+    let in_scenario = host.servers.clock().in_scenario();
     let is_container = binaries.script_folder.is_some();
     // Any other script has all files of the user's machine, so its failure is a finding.
     let has_succeeded = matches!(
         end,
         Some(ScriptEnd::ServerExec(_) | ScriptEnd::Exited(ProgramExit::Code(0)))
     );
+
     if in_scenario && (is_container || has_succeeded) {
         context
             .effects
@@ -91,6 +93,7 @@ impl NodeScriptRunner {
         }
     }
 
+    /// Handles a script that has exited. The consequence depends on its phase.
     fn on_exit(
         &mut self,
         host: &mut ScriptHost<'_>,
@@ -110,6 +113,7 @@ impl NodeScriptRunner {
             host.servers[host.index].quoted_name(),
             &exit.to_string(),
         );
+
         match script.phase {
             ScriptPhase::Init | ScriptPhase::Start if script.is_terminated => {
                 context.effects.push(Effect::Exited(true))
@@ -132,7 +136,9 @@ impl NodeScriptRunner {
                     &format!("(the pre-stop script {exit}, and the server gets its SIGTERM now)"),
                     context.effects,
                 );
-                context.effects.extend(has_failed.then_some(violation));
+                if has_failed {
+                    context.effects.push(violation);
+                }
                 return Ok(Some(AfterScript::TerminateServer));
             }
             ScriptPhase::Background if has_failed && !host.servers.clock().in_scenario() => {
@@ -140,7 +146,9 @@ impl NodeScriptRunner {
             }
             ScriptPhase::Background => {
                 host.log(&format!("(the {} {exit})", script.label), context.effects);
-                context.effects.extend(has_failed.then_some(violation));
+                if has_failed {
+                    context.effects.push(violation);
+                }
             }
         }
         Ok(None)
@@ -162,6 +170,7 @@ impl NodeScriptRunner {
         if !host.servers.clock().in_scenario() {
             return Err(initial_start_error(host.servers, &text));
         }
+
         host.log(
             &format!(
                 "(the {} {what}; it runs again in {RETRY_DELAY})",
@@ -172,6 +181,8 @@ impl NodeScriptRunner {
         context
             .effects
             .push(script.violation(cause, host.servers[host.index].quoted_name(), what));
+
+        // The servers that wait for an init container wait for its next attempt too.
         for member in self.pod_members(host.index) {
             let waits_for_script =
                 script.phase == ScriptPhase::Init && self.resumptions.contains_key(&member);
@@ -182,6 +193,7 @@ impl NodeScriptRunner {
         Ok(())
     }
 
+    /// Handles a start script that executes the server with `arguments`.
     fn on_server_exec(
         &mut self,
         host: &mut ScriptHost<'_>,
@@ -201,6 +213,7 @@ impl NodeScriptRunner {
                 return Ok(None);
             }
         }
+
         host.log("(the start script executes the server)", context.effects);
         if let Some(pod) = self.pod_mut(host.index) {
             pod.on_server_start(host.servers, host.index, context.now);
@@ -225,11 +238,13 @@ impl NodeScriptRunner {
         configuration: ScriptedConfiguration,
     ) -> Result<(), ServerError> {
         if !configuration.ignored.is_empty() {
-            let names = Vec::from_iter(configuration.ignored.iter().map(String::as_str)).join(", ");
+            let names: Vec<&str> = configuration.ignored.iter().map(String::as_str).collect();
+            let names = names.join(", ");
             host.servers.binaries().warn_once_each(&format!(
     "these settings of the start script are ignored, because Rebound or the scenario decides them: {names}"
 ));
         }
+
         let volume = host.servers.directory_of(host.index);
         let server = &mut host.servers[host.index];
         let text = if self.pods.is_empty() {
@@ -241,6 +256,7 @@ impl NodeScriptRunner {
             .complete_directory(host.plan, &volume)
             .and_then(|()| write_config_file(&volume, &text))
             .map_err(|error| write_error(&error))?;
+
         if let Some(path) = configuration
             .file
             .and_then(|file| script.machine.lasting_path(&file))
@@ -259,22 +275,20 @@ impl NodeScriptRunner {
     /// Describes the scripts that seem to hang on the way to a server, or that lack a file.
     pub(crate) fn unfinished(&self, servers: &RealServers, now: Time) -> Vec<(Cause, String)> {
         let describe = |(index, script): &(usize, ScriptProcess)| {
-            if let Some(text) = script
-                .describe_missing(servers, *index)
-                .filter(|_| !self.pods.is_empty())
+            if !self.pods.is_empty()
+                && let Some(text) = script.describe_missing(servers, *index)
             {
                 return Some((Cause::MissingFile, text));
             }
+
             let is_starting = matches!(script.phase, ScriptPhase::Init | ScriptPhase::Start);
-            (is_starting && now >= script.started_at + MIN_HANG).then(|| {
-                let elapsed = Duration::millis(now.since(script.started_at).as_nanos() / 1_000_000);
-                let what =
-                    format!("had not executed the server after {elapsed}, when the run ended");
-                (
-                    Cause::UnfinishedScript,
-                    script.describe_failure(servers[*index].quoted_name(), &what),
-                )
-            })
+            if !is_starting || now < script.started_at + MIN_HANG {
+                return None;
+            }
+            let elapsed = Duration::millis(now.since(script.started_at).as_nanos() / 1_000_000);
+            let what = format!("had not executed the server after {elapsed}, when the run ended");
+            let text = script.describe_failure(servers[*index].quoted_name(), &what);
+            Some((Cause::UnfinishedScript, text))
         };
         self.running.iter().filter_map(describe).collect()
     }

@@ -55,24 +55,27 @@ pub(super) fn match_pods(
         .run_directory()
         .canonicalize()
         .map_err(|error| write_error(&error))?;
+
     let mut pods = Vec::new();
     for (number, spec) in folder.pods.iter().enumerate() {
-        let (members, containers): (Vec<usize>, _) = servers
-            .iter()
-            .enumerate()
-            .filter_map(|(index, server)| {
-                let role = ScriptContainerRole::Server(server.name().to_owned());
-                Some((
-                    index,
-                    spec.containers
-                        .iter()
-                        .position(|container| container.role == role)?,
-                ))
-            })
-            .unzip();
+        // The servers that this pod runs, and the container of each.
+        let mut members = Vec::new();
+        let mut containers = Vec::new();
+        for (index, server) in servers.iter().enumerate() {
+            let role = ScriptContainerRole::Server(server.name().to_owned());
+            if let Some(container) = spec
+                .containers
+                .iter()
+                .position(|container| container.role == role)
+            {
+                members.push(index);
+                containers.push(container);
+            }
+        }
         if members.is_empty() {
             continue;
         }
+
         if let Some(name) = spec
             .dns_name
             .as_ref()
@@ -84,6 +87,7 @@ pub(super) fn match_pods(
                 quoted(name)
             )));
         }
+
         pods.push(RunningPod {
             number,
             files: PodFiles {
@@ -99,6 +103,8 @@ pub(super) fn match_pods(
             ready_at: None,
         });
     }
+
+    // Every server needs a container.
     match (0..servers.len()).find(|index| !pods.iter().any(|pod| pod.members.contains(index))) {
         Some(index) => Err(mismatch(format!(
             "no container in {} runs {}",
@@ -132,7 +138,8 @@ impl RunningPod {
             self.files
                 .discard_pod()
                 .map_err(|error| write_error(&error))?;
-            (self.finished_init_containers, self.is_pending) = (0, servers.clock().in_scenario());
+            self.finished_init_containers = 0;
+            self.is_pending = servers.clock().in_scenario();
         }
         for &member in self
             .members
@@ -153,7 +160,8 @@ impl RunningPod {
         servers: &RealServers,
         context: &mut Context<'_>,
     ) {
-        (self.is_ready, self.ready_at) = (is_ready, None);
+        self.is_ready = is_ready;
+        self.ready_at = None;
         for &member in &self.members {
             context
                 .resolver
@@ -235,10 +243,16 @@ impl RunningPod {
             ScriptPhase::Background,
             "post-start script",
         );
-        self.commands_in(ScriptPhase::Background)
-            .filter(|_| index == self.members[0])
-            .chain(post_start)
-            .collect()
+
+        // The pod's own background commands begin once, with its first server.
+        let mut commands = Vec::new();
+        if index == self.members[0] {
+            commands.extend(self.commands_in(ScriptPhase::Background));
+        }
+        if let Some(post_start) = post_start {
+            commands.push(post_start);
+        }
+        commands
     }
 }
 

@@ -70,15 +70,14 @@ impl PodFiles {
     }
 
     fn volume_path(&self, kind: &str, path: &Path) -> io::Result<PathBuf> {
-        let (volumes, name) = (
-            self.directory.join(kind),
-            path.iter().next().unwrap_or_default(),
-        );
+        let volumes = self.directory.join(kind);
+        let name = path.iter().next().unwrap_or_default();
         self.copy_once(
             &Path::new(VOLUMES_DIRECTORY).join(name),
             &volumes.join(name),
         )?;
-        let source = PathBuf::from_iter(volumes.iter().chain(path));
+
+        let source: PathBuf = volumes.iter().chain(path).collect();
         require_no_symlinks(&source)?;
         // The kubelet also creates a missing `subPath` as a directory.
         if !source.exists() {

@@ -43,14 +43,16 @@ impl ScriptHost<'_> {
         if to.ip().is_loopback() {
             to.set_ip(*self.servers[self.index].address().ip());
         }
+
+        let has_pods = self.servers.binaries().script_folder.is_some();
+        if to.port() != sentinel::PORT || has_pods || self.servers.destination_of(to).is_some() {
+            return to;
+        }
+
         let nodes = self.servers.iter().take(self.plan.nodes.len());
         let mut pods = nodes.zip(self.servers.iter().skip(self.plan.nodes.len()));
         let pod = pods.find(|(node, _)| node.address().ip() == to.ip() && node.address() != to);
-        let has_pods = self.servers.binaries().script_folder.is_some();
-        pod.filter(|_| {
-            to.port() == sentinel::PORT && !has_pods && self.servers.destination_of(to).is_none()
-        })
-        .map_or(to, |(_, sidecar)| sidecar.address())
+        pod.map_or(to, |(_, sidecar)| sidecar.address())
     }
 }
 
@@ -182,9 +184,10 @@ impl ScriptProcess {
         input: Input,
         context: &mut Context<'_>,
     ) {
-        let Some((&socket, _)) = self.sockets.iter().find(|(_, own)| **own == id) else {
+        let Some((&socket, _)) = self.sockets.iter().find(|(_, file)| **file == id) else {
             return;
         };
+
         if let Input::Connected(_) = input {
             self.machine.complete_connect(socket);
         } else if let Input::ConnectFailed(_, why) = input {
@@ -192,7 +195,8 @@ impl ScriptProcess {
         } else if let Input::Closed(_, how) = input {
             self.machine.close(socket, how);
         } else if let Input::Received(_, message) = input {
-            let (links, effects) = (host.relay.links_mut(), &mut *context.effects);
+            let links = host.relay.links_mut();
+            let effects = &mut *context.effects;
             if let Some(bytes) = links.on_message_arrived(
                 host.servers,
                 host.observers,
@@ -239,6 +243,7 @@ impl ScriptProcess {
         }
     }
 
+    /// Carries out one output of the script's machine. Returns the script's end, if it is that.
     fn carry_out(
         &mut self,
         host: &mut ScriptHost<'_>,
@@ -282,7 +287,9 @@ impl ScriptProcess {
             ProgramOutput::Line(line) => {
                 self.note_missing(&line);
                 let text = format!("{}: {line}", self.label);
-                effects.extend(annotations::of_log_line(host.plan, &text).map(Effect::Annotate));
+                if let Some(annotation) = annotations::of_log_line(host.plan, &text) {
+                    effects.push(Effect::Annotate(annotation));
+                }
                 host.log(&text, effects);
                 self.last_line = Some(addresses::with_names(host.plan, &line));
             }
@@ -301,10 +308,9 @@ impl ScriptProcess {
         to: SocketAddrV4,
         effects: &mut Vec<Effect>,
     ) {
-        let (id, to) = (
-            host.servers[host.index].new_script_socket(),
-            host.destination(to),
-        );
+        let id = host.servers[host.index].new_script_socket();
+        let to = host.destination(to);
+
         let links = host.relay.links_mut();
         links.dial(host.servers, id, to, effects);
         if links.contains(id) {
@@ -324,7 +330,9 @@ impl ScriptProcess {
         if let Some(id) = self.sockets.remove(&socket) {
             host.relay.links_mut().remove(host.servers, id);
             // As for a server, a reset precedes the close.
-            effects.extend(resets.then_some(Effect::Abort(id.0.into())));
+            if resets {
+                effects.push(Effect::Abort(id.0.into()));
+            }
             effects.push(Effect::Close(id.0.into()));
         }
     }

@@ -30,12 +30,14 @@ fn parse_result(line: &str) -> Option<(&str, bool)> {
         (" PASSED", false),
         (" FAILED", true),
     ];
+
     // TAP prints "ok" for a skipped test, and Go for a package even if it has skipped every test.
-    if line.starts_with("ok  \t")
-        || line.starts_with("ok ") && line.to_ascii_uppercase().contains("# SKIP")
-    {
+    let is_go_package = line.starts_with("ok  \t");
+    let is_skipped = line.starts_with("ok ") && line.to_ascii_uppercase().contains("# SKIP");
+    if is_go_package || is_skipped {
         return None;
     }
+
     let prefixed = PREFIXES.iter().find_map(|(marker, has_failed)| {
         let rest = line.strip_prefix(marker)?;
         // The duration or the file follows the name.
@@ -51,6 +53,7 @@ fn parse_result(line: &str) -> Option<(&str, bool)> {
             *has_failed,
         ))
     });
+
     prefixed.or_else(|| {
         INFIXES.iter().find_map(|(marker, has_failed)| {
             let (name, _) = line.split_once(marker)?;
@@ -122,6 +125,7 @@ impl TestBoundaries {
         let Some((name, has_failed)) = parse_result(line.trim_end()) else {
             return;
         };
+
         // A worker is already in its next test when the result is printed. It has named this one at its
         // start and at its end, and the name of the next one may contain this name too.
         let mentions = self

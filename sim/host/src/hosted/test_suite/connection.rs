@@ -77,9 +77,11 @@ pub(super) struct SuiteConnection {
 }
 
 impl SuiteConnection {
+    /// Queues the requests that `bytes` complete. `request_count` numbers those of all connections.
     pub(super) fn on_request(&mut self, bytes: &[u8], now: Time, request_count: &mut u64) {
         self.requests.push(bytes);
         while let Some(mut tokens) = self.requests.next_frame() {
+            // A request is an array, or else an inline command.
             let words = match tokens.next().filter(|first| first.kind != b'*') {
                 Some(inline) => [&[inline.kind], inline.text]
                     .concat()
@@ -88,6 +90,7 @@ impl SuiteConnection {
                     .collect(),
                 None => tokens.map(|token| token.text.to_vec()).collect(),
             };
+
             *request_count += 1;
             let request = SuiteRequest {
                 number: *request_count,
@@ -95,6 +98,8 @@ impl SuiteConnection {
                 words,
                 further_replies: 0,
             };
+
+            // After these commands, the server no longer sends one reply for each request.
             self.is_unpaired |= [
                 "SUBSCRIBE",
                 "PSUBSCRIBE",
@@ -130,6 +135,7 @@ impl SuiteConnection {
         let mut exchanges = Vec::new();
         self.replies.push(bytes);
         while let Some(tokens) = self.replies.next_frame() {
+            // A push (`>`), or a reply without a request, counts as a further reply to the last one.
             let kind = tokens.clone().next().map(|first| first.kind);
             self.answered.further_replies += 1;
             if (self.is_unpaired || kind != Some(b'>'))
@@ -137,19 +143,24 @@ impl SuiteConnection {
             {
                 self.answered = request;
             }
+
             let request = &self.answered;
-            let words = Vec::from_iter(request.words.iter().map(Vec::as_slice));
-            let names = Vec::from_iter(words.iter().take(2).map(|word| {
-                String::from_utf8_lossy(&word[..word.len().min(64)]).to_ascii_uppercase()
-            }));
+            let words: Vec<&[u8]> = request.words.iter().map(Vec::as_slice).collect();
+            let names: Vec<String> = words
+                .iter()
+                .take(2)
+                .map(|word| {
+                    String::from_utf8_lossy(&word[..word.len().min(64)]).to_ascii_uppercase()
+                })
+                .collect();
             let found = table.find(&names);
             let has = |flag| found.is_some_and(|(_, command)| command.has_flag(flag));
+
+            // A command is learned at its first reply, unless that is large or ends a slow script.
             let is_cheap = tokens.clone().nth(MAX_LEARNED_SIZE).is_none()
                 && !(has("@scripting") && now.since(request.sent_at) > MAX_SCRIPT_TIME);
-            let learned = request
-                .to_sendable_words()
-                .filter(|_| is_cheap && request.further_replies == 0)
-                .map(|texts| LearnedCommand {
+            let learned = if is_cheap && request.further_replies == 0 {
+                request.to_sendable_words().map(|texts| LearnedCommand {
                     server,
                     connection: id,
                     database: self.database,
@@ -159,22 +170,34 @@ impl SuiteConnection {
                         .describe(&words)
                         .and_then(|described| described.keys)
                         .unwrap_or_default(),
-                });
-            if let ([_, database], true) =
-                (&names[..], request.is(0, "SELECT") && kind == Some(b'+'))
+                })
+            } else {
+                None
+            };
+            if let [_, database] = &names[..]
+                && request.is(0, "SELECT")
+                && kind == Some(b'+')
             {
                 self.database = database.parse().unwrap_or(0);
             }
+
             let digests = tokens.clone().map(|token| digest((token.kind, token.text)));
+            let reply_digest = if has("nondeterministic_output_order") {
+                digests.fold(0, u64::wrapping_add)
+            } else {
+                digest(digests.collect::<Vec<_>>())
+            };
             // Node IDs and replication IDs are random.
-            let stable_words = words
+            let stable_words: Vec<_> = words
                 .iter()
-                .filter(|word| word.len() != 40 || !word.iter().all(u8::is_ascii_hexdigit));
+                .filter(|word| word.len() != 40 || !word.iter().all(u8::is_ascii_hexdigit))
+                .collect();
+
             exchanges.push(SuiteExchange {
                 number: request.number,
                 sent_at: request.sent_at,
                 server,
-                request_digest: digest((Vec::from_iter(stable_words), request.further_replies)),
+                request_digest: digest((stable_words, request.further_replies)),
                 may_write: has("write") || has("@scripting") || has("@transaction"),
                 reply: SuiteReply {
                     name: found
@@ -188,11 +211,7 @@ impl SuiteConnection {
                         .next()
                         .and_then(|first| text_with_lines(first.text)),
                     text: join_start(tokens.map(show)),
-                    digest: if has("nondeterministic_output_order") {
-                        digests.fold(0, u64::wrapping_add)
-                    } else {
-                        digest(Vec::from_iter(digests))
-                    },
+                    digest: reply_digest,
                 },
                 learned,
             });

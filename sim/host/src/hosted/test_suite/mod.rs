@@ -49,6 +49,7 @@ fn start(binary: &VerifiedServerBinary, run: SuiteRun<'_>) -> Result<ProgramMach
     ProgramMachine::start_with(&command, options, Some(substitute))
 }
 
+/// Runs a suite until it exits, reaches the time limit or has finished `run.last_test`.
 pub(super) fn record(
     binary: &VerifiedServerBinary,
     run: SuiteRun<'_>,
@@ -58,6 +59,7 @@ pub(super) fn record(
     let table = binary.commands()?;
     let mut traffic = SuiteTraffic::new(&table, binary.watched_lines.as_deref());
     let mut tests = TestBoundaries::default();
+
     let failure = 'suite: loop {
         let now = machine.next_turn();
         if now > Time::ZERO + TIME_LIMIT || (run.is_cancelled)() {
@@ -67,6 +69,7 @@ pub(super) fn record(
             Ok(outputs) => outputs,
             Err(error) => break Some(error.to_string()),
         };
+
         for output in outputs {
             if let TracedOutput::Substitute(process, event) = output {
                 traffic.on_event(now, process, event, &mut tests);
@@ -79,16 +82,16 @@ pub(super) fn record(
                     break 'suite None;
                 }
             } else if let TracedOutput::Exited(status) = output {
+                if status == 0 {
+                    break 'suite None;
+                }
                 let message = machine.first_test_failure().or(machine.last_message());
-                break 'suite (status != 0).then(|| {
-                    format!(
-                        "failed: {}",
-                        message.as_deref().unwrap_or("it printed nothing")
-                    )
-                });
+                let message = message.as_deref().unwrap_or("it printed nothing");
+                break 'suite Some(format!("failed: {message}"));
             }
         }
     };
+
     Ok(SuiteRecording {
         tests: tests.finish(),
         servers: traffic.server_count(),

@@ -13,7 +13,9 @@ fn parse_packet(bytes: &[u8]) -> Option<(&str, &str)> {
     let (_, list) = bytes.utf8_chunks().next()?.valid().split_once('\n')?;
     let (status, rest) = list.split_once(' ')?;
     let data = rest.rsplit_once(' ').map_or(rest, |(data, _)| data);
-    let unbraced = data.strip_prefix('{').and_then(|it| it.strip_suffix('}'));
+    let unbraced = data
+        .strip_prefix('{')
+        .and_then(|rest| rest.strip_suffix('}'));
     Some((status, unbraced.unwrap_or(data)))
 }
 

@@ -51,8 +51,11 @@ pub(super) enum SuiteActivity {
     Line(u32),
 }
 
+/// Builds the record of one test. The key of a reply or a stream is a digest of the requests that
+/// have led to it.
 pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> RecordedTest {
-    let (mut test, mut exchanges) = (RecordedTest::default(), Vec::new());
+    let mut test = RecordedTest::default();
+    let mut exchanges = Vec::new();
     let mut streams = BTreeMap::<_, Vec<_>>::new();
     for activity in activities {
         match activity {
@@ -67,12 +70,19 @@ pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> Reco
             SuiteActivity::Line(id) => _ = test.lines.insert(id),
         }
     }
+
     exchanges.sort_by_key(|exchange| exchange.number);
     // Other workers start servers too, so only the order of this test's servers is the same in all runs.
-    let servers = BTreeSet::from_iter(exchanges.iter().map(|exchange| exchange.server));
+    let servers: BTreeSet<_> = exchanges.iter().map(|exchange| exchange.server).collect();
     let rank = |server| servers.range(..server).count();
-    let (mut inputs, mut polled, mut alike, mut previous) =
-        (0, BTreeSet::new(), BTreeMap::new(), None);
+
+    // The digest of the requests so far.
+    let mut inputs = 0;
+    // The requests since the last one that could write.
+    let mut polled = BTreeSet::new();
+    // The number of commands with each name and length.
+    let mut alike = BTreeMap::new();
+    let mut last_learned_at = None;
     for exchange in exchanges {
         let request = (rank(exchange.server), exchange.request_digest);
         // A test polls as often as the schedule makes it, so only the last of those replies counts.
@@ -83,11 +93,12 @@ pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> Reco
         if !is_repeated {
             inputs = digest((inputs, request));
         }
+
         let is_poll = |command: &LearnedCommand| {
             let last = test
                 .commands
                 .iter()
-                .rfind(|it| it.connection == command.connection);
+                .rfind(|earlier| earlier.connection == command.connection);
             is_repeated && last.is_some_and(|last| last.words == command.words)
         };
         if let Some(mut command) = exchange.learned
@@ -100,18 +111,17 @@ pub(super) fn summarize(activities: impl Iterator<Item = SuiteActivity>) -> Reco
                 .or_insert(0);
             *count += 1;
             if *count <= MAX_ALIKE {
-                let delay = exchange.sent_at.since(
-                    previous
-                        .replace(exchange.sent_at)
-                        .unwrap_or(exchange.sent_at),
-                );
+                let previous = last_learned_at.replace(exchange.sent_at);
+                let delay = exchange.sent_at.since(previous.unwrap_or(exchange.sent_at));
                 command.delay_ms = (delay.as_nanos() / 1_000_000) as u32;
                 test.commands.push(command);
             }
         }
+
         test.replies
             .insert(digest((inputs, request)), exchange.reply);
     }
+
     for ((server, replica), commands) in streams {
         test.streams
             .insert(digest((inputs, rank(server), replica.map(rank))), commands);

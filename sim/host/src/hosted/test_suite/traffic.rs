@@ -60,9 +60,13 @@ fn judge_log_line(raw: &str) -> Option<SuiteActivity> {
     let line = LogLine::parse(raw.trim_end());
     let is_crash = sanitizer::error_line(raw.trim_start()).is_some()
         || (line.is_notice && !crash_report::summary(&[line.text.to_owned()]).is_empty());
-    let cause = is_crash
-        .then_some(Cause::ServerCrashed)
-        .or_else(|| broken_invariant(line.text, false).filter(|_| line.is_notice))?;
+    let cause = if is_crash {
+        Cause::ServerCrashed
+    } else if line.is_notice {
+        broken_invariant(line.text, false)?
+    } else {
+        return None;
+    };
     Some(SuiteActivity::Violation(
         cause,
         format!("a server logged: {}", truncate(line.text, 300)),
@@ -73,11 +77,11 @@ impl SuiteServer {
     /// Judges a reply to `INFO`.
     fn judge_replication_id(&self, reply: &str) -> Option<SuiteActivity> {
         let fields = info::fields(reply);
-        let id = fields.get("master_replid").filter(|_| {
-            fields
-                .get("master_link_status")
-                .is_some_and(|status| *status == "up")
-        })?;
+        if *fields.get("master_link_status")? != "up" {
+            return None;
+        }
+
+        let id = fields.get("master_replid")?;
         let is_wrong = !self.granted_ids.is_empty()
             && self
                 .granted_ids
@@ -105,6 +109,7 @@ impl<'a> SuiteTraffic<'a> {
         self.servers.len()
     }
 
+    /// Attributes a forked process to the server of its parent, and reports a fatal signal.
     pub(super) fn on_change(
         &mut self,
         process: u32,
@@ -112,11 +117,11 @@ impl<'a> SuiteTraffic<'a> {
         tests: &mut TestBoundaries,
     ) {
         if let ProcessChange::Forked { parent } = change {
-            let server = self.processes.get(parent).copied();
-            self.processes
-                .extend(server.map(|server| (process, server)));
-        } else if let (Some(server), ProcessChange::Exited { wait_status, .. }) =
-            (self.processes.remove(&process), change)
+            if let Some(&server) = self.processes.get(parent) {
+                self.processes.insert(process, server);
+            }
+        } else if let Some(server) = self.processes.remove(&process)
+            && let ProcessChange::Exited { wait_status, .. } = change
             && let signal = libc::WTERMSIG(*wait_status)
             && FATAL_SIGNALS.contains(&signal)
         {
@@ -128,6 +133,7 @@ impl<'a> SuiteTraffic<'a> {
         }
     }
 
+    /// Handles an event of a process. One that belongs to no server is a part of the suite.
     pub(super) fn on_event(
         &mut self,
         now: Time,
@@ -171,10 +177,10 @@ impl<'a> SuiteTraffic<'a> {
                 self.server_sockets.insert(socket, server);
                 (server, self.read_output(now, server, peer, &bytes))
             }
-            (SubstituteEvent::Logged(bytes), Some(server)) => (
-                server,
-                Vec::from_iter(judge_log_line(&String::from_utf8_lossy(&bytes))),
-            ),
+            (SubstituteEvent::Logged(bytes), Some(server)) => {
+                let violation = judge_log_line(&String::from_utf8_lossy(&bytes));
+                (server, violation.into_iter().collect())
+            }
             (SubstituteEvent::Reached(index), Some(server)) => {
                 let ids = self
                     .lines
@@ -183,6 +189,7 @@ impl<'a> SuiteTraffic<'a> {
                 (server, ids.copied().map(SuiteActivity::Line).collect())
             }
         };
+
         for activity in activities {
             tests.add(self.servers[server as usize].worker, activity);
         }
@@ -196,13 +203,13 @@ impl<'a> SuiteTraffic<'a> {
         peer: FileId,
         bytes: &[u8],
     ) -> Vec<SuiteActivity> {
-        let (granted, replica) = (
-            granted_replication_id(bytes),
-            self.server_sockets.get(&peer).copied(),
-        );
+        let granted = granted_replication_id(bytes);
+        let replica = self.server_sockets.get(&peer).copied();
         if let Some((id, replica)) = granted.zip(replica) {
             self.servers[replica as usize].granted_ids.push(id.to_vec());
         }
+
+        // Once a connection is a replication link, it carries commands and no replies.
         let connection = self.connections.get_mut(&peer);
         if granted.is_some()
             || connection
@@ -222,20 +229,19 @@ impl<'a> SuiteTraffic<'a> {
                 })
                 .collect();
         }
+
+        let Some(connection) = connection else {
+            return Vec::new();
+        };
         let mut activities = Vec::new();
-        for exchange in connection
-            .into_iter()
-            .flat_map(|connection| connection.on_reply(bytes, now, server, peer.0, self.table))
-        {
-            let (name, text) = (
-                &exchange.reply.name,
-                String::from_utf8_lossy(&exchange.reply.text),
-            );
+        for exchange in connection.on_reply(bytes, now, server, peer.0, self.table) {
+            let name = &exchange.reply.name;
+            let text = String::from_utf8_lossy(&exchange.reply.text);
             if name == "INFO" {
-                activities.extend(
-                    self.servers[server as usize]
-                        .judge_replication_id(&String::from_utf8_lossy(bytes)),
-                );
+                let info = String::from_utf8_lossy(bytes);
+                if let Some(violation) = self.servers[server as usize].judge_replication_id(&info) {
+                    activities.push(violation);
+                }
             } else if text.starts_with('-')
                 && internal_error(name, &Resp::Error(text.to_string())).is_some()
             {

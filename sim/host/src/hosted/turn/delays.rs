@@ -67,16 +67,23 @@ pub(super) fn run_kernel(
     met: &mut Vec<u16>,
     context: &mut Context<'_>,
 ) -> Result<(), KernelError> {
-    let (id, disk, in_scenario) = (server.id(), server.streams().disk, clock.in_scenario());
+    let id = server.id();
+    let disk = server.streams().disk;
+    let in_scenario = clock.in_scenario();
     let load = load_time(server.config(), observer);
     let save = if in_scenario {
         server.config().snapshot_save
     } else {
         Duration::ZERO
     };
+
     let kernel = server.kernel_mut().expect("a turn needs a process");
     kernel.fork_delay = save;
-    kernel.child_output_bytes = (save >= SLOW_SAVE).then(|| padding_bytes(plan)).flatten();
+    kernel.child_output_bytes = if save >= SLOW_SAVE {
+        padding_bytes(plan)
+    } else {
+        None
+    };
     let chooser = &mut *context.chooser;
     let longest_step = plan.extensions().clock_step;
     if in_scenario && longest_step > Duration::ZERO {
@@ -84,10 +91,12 @@ pub(super) fn run_kernel(
         let random = xxh3_64(&context.now.nanos().to_le_bytes());
         kernel.set_clock_step(Duration(random % longest_step.as_nanos()));
     }
+
     let mut delays = |event: ServerDiskOrLogEvent<'_>| {
         if !in_scenario {
             return Duration::ZERO;
         }
+
         let mut delay = Duration::ZERO;
         for (number, (watched, condition)) in (0..).zip(&plan.real.conditions) {
             if *watched == id && meets_condition(plan, condition, event) {
@@ -96,6 +105,7 @@ pub(super) fn run_kernel(
                 delay = Duration(1);
             }
         }
+
         match (event, id, &plan.sentinel) {
             (ServerDiskOrLogEvent::Read { name, bytes, size }, ..)
                 if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
@@ -111,8 +121,11 @@ pub(super) fn run_kernel(
             _ => delay,
         }
     };
+
     let now = clock.kernel_time(context.now);
     kernel.run(now, &mut delays)?;
+
+    // A lookup without latency is answered within this turn, so the process runs on.
     let mut prompt_answers = 0;
     while let Some(lookup) = kernel.take_lookup() {
         let host = plan.names().party_host(id);
@@ -126,6 +139,7 @@ pub(super) fn run_kernel(
             kernel.run(now, &mut delays)?;
         }
     }
+
     let at = if in_scenario { context.now } else { Time::ZERO };
     if plan
         .extensions()

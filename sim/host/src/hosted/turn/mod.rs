@@ -105,31 +105,20 @@ impl Turn<'_> {
         if !self.server().is_running() {
             return Ok(Duration::ZERO);
         }
+
         let index = self.index;
         self.observer().begin_turn(context.now);
         self.operator.begin_turn(context.now);
-        self.exercise
-            .begin_turn(self.servers, self.observers, index, context.now);
-        for (connection, database, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
-            let connection = ExchangeConnection::Exercise(connection);
-            self.checks.exchanges_mut().blocked[index].select(connection, database);
-            self.checks.exchanges_mut().on_sent(
-                self.servers,
-                index,
-                connection,
-                &words,
-                context.now,
-            );
-        }
-        let (before, was_primary) = (
-            self.observer().replication_status(),
-            self.observer().is_primary(),
-        );
+        self.send_exercise_batches(context.now);
+
+        let before = self.observer().replication_status();
+        let was_primary = self.observer().is_primary();
         let start = self
             .servers
             .clock()
             .kernel_time(context.now)
             .max(self.kernel().now());
+
         // The kernel reports the observer first, so the offset is that before this turn's writes.
         let counts_changes =
             self.relay.has_ambiguous_writes(index) || self.checks.awaits_change_count(index);
@@ -143,6 +132,7 @@ impl Turn<'_> {
         } else if asks_offset {
             self.request_change_count();
         }
+
         let mut deferred = DeferredServerOutput::default();
         self.run_iteration(asks_offset, &mut deferred, context)?;
         self.observe(&mut deferred, context)?;
@@ -162,6 +152,7 @@ impl Turn<'_> {
             self.run_iteration(false, &mut deferred, context)?;
             self.flush(was_primary, &mut deferred, &mut replies, context)?;
         }
+
         if let Some(external) = &mut context.external {
             external.end_server_turn(replies.replicated());
         }
@@ -177,12 +168,29 @@ impl Turn<'_> {
         };
         let config = self.server().config();
         let duration = config.turn_time + config.service_time.times(replies.count()) + computed;
-        let triggers = deferred.conditions.into_iter().map(Trigger::Real);
-        context.effects.extend(triggers.map(Effect::Trigger));
+
+        for condition in deferred.conditions {
+            context
+                .effects
+                .push(Effect::Trigger(Trigger::Real(condition)));
+        }
         if let Some(exit) = deferred.exit {
             self.handle_exit(exit, context)?;
         }
         Ok(duration)
+    }
+
+    /// Sends the batches of `exercise` that are due, and records their commands for the checks.
+    fn send_exercise_batches(&mut self, now: Time) {
+        let index = self.index;
+        self.exercise
+            .begin_turn(self.servers, self.observers, index, now);
+        for (connection, database, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
+            let connection = ExchangeConnection::Exercise(connection);
+            let exchanges = self.checks.exchanges_mut();
+            exchanges.blocked[index].select(connection, database);
+            exchanges.on_sent(self.servers, index, connection, &words, now);
+        }
     }
 
     fn request_change_count(&mut self) {
@@ -200,7 +208,9 @@ impl Turn<'_> {
             if deferred.has_stopped() {
                 break;
             }
-            let (plan, index) = (self.plan, self.index);
+
+            let plan = self.plan;
+            let index = self.index;
             let (kernel, observer, _) = self.process();
             let has_query = observer.request_status(plan, kernel) || {
                 let is_exercised = self.exercise.is_running(index);
@@ -217,6 +227,7 @@ impl Turn<'_> {
             if !has_query {
                 break;
             }
+
             // A server that resumes from a stop could not be asked at the start of the turn, and
             // reads its waiting clients only now.
             if self.observer().is_primary()
@@ -237,12 +248,15 @@ impl Turn<'_> {
         deferred: &mut DeferredServerOutput,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        let (index, clock) = (self.index, self.servers.clock());
+        let index = self.index;
+        let clock = self.servers.clock();
         let (kernel, observer, operator) = self.process();
         operator.flush(&mut kernel.files);
         observer.flush(&mut kernel.files);
         kernel.files.priority_socket = observer.socket();
-        let (server, observer) = (&mut self.servers[index], &self.observers[index]);
+
+        let server = &mut self.servers[index];
+        let observer = &self.observers[index];
         let result = delays::run_kernel(
             self.plan,
             server,
@@ -264,6 +278,7 @@ impl Turn<'_> {
         }
         self.checks
             .end_iteration(self.servers, self.observers, index, context.effects);
+
         match result {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
             Err(_) if self.server().is_crashing() => deferred.exit = Some(ProcessExit::Unknown),
@@ -275,6 +290,7 @@ impl Turn<'_> {
             Err(error) => return Err(self.server().kernel_failure(&error)),
             Ok(()) => {}
         }
+
         let (kernel, _, operator) = self.process();
         // The list keeps its capacity for the next iteration.
         outputs.append(&mut kernel.files.output);
@@ -284,6 +300,8 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Passes one output of the kernel to the owner of its socket. What must wait for the server's
+    /// new state goes to `deferred`.
     fn route_output(
         &mut self,
         output: KernelOutput,
@@ -324,9 +342,11 @@ impl Turn<'_> {
                 self.kernel().files.acknowledge(socket, bytes.len());
             }
             KernelOutput::Closed(socket) if exercise.owns(socket) => {
-                deferred
-                    .closed
-                    .extend(exercise.close(socket).map(ExchangeConnection::Exercise));
+                if let Some(connection) = exercise.close(socket) {
+                    deferred
+                        .closed
+                        .push(ExchangeConnection::Exercise(connection));
+                }
             }
             KernelOutput::Closed(socket) if Some(socket) == observer => {
                 self.checks.observer_disconnected(self.index);
@@ -388,7 +408,9 @@ impl Turn<'_> {
         };
         let text = format!("{source}{}", mask_secrets(line.text));
         let annotation = annotations::of_log_line(self.plan, &text);
-        context.effects.extend(annotation.map(Effect::Annotate));
+        if let Some(annotation) = annotation {
+            context.effects.push(Effect::Annotate(annotation));
+        }
         context.effects.push(Effect::Log {
             text: addresses::with_names(self.plan, &text),
             // A crash report has registers and raw memory, which can differ between two runs.
@@ -408,9 +430,12 @@ impl Turn<'_> {
             self.checks.on_log_line(self.index);
         }
         let event = observer.read_log_line(self.plan, self.servers, line.text);
-        context.effects.extend(event.map(Effect::Record));
+        if let Some(event) = event {
+            context.effects.push(Effect::Record(event));
+        }
     }
 
+    /// Handles a node's reply to a query of its observer.
     fn handle_observer_reply(
         &mut self,
         query: ObserverQuery,
@@ -422,6 +447,7 @@ impl Turn<'_> {
         let Some(node) = self.server().node() else {
             return;
         };
+
         match query {
             // A reply that a pause has delayed may come after other writes, and is no lower bound.
             ObserverQuery::Offset => {
@@ -445,6 +471,7 @@ impl Turn<'_> {
                         annotations::of_node_table(&table, &self.servers.cluster_ids, time_zero);
                     context.effects.extend(pings.map(Effect::Annotate));
                 }
+
                 let ids = &self.servers.cluster_ids;
                 if let Some(status) =
                     self.observers
@@ -452,16 +479,14 @@ impl Turn<'_> {
                 {
                     self.checks
                         .on_status(self.servers, self.observers, node, &status);
-                    deferred
-                        .statuses
-                        .extend((!status.loading).then_some(status));
+                    if !status.loading {
+                        deferred.statuses.push(status);
+                    }
                 }
             }
             ObserverQuery::BlockedClients => {
-                let (info, replication) = (
-                    reply.text().unwrap_or_default(),
-                    self.observer().replication_status(),
-                );
+                let info = reply.text().unwrap_or_default();
+                let replication = self.observer().replication_status();
                 let others = self.exercise.clients_mut(self.index).count_blocked();
                 for event in self
                     .relay
@@ -501,36 +526,16 @@ impl Turn<'_> {
         replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        let (index, id, node) = (self.index, self.server().id(), self.server().node());
+        let index = self.index;
         // A write belongs before a demotion in the same turn, and after a promotion.
         if !was_primary {
             self.place_node(deferred, context);
         }
-        for (command, reply) in deferred.operator_replies.drain(..) {
-            self.checks.exchanges_mut().on_reply(
-                self.servers,
-                self.observers,
-                index,
-                ExchangeConnection::Operator(command.connection),
-                &reply,
-                context,
-            );
-            let annotations = self.operator.annotate(&command, &reply);
-            context.effects.extend(annotations);
-            command.record_reply(self.plan, id, &self.observers[index], &reply, context);
-            if let Some(node) = node {
-                self.checks.on_operator_reply(
-                    self.servers,
-                    self.observers,
-                    node,
-                    &command,
-                    &reply,
-                    context,
-                );
-            }
-        }
+        self.handle_operator_replies(deferred, context);
+
         let first_network_effect = context.effects.len();
-        let (mut events, mut read_sockets) = (Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut read_sockets = Vec::new();
         for output in deferred.network.drain(..) {
             if let KernelOutput::Disk(event) = &output {
                 self.checks
@@ -549,6 +554,7 @@ impl Turn<'_> {
             .map_err(|why| self.protocol_failure(&why))?;
             self.judge_replies(replies, &mut events, context);
         }
+
         for reply in deferred.exercise_replies.drain(..) {
             self.exercise.handle_reply(
                 self.servers,
@@ -563,7 +569,8 @@ impl Turn<'_> {
             self.checks.exchanges_mut().on_closed(index, connection);
         }
         self.place_node(deferred, context);
-        let Some(node) = node else {
+
+        let Some(node) = self.server().node() else {
             return Ok(());
         };
         let record = |event| Effect::Record(Event::Node(node, event));
@@ -573,6 +580,7 @@ impl Turn<'_> {
             first_network_effect..first_network_effect,
             events.map(record),
         );
+
         // A server that has stopped within an iteration may still answer what it has read.
         if self.server().is_polling() {
             let [_, after] = replies.replication();
@@ -584,6 +592,42 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Records the deferred replies to the operator, and passes them to the checks.
+    fn handle_operator_replies(
+        &mut self,
+        deferred: &mut DeferredServerOutput,
+        context: &mut Context<'_>,
+    ) {
+        let index = self.index;
+        let id = self.server().id();
+        let node = self.server().node();
+        for (command, reply) in deferred.operator_replies.drain(..) {
+            self.checks.exchanges_mut().on_reply(
+                self.servers,
+                self.observers,
+                index,
+                ExchangeConnection::Operator(command.connection),
+                &reply,
+                context,
+            );
+
+            let annotations = self.operator.annotate(&command, &reply);
+            context.effects.extend(annotations);
+            command.record_reply(self.plan, id, &self.observers[index], &reply, context);
+
+            if let Some(node) = node {
+                self.checks.on_operator_reply(
+                    self.servers,
+                    self.observers,
+                    node,
+                    &command,
+                    &reply,
+                    context,
+                );
+            }
+        }
+    }
+
     /// Tells the checks of the writes in a node's latest replies, and collects the replies' events.
     fn judge_replies(
         &mut self,
@@ -591,7 +635,8 @@ impl Turn<'_> {
         events: &mut Vec<ServerEvent>,
         context: &mut Context<'_>,
     ) {
-        let (node, replication) = (self.server().node(), replies.replication());
+        let node = self.server().node();
+        let replication = replies.replication();
         for outcome in replies.drain_outcomes() {
             match (outcome, node) {
                 (_, None) => {}
@@ -609,8 +654,8 @@ impl Turn<'_> {
                         replication,
                         context.now,
                     );
-                    if let (WriteDuplicateStatus::Again { changed }, Some(write)) =
-                        (duplicate, op.write())
+                    if let WriteDuplicateStatus::Again { changed } = duplicate
+                        && let Some(write) = op.write()
                     {
                         events.push(ServerEvent::Repeated {
                             peer,
@@ -639,7 +684,8 @@ impl Turn<'_> {
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         let in_scenario = self.servers.clock().in_scenario();
-        let (server, observer) = (&mut self.servers[self.index], &self.observers[self.index]);
+        let server = &mut self.servers[self.index];
+        let observer = &self.observers[self.index];
         let report = server.take_crash_report();
         if !in_scenario || !server.has_listened() {
             let summary = report.map(|report| server.crash_summary(&report));
@@ -648,6 +694,7 @@ impl Turn<'_> {
                 None => server.failure_with_log(&format!("{exit} at start-up")),
             });
         }
+
         let is_loading_strictly = observer.status().is_none_or(|status| status.loading)
             && !self.checks.durability().loads_truncated_aof(self.index);
         if server.excuse_exit(
@@ -659,6 +706,7 @@ impl Turn<'_> {
             context.effects.push(Effect::Exited(false));
             return Ok(());
         }
+
         let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
             let what = format!("{} {exit}.", server.quoted_name());

@@ -39,9 +39,13 @@ fn take_command<'a>(rest: &mut &'a [u8]) -> Option<AofCommand<'a>> {
 }
 
 impl<'a> WholeAofPrefix<'a> {
+    /// Reads the commands of `file` up to its last whole command or transaction.
     pub(super) fn of(file: &'a [u8]) -> WholeAofPrefix<'a> {
-        let (mut prefix, mut rest) = (WholeAofPrefix::default(), file);
-        let (mut queued, mut in_transaction) = (Vec::new(), false);
+        let mut prefix = WholeAofPrefix::default();
+        let mut rest = file;
+        let mut queued = Vec::new();
+        let mut in_transaction = false;
+
         while let Some(command) = take_command(&mut rest) {
             let Some(name) = command.first() else {
                 continue;

@@ -144,6 +144,8 @@ impl DurabilityChecks {
             synced_offset,
             ..
         } = &mut self.servers[index];
+
+        // A replica reports its synced offset in its acknowledgements.
         if let KernelOutput::Wrote { bytes, .. } = output {
             for [applied, synced] in acknowledged_offsets(bytes) {
                 *synced_offset = synced.max(*synced_offset);
@@ -152,6 +154,7 @@ impl DurabilityChecks {
                 }
             }
         }
+
         monitor.has_refused_write = servers[index].disk().has_refused_write;
         for claim in monitor.observe(now, output) {
             if let DurabilityClaim::Synced {
@@ -175,9 +178,11 @@ impl DurabilityChecks {
     ) {
         let monitor = &mut self.servers[index].monitor;
         if let Some(kernel) = servers[index].kernel().filter(|kernel| kernel.is_polling()) {
-            let (now, disk) = (kernel.now(), &kernel.disk);
+            let now = kernel.now();
+            let disk = &kernel.disk;
             monitor.end_iteration(now, disk.is_impaired(now), |id| disk.is_durable(id));
         }
+
         if servers.clock().in_scenario() {
             let findings = monitor.unreported_findings.drain(..);
             effects.extend(findings.map(|(cause, text)| Effect::Violation(cause, text)));
@@ -213,6 +218,7 @@ impl DurabilityChecks {
             servers[other].disk().has_durable_write_since(write)
                 || (excuses_everysec && matches!(policy, None | Some(FsyncPolicy::EverySecond)))
         };
+
         let nodes = self.plan.nodes.len();
         let [strictly, leniently] = [false, true].map(|excuses| {
             let others = (0..nodes).filter(|other| *other != index && may_count(*other, excuses));
@@ -224,6 +230,8 @@ impl DurabilityChecks {
                 _ => None,
             }
         });
+
+        // An overcount that `everysec` excuses is only logged.
         if let Some(counted) = leniently {
             self.servers[index]
                 .monitor
@@ -272,13 +280,13 @@ impl DurabilityChecks {
     ) {
         let state = &mut self.servers[index];
         let has_aof = observer.status().is_some_and(|status| status.has_aof);
-        let Some(aof) = state
-            .aof
-            .as_ref()
-            .filter(|_| has_aof && !state.has_loaded && has_current_files(&servers[index]))
-        else {
+        let Some(aof) = &state.aof else {
             return;
         };
+        if !has_aof || state.has_loaded || !has_current_files(&servers[index]) {
+            return;
+        }
+
         self.judged_causes.insert(Cause::TornTransaction);
         // A cluster node serves no reads at this time, and deletes the keys of other nodes' slots.
         let is_readable = self.plan.cluster.is_none() && !observer.is_exempt_from_pauses();
@@ -300,9 +308,12 @@ impl DurabilityChecks {
         reply: Resp,
         last: bool,
     ) {
-        let (server, state) = (&servers[index], &mut self.servers[index]);
+        let server = &servers[index];
+        let state = &mut self.servers[index];
         state.recovery_replies.push(reply);
-        if let Some(aof) = state.aof.take_if(|_| last)
+
+        if last
+            && let Some(aof) = state.aof.take()
             && has_current_files(server)
             && let Some(data) = KeyspaceSnapshot::parse(std::mem::take(&mut state.recovery_replies))
             && let Some(appended) = aof.appended()
@@ -310,14 +321,18 @@ impl DurabilityChecks {
         {
             self.judged_causes.insert(Cause::WrongRecovery);
             let mut found = aof.judge_data(&data, &appended, &*table);
+
+            // Two restarts from the same file must give the same data.
             if appended.is_empty() {
                 if let Some((volume, file, earlier)) = &state.last_recovery
-                    && (*volume, file) == (server.incarnation(), &aof)
+                    && *volume == server.incarnation()
+                    && *file == aof
                 {
                     found = found.or_else(|| compare_restarts(earlier, &data));
                 }
                 state.last_recovery = Some((server.incarnation(), aof, data));
             }
+
             if let Some(text) = found {
                 state.monitor.record_finding(Cause::WrongRecovery, || text);
             }

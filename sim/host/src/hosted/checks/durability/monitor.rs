@@ -165,9 +165,13 @@ impl DurabilityMonitor {
     /// Under `always`, `beforeSleep` (9.1.2, server.c:1920) writes and syncs the AOF before it
     /// sends any reply.
     fn judge_reply(&mut self, command: &str, arrival: RequestArrival) {
-        let Some(log) = self.log.as_ref().filter(|_| self.syncs_each_write()) else {
+        let Some(log) = &self.log else {
             return;
         };
+        if !self.syncs_each_write() {
+            return;
+        }
+
         let (cause, verb) = if arrival.file_writes == self.file_writes {
             (Cause::ReplyBeforeWrite, "written the command to")
         } else if log.unsynced_append.is_some() {
@@ -231,10 +235,13 @@ impl DurabilityMonitor {
     ) {
         let previous = std::mem::replace(&mut self.last_iteration, now);
         let gap = now.since(previous.min(now)).min(MAX_ITERATION_GAP);
+
         // A slow or full disk excuses any delay, and a server may cancel a child that waits for it.
         self.renames
             .retain(|rename| !is_disk_impaired && !is_durable(rename.change));
-        self.renames.iter_mut().for_each(|rename| rename.age += gap);
+        for rename in &mut self.renames {
+            rename.age += gap;
+        }
         let sync_within = self.sync_within;
         if let Some(rename) = self.renames.pop_if(|rename| rename.age > sync_within) {
             self.record_finding(Cause::UnsyncedRename, || {
@@ -245,6 +252,8 @@ impl DurabilityMonitor {
                 )
             });
         }
+
+        // Under `everysec`, appended data has the same deadline.
         let Some(log) = self
             .log
             .as_mut()
@@ -258,6 +267,7 @@ impl DurabilityMonitor {
         } else {
             log.age + gap
         };
+
         if log.age > sync_within && self.settings.policy == Some(FsyncPolicy::EverySecond) {
             let path = Arc::clone(&log.path);
             self.record_finding(Cause::LateSync, || {

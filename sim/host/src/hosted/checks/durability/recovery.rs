@@ -42,14 +42,17 @@ impl RecoverableAof {
 
     /// Judges the file once the node has loaded it. The text follows the node's name.
     pub(super) fn judge_file(&self) -> Option<(Cause, String)> {
-        let (file, length) = (fs::read(&self.path).ok()?, self.whole.len());
+        let file = fs::read(&self.path).ok()?;
+        let length = self.whole.len();
         let name = self.path.file_name()?.display();
+
         let Some(rest) = file.strip_prefix(&self.whole[..]) else {
             let text = format!(
                 "restarted and did not keep the first {length} bytes of {name}, which were whole transactions."
             );
             return Some((Cause::WrongRecovery, text));
         };
+
         (!is_whole(rest)).then(|| {
             let text = format!(
                 "restarted and left an incomplete transaction or command in {name}, after byte \
@@ -83,6 +86,7 @@ impl RecoverableAof {
                 .and_then(|request| request.keys)
                 .is_some_and(|keys| !keys.is_empty())
         };
+
         let mut strings = PredictedStrings::default();
         for command in WholeAofPrefix::of(&self.whole).commands {
             strings.apply(&command, names_its_keys(&command));
@@ -91,6 +95,7 @@ impl RecoverableAof {
         for command in WholeAofPrefix::of(appended).commands {
             strings.forget(&command, names_its_keys(&command));
         }
+
         let quote = |bytes: &[u8]| quoted(&String::from_utf8_lossy(bytes));
         strings.values.iter().find_map(|(key, by_database)| {
             by_database.iter().find_map(|(database, expected)| {

@@ -98,10 +98,8 @@ pub(super) fn acknowledged_offsets(bytes: &[u8]) -> Vec<[u64; 2]> {
         [applied, _, "FACK", _, synced] => Some([applied.parse().ok()?, synced.parse().ok()?]),
         _ => None,
     };
-    Vec::from_iter(text.lines())
-        .windows(5)
-        .filter_map(offsets)
-        .collect()
+    let lines: Vec<&str> = text.lines().collect();
+    lines.windows(5).filter_map(offsets).collect()
 }
 
 impl ReplyPairing {
@@ -141,6 +139,8 @@ impl ReplyPairing {
         claims
     }
 
+    /// Returns what `reply` promises: that a write has been done, or that it has been synced. The
+    /// writes of a transaction count with the reply to `EXEC`.
     fn durability_claim(
         &mut self,
         awaited: AwaitedReply,
@@ -151,6 +151,7 @@ impl ReplyPairing {
             self.queued.push(awaited);
             return None;
         }
+
         let succeeded_write = |(awaited, reply): (AwaitedReply, &Resp)| {
             let AwaitedReply::Write(name) = awaited else {
                 return None;
@@ -179,6 +180,7 @@ impl ReplyPairing {
             }
             AwaitedReply::Other => return None,
         };
+
         self.last_write = Some(arrival.at);
         Some(DurabilityClaim::Written(name, arrival))
     }

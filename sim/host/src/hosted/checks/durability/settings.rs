@@ -30,7 +30,7 @@ impl PersistenceSettings {
     pub(super) fn parse(text: &str) -> PersistenceSettings {
         let value = |name: &str, default: &'static str| {
             let mut settings = text.lines().rev().filter_map(|line| line.split_once(' '));
-            let found = settings.find(|(own, _)| own.eq_ignore_ascii_case(name));
+            let found = settings.find(|(key, _)| key.eq_ignore_ascii_case(name));
             found.map_or(default, |(_, value)| value.trim().trim_matches(['"', '\'']))
         };
         let is = |name, default, wanted| value(name, default).eq_ignore_ascii_case(wanted);

@@ -60,5 +60,5 @@ pub(super) fn majority(voters: usize) -> usize {
 
 /// Returns whether a command has `word` among its words, in any case.
 pub(super) fn has_word(words: &[&str], word: &str) -> bool {
-    words.iter().any(|own| own.eq_ignore_ascii_case(word))
+    words.iter().any(|given| given.eq_ignore_ascii_case(word))
 }

@@ -37,20 +37,24 @@ impl RoleChangeLogCoverage {
     pub(super) fn on_log_line(&mut self, text: &str, event: Option<NodeLogEvent<'_>>) {
         use {ClusterLogEvent as Cluster, ReplicationLogEvent as Replication};
         const SWITCHES: [&str; 3] = ["+switch-master ", "+reset-master ", "+promoted-slave "];
+
         match event {
             Some(NodeLogEvent::Replication(event)) => {
-                self.promotions += u32::from(matches!(
+                let is_promotion = matches!(
                     event,
                     Replication::PrimaryModeEnabled | Replication::FailoverAborted(_)
-                ));
-                self.demotions += u32::from(matches!(
+                );
+                let is_demotion = matches!(
                     event,
                     Replication::Connecting {
                         is_reconnection: false,
                         ..
                     }
-                ));
-                self.failovers += u32::from(matches!(event, Replication::FailoverRequested(_)));
+                );
+                let is_failover = matches!(event, Replication::FailoverRequested(_));
+                self.promotions += u32::from(is_promotion);
+                self.demotions += u32::from(is_demotion);
+                self.failovers += u32::from(is_failover);
             }
             Some(NodeLogEvent::Cluster(event)) => {
                 // A winner logs its victory, and then its new epoch only if that is higher.
@@ -70,7 +74,8 @@ impl RoleChangeLogCoverage {
                         ..
                     } | Cluster::ShardFailedOver
                 );
-                self.promotions += u32::from(has_won || (has_new_epoch && !had_won) || took_over);
+                let shows_victory_by_epoch = has_new_epoch && !had_won;
+                self.promotions += u32::from(has_won || shows_victory_by_epoch || took_over);
             }
             None => self.switches += u32::from(SWITCHES.iter().any(|name| text.contains(name))),
         }
@@ -82,17 +87,17 @@ impl RoleChangeLogCoverage {
         me: NodeId,
         status: &NodeStatus,
     ) -> Option<&'static str> {
-        let (role, fails_over) = (
-            status.replication.role,
-            status.replication.failover != FailoverState::NoFailover,
-        );
+        let role = status.replication.role;
+        let fails_over = status.replication.failover != FailoverState::NoFailover;
         let (old_role, failed_over) = self.node.replace((role, fails_over))?;
+
         // `CLUSTER RESET` makes a replica an empty primary, and older versions do not log that.
         // After a hard reset it has a random ID, under which the status does not list it.
         let is_empty = status.cluster.is_some()
             && status
                 .claimed_slots(me)
                 .is_none_or(|claim| claim.slots == 0);
+
         if fails_over && !failed_over && !consume(&mut self.failovers) {
             return Some("began a FAILOVER");
         }

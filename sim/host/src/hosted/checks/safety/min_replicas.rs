@@ -42,11 +42,13 @@ impl MinReplicasRule {
 
     /// Judges a client's write that the node has acknowledged as a primary.
     pub(super) fn judge_write(&self, config: &Config, context: &mut RuleContext) {
-        let (required, max_lag) = (config.min_replicas_to_write, config.min_replicas_max_lag);
+        let required = config.min_replicas_to_write;
+        let max_lag = config.min_replicas_max_lag;
         let is_old = |at: Time| context.is_past(at, max_lag + ROUNDING);
         // A process that was stopped reads old messages late.
         let has_settled = context.running_since.is_some_and(is_old) && is_old(self.synchronized_at);
         let recent = self.heard_at.values().filter(|at| !is_old(**at)).count();
+
         if has_settled && max_lag > Duration::ZERO && (recent as u64) < u64::from(required) {
             let text = format!(
                 "acknowledged a write, although {recent} of its replicas had sent anything within \

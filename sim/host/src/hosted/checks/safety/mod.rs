@@ -137,14 +137,16 @@ impl WatchedServerState {
             ends.map(|end| &bytes[std::mem::replace(&mut start, end + 1)..end])
                 .any(|line| line.trim_ascii_end().eq_ignore_ascii_case(word.as_bytes()))
         };
+
         self.context.shutting_down |= has("SHUTDOWN");
         if has("FAILOVER") {
             self.failover.on_failover_accepted();
             if let Some(rules) = &mut self.cluster {
-                let options = ["FORCE", "TAKEOVER"]
+                let options: Vec<&str> = ["FORCE", "TAKEOVER"]
                     .into_iter()
-                    .filter(|option| has(option));
-                rules.on_failover_requested(&Vec::from_iter(options));
+                    .filter(|option| has(option))
+                    .collect();
+                rules.on_failover_requested(&options);
             }
         }
     }
@@ -152,12 +154,12 @@ impl WatchedServerState {
     fn on_closed(&mut self, socket: FileId) {
         self.unread.remove(&socket);
         self.bus_sockets.remove(&socket);
-        self.cluster
-            .iter_mut()
-            .for_each(|rules| rules.on_closed(socket));
-        self.sentinel
-            .iter_mut()
-            .for_each(|rules| rules.on_closed(socket));
+        if let Some(rules) = &mut self.cluster {
+            rules.on_closed(socket);
+        }
+        if let Some(rules) = &mut self.sentinel {
+            rules.on_closed(socket);
+        }
     }
 
     /// Reads the file, which may have changed. It has its contents of the end of the iteration, so
@@ -168,12 +170,12 @@ impl WatchedServerState {
             && let Ok(text) = fs::read_to_string(&self.file)
             && text != self.file_text
         {
-            self.cluster
-                .iter_mut()
-                .for_each(|rules| rules.on_file_saved(&text));
-            self.sentinel
-                .iter_mut()
-                .for_each(|rules| rules.on_file_saved(&text));
+            if let Some(rules) = &mut self.cluster {
+                rules.on_file_saved(&text);
+            }
+            if let Some(rules) = &mut self.sentinel {
+                rules.on_file_saved(&text);
+            }
             self.file_text = text;
         }
     }
@@ -268,18 +270,23 @@ impl SafetyRuleMonitor {
                 .map(|word| word.to_ascii_uppercase())
                 .unwrap_or_default()
         };
+
         let server = &mut self.watched[index];
         match (&*upper(0), &*upper(1)) {
-            ("CLUSTER", "FAILOVER") => server
-                .cluster
-                .iter_mut()
-                .for_each(|rules| rules.on_failover_requested(&words)),
+            ("CLUSTER", "FAILOVER") => {
+                if let Some(rules) = &mut server.cluster {
+                    rules.on_failover_requested(&words);
+                }
+            }
             (
                 "CLUSTER",
                 "INFO" | "NODES" | "SLOTS" | "SHARDS" | "MEET" | "SAVECONFIG" | "REPLICATE",
             ) => {}
             ("CLUSTER", _) => self.resharded = true,
-            ("DEBUG", _) => (self.resharded, server.is_reconfigured) = (true, true),
+            ("DEBUG", _) => {
+                self.resharded = true;
+                server.is_reconfigured = true;
+            }
             ("FAILOVER", _) => {
                 server.failover.may_be_forced |= has_word(&words, "FORCE");
                 server.failover.on_failover_accepted();
@@ -289,11 +296,9 @@ impl SafetyRuleMonitor {
                 server.is_reconfigured |= words.iter().any(|word| is_assumed_setting(word))
             }
             ("SENTINEL", "FAILOVER") => {
-                let coordinated = has_word(&words, "COORDINATED");
-                server
-                    .sentinel
-                    .iter_mut()
-                    .for_each(|rules| rules.on_failover_requested(coordinated));
+                if let Some(rules) = &mut server.sentinel {
+                    rules.on_failover_requested(has_word(&words, "COORDINATED"));
+                }
             }
             // These commands change a Sentinel's timers, or pose as one of its peers.
             ("SENTINEL", "DEBUG" | "IS-MASTER-DOWN-BY-ADDR" | "IS-PRIMARY-DOWN-BY-ADDR")
@@ -326,6 +331,7 @@ impl SafetyRuleMonitor {
         };
         new.failover.may_be_forced = self.plan.visit.is_some() || servers.has_scripts();
         new.context.now = servers.clock().kernel_time(now);
+
         // A server that could not save, or has lost its volume, has made promises that it cannot keep.
         let has_saved = !old.context.cannot_save && old.incarnation == new.incarnation;
         match server.id() {
@@ -334,15 +340,18 @@ impl SafetyRuleMonitor {
                 new.file = directory.join("nodes.conf");
                 new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
                 new.is_polled = !server.binary().is_at_least(7, 2);
-                let promises = old
-                    .cluster
-                    .filter(|_| has_saved)
-                    .map(|rules| rules.promises);
+
+                let promises = match old.cluster {
+                    Some(rules) if has_saved => rules.promises,
+                    Some(_) | None => Default::default(),
+                };
+                let empty_primaries_report =
+                    server.binary().build.product != "valkey" || !server.binary().is_at_least(8, 0);
                 new.cluster = ClusterNodeRules::new(
                     server.config(),
-                    server.binary().build.product != "valkey" || !server.binary().is_at_least(8, 0),
+                    empty_primaries_report,
                     &new.file_text,
-                    promises.unwrap_or_default(),
+                    promises,
                     &mut new.context,
                 );
             }
@@ -358,17 +367,18 @@ impl SafetyRuleMonitor {
             InstanceId::Sentinel(_) if server.access().settings().sends_renamed_commands => {}
             InstanceId::Sentinel(_) => {
                 new.file = directory.join(CONFIG_FILE);
-                let promises = old
-                    .sentinel
-                    .filter(|_| has_saved)
-                    .map(|rules| rules.promises);
                 new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
-                let promises = promises.unwrap_or_default();
+
+                let promises = match old.sentinel {
+                    Some(rules) if has_saved => rules.promises,
+                    Some(_) | None => Default::default(),
+                };
                 let nodes = NodeAddressMap::new(&self.plan, &new.file_text);
                 new.sentinel =
                     SentinelRules::new(&new.file_text, nodes, promises, &mut new.context);
             }
         }
+
         self.watched[index] = new;
     }
 
@@ -385,7 +395,9 @@ impl SafetyRuleMonitor {
         let Some(peer) = relay.peer_of(socket) else {
             return watched.on_requests_arrived(bytes);
         };
+
         if watched.sentinel.is_some() || watched.is_on_bus(socket, bytes) {
+            // The election rules see these bytes only when the server reads them.
             watched
                 .unread
                 .entry(socket)
@@ -417,6 +429,7 @@ impl SafetyRuleMonitor {
         if watched.is_polled {
             watched.reread_file();
         }
+
         let context = &mut watched.context;
         context.now = now;
         context.resharded = self.resharded;
@@ -426,22 +439,23 @@ impl SafetyRuleMonitor {
             || watched
                 .suspended_at
                 .is_some_and(|at| now > at + LONGEST_IDLE);
-        if let Some(last) = watched
-            .last_run
-            .replace(now)
-            .filter(|last| now > *last + LONGEST_IDLE)
+
+        // After a long gap, the process counts as having just resumed.
+        if let Some(last) = watched.last_run.replace(now)
+            && now > last + LONGEST_IDLE
         {
-            context.running_since = context.running_since.map(|_| now);
-            watched
-                .sentinel
-                .iter_mut()
-                .for_each(|rules| rules.resume(last, context));
+            if context.running_since.is_some() {
+                context.running_since = Some(now);
+            }
+            if let Some(rules) = &mut watched.sentinel {
+                rules.resume(last, context);
+            }
         }
-        if watched.link_is_up {
-            watched
-                .cluster
-                .iter_mut()
-                .for_each(|rules| rules.record_link_up(now));
+
+        if watched.link_is_up
+            && let Some(rules) = &mut watched.cluster
+        {
+            rules.record_link_up(now);
         }
     }
 
@@ -453,16 +467,17 @@ impl SafetyRuleMonitor {
         index: usize,
         output: &KernelOutput,
     ) {
-        let (server, watched) = (&servers[index], &mut self.watched[index]);
+        let server = &servers[index];
+        let watched = &mut self.watched[index];
+
         if let KernelOutput::Read { socket, count } = output {
             watched.read(*socket, *count);
         } else if let KernelOutput::Wrote { socket, bytes, .. } = output {
             self.on_bytes_written(servers, relay, index, *socket, bytes);
         } else if let KernelOutput::Connect { socket, to } = output {
-            watched
-                .sentinel
-                .iter_mut()
-                .for_each(|rules| rules.on_dialed(*socket, *to));
+            if let Some(rules) = &mut watched.sentinel {
+                rules.on_dialed(*socket, *to);
+            }
         } else if let KernelOutput::Closed(socket) = output {
             watched.on_closed(*socket);
         } else if let KernelOutput::Renamed = output {
@@ -484,6 +499,7 @@ impl SafetyRuleMonitor {
         }
     }
 
+    /// Passes the bytes that a server has written to another server to the rules of their protocol.
     fn on_bytes_written(
         &mut self,
         servers: &RealServers,
@@ -499,6 +515,7 @@ impl SafetyRuleMonitor {
         if let Some(resyncs) = &mut watched.resyncs {
             resyncs.on_bytes_written(socket, bytes);
         }
+
         let is_on_bus = watched.is_on_bus(socket, bytes);
         let context = &mut watched.context;
         match (&mut watched.sentinel, &mut watched.cluster) {
@@ -548,7 +565,8 @@ impl SafetyRuleMonitor {
         is_current: bool,
     ) {
         let index = usize::from(node.0);
-        let (server, watched) = (&servers[index], &mut self.watched[index]);
+        let server = &servers[index];
+        let watched = &mut self.watched[index];
         let links = replication.map(|state| state.link);
         watched.on_write_acknowledged(links, server.config().replica_read_only && is_current);
         if is_current && replication.iter().all(|state| state.role == Role::Primary) {
@@ -587,16 +605,19 @@ impl SafetyRuleMonitor {
         observer: &mut ProcessObserver,
         effects: &mut Vec<Effect>,
     ) {
-        let (Some(node), watched) = (servers[index].node(), &mut self.watched[index]) else {
+        let Some(node) = servers[index].node() else {
             return;
         };
+        let watched = &mut self.watched[index];
         let mut record = |event| effects.push(Effect::Record(Event::Node(node, event)));
+
         if let Some(rules) = &mut watched.cluster {
             for event in rules.unlogged.take(&servers.cluster_ids) {
                 observer.on_cluster_event(event);
                 record(ServerEvent::Cluster(event));
             }
         }
+
         if let Some(resyncs) = &mut watched.resyncs
             && servers[index].is_polling()
         {
@@ -619,6 +640,7 @@ impl SafetyRuleMonitor {
         if watched.sentinel.take_if(|rules| rules.is_lost).is_some() {
             watched.context.violations.clear();
         }
+
         for (cause, text) in watched.context.violations.drain(..) {
             if cause == Cause::CorruptSnapshot
                 && servers[index]
@@ -637,21 +659,21 @@ impl SafetyRuleMonitor {
                 } else {
                     "Before the scenario's start, "
                 };
-                let (name, text) = (
-                    servers[index].quoted_name(),
-                    addresses::with_names(&self.plan, &text),
-                );
-                let command = watched
-                    .failed_command
-                    .take_if(|_| cause == Cause::ReplicatedCommandFailed);
-                let finding = Effect::DetailedViolation(
-                    cause,
-                    format!("{when}{name} {text}"),
-                    Vec::from_iter(command),
-                );
+                let name = servers[index].quoted_name();
+                let text = addresses::with_names(&self.plan, &text);
+                let mut details = Vec::new();
+                if cause == Cause::ReplicatedCommandFailed
+                    && let Some(command) = watched.failed_command.take()
+                {
+                    details.push(command);
+                }
+                let finding =
+                    Effect::DetailedViolation(cause, format!("{when}{name} {text}"), details);
                 self.unreported_findings.push(finding);
             }
         }
+
+        // The findings of the warm-up wait for the run.
         if in_scenario {
             effects.append(&mut self.unreported_findings);
         }

@@ -41,7 +41,7 @@ impl LinkResyncReader {
             .status
             .previous
             .as_ref()
-            .filter(|(own, _)| own == replid);
+            .filter(|(previous_id, _)| previous_id == replid);
         let how = match previous {
             _ if replid == "?" => Resync::NoHistory,
             Some((_, last)) if next.parse().is_ok_and(|next: u64| next > last + 1) => {

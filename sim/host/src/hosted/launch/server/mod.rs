@@ -138,12 +138,14 @@ impl RealServerInstance {
             reads: stream("reads"),
             disk: stream("disk"),
         };
+
         let first_file = FileId((index as u32) << FILE_BITS);
         let address = addresses::of_process(plan, id);
         let config = match id {
             InstanceId::Node(node) => plan.nodes[usize::from(node.0)].config.clone(),
             InstanceId::Sentinel(_) => Config::default(),
         };
+
         RealServerInstance {
             id,
             name,
@@ -185,9 +187,13 @@ impl RealServerInstance {
         self.last_line_hits.clear();
         (self.address, self.binary) = self.initial.clone();
         self.has_moved = false;
-        (self.idle_disk, self.disk_faults) = Default::default();
-        (self.clock_error, self.has_listened) = (0, false);
-        (self.next_file, self.starts, self.incarnation) = (self.first_file, 0, 0);
+        self.idle_disk = EmulatedDisk::default();
+        self.disk_faults = DiskFaultState::default();
+        self.clock_error = 0;
+        self.has_listened = false;
+        self.next_file = self.first_file;
+        self.starts = 0;
+        self.incarnation = 0;
     }
 
     pub(crate) fn id(&self) -> InstanceId {
@@ -330,6 +336,7 @@ impl RealServerInstance {
             ),
         };
         let loses_volume = self.starts > 0 && loses_volume;
+
         if loses_volume {
             // A later power loss must not bring back the old files.
             self.idle_disk.write_back();
@@ -340,6 +347,7 @@ impl RealServerInstance {
                 self.forget_identity();
             }
         }
+
         if self.starts == 0 || loses_volume {
             fs::create_dir(directory)?;
             // A script finds an empty volume, as it does in a new deployment.
@@ -360,12 +368,14 @@ impl RealServerInstance {
                 }
             }
         } else {
+            // The node keeps its data.
             let load = startup_load(&self.config);
             if load >= SLOW_LOAD && !has_load_step_setting(&self.binary) {
                 add_filler(&directory.join("dump.rdb"), load)?;
             }
             return Ok(());
         }
+
         if let (InstanceId::Node(_), Some(bytes)) = (self.id, padding_bytes(plan)) {
             let snapshot = padded_snapshot(bytes, self.binary.is_at_least(7, 0));
             for name in PADDED_FILES {
@@ -411,6 +421,7 @@ impl RealServerInstance {
                 "has changed on disk since this command started; run the command again",
             ));
         }
+
         let seed = self.draw_seed(chooser) ^ plan.extensions().entropy_salt;
         let ip = self.address.ip().to_string();
         // `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
@@ -425,16 +436,19 @@ impl RealServerInstance {
             }
             InstanceId::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
         };
+
         let polls_while_loading = self.node().is_some()
             && padding_bytes(plan).is_some()
             && has_load_step_setting(&self.binary);
         // A server that polls for events while it loads also skips its first `replicationCron`.
         let starts_at_once = polls_while_loading && startup_load(&self.config) < SLOW_LOAD;
-        let (option, never) = (format!("--{LOAD_STEP_SETTING}"), i32::MAX.to_string());
+        let option = format!("--{LOAD_STEP_SETTING}");
+        let never = i32::MAX.to_string();
         let mut arguments = arguments.to_vec();
         if starts_at_once {
             arguments.extend([option.as_str(), &never]);
         }
+
         let config_text =
             fs::read(directory.join(CONFIG_FILE)).map_err(|error| write_error(&error))?;
         let config_text = String::from_utf8_lossy(&config_text).into_owned();
@@ -445,10 +459,16 @@ impl RealServerInstance {
             }
             arguments.extend(io_threads::ALWAYS_ACTIVE);
         }
-        let modules = self.node().map_or(&[][..], |_| &self.binary.modules);
+
+        let modules = if self.node().is_some() {
+            &self.binary.modules[..]
+        } else {
+            &[]
+        };
         let loads = modules::install(modules, &directory, &config_text)
             .map_err(|error| write_error(&error))?;
         arguments.extend(loads.iter().map(String::as_str));
+
         let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
             program: &self.binary.program,
             arguments: &arguments,
@@ -461,6 +481,7 @@ impl RealServerInstance {
                 || plan.real.conditions.len() > plan.request_triggers().count(),
         })
         .map_err(|error| self.kernel_failure(&error))?;
+
         kernel.call_log = crate::call_logs::create(&self.file_name())
             .map_err(|error| self.kernel_failure(&error))?;
         if let Some(lines) = &self.binary.watched_lines {
@@ -469,6 +490,8 @@ impl RealServerInstance {
         if has_io_threads || !modules.is_empty() {
             kernel.enable_preemption();
         }
+
+        // The disk outlives each process. The kernel has it while one runs.
         self.disk_faults.forget_restart();
         self.idle_disk.mount(&directory);
         kernel.disk = std::mem::take(&mut self.idle_disk);
@@ -649,8 +672,12 @@ impl RealServerInstance {
         let mut details = crash_report::details(lines);
         let binary = (self.process.as_ref()).map_or(&self.binary, |process| &process.binary);
         let site = sanitizer::site(lines, &binary.executable).or_else(|| crash_report::site(lines));
-        details.extend(site.map(FindingDetail::Site));
-        details.extend(matches!(exit, ProcessExit::Spun(_)).then_some(FindingDetail::EndlessLoop));
+        if let Some(site) = site {
+            details.push(FindingDetail::Site(site));
+        }
+        if matches!(exit, ProcessExit::Spun(_)) {
+            details.push(FindingDetail::EndlessLoop);
+        }
         let why = match report.map(|report| self.crash_summary(&report)) {
             Some(summary) if !summary.is_empty() => {
                 format!(

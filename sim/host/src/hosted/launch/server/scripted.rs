@@ -82,11 +82,13 @@ impl RealServerInstance {
                 ));
             }
         }
+
         self.scripted.ports.extend(port);
         let announced = settings
             .iter()
             .rfind(|(name, _)| setting_name(name) == "replica-announce-ip");
         self.scripted.announced_host = announced.map(|(_, host)| host.clone());
+
         let mut access = AccessSettings::default();
         access.apply(settings.iter());
         let text = config::container_file(plan, self.id, &self.binary, &settings, &access);

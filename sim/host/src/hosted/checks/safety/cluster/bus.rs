@@ -151,8 +151,10 @@ impl ParsedBusMessage {
         const LIGHT: u16 = 1 << 15;
         let short = |at| read_field(bytes, at).map(u16::from_be_bytes);
         let long = |at| read_field(bytes, at).map(u64::from_be_bytes);
+
         let data = bytes.get(HEADER_BYTES..)?;
         let body = match short(offset::KIND)? {
+            // `PING`, `PONG` and `MEET`.
             0..=2 => {
                 let count = short(offset::GOSSIP_COUNT)?.into();
                 let entries = data.chunks(GOSSIP_BYTES).take(count);
@@ -169,6 +171,7 @@ impl ParsedBusMessage {
             LIGHT.. => return None,
             _ => BusMessageBody::Other,
         };
+
         Some(ParsedBusMessage {
             body,
             sender: ClusterNodeName::parse(&bytes[offset::SENDER..])?,

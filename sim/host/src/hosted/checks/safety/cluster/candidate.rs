@@ -137,6 +137,7 @@ impl ClusterNodeRules {
         let Some(primary) = request.primary else {
             return;
         };
+
         let has_failed = self.previous_view.has_failed(primary)
             || self.saved.has_failed(primary)
             || self.candidate.recovery_epoch >= epoch
@@ -169,13 +170,17 @@ impl ClusterNodeRules {
         }
     }
 
+    /// Judges an election that follows a failure: the replica must be allowed to fail over, have
+    /// recent data, and have waited for the replicas that are ahead of it.
     fn judge_automatic_election(&mut self, request: &ParsedBusMessage, context: &mut RuleContext) {
-        let (epoch, timeout) = (request.current_epoch, self.config.cluster_node_timeout);
+        let epoch = request.current_epoch;
+        let timeout = self.config.cluster_node_timeout;
         if request.no_failover {
             let text =
                 format!("asked for votes in epoch {epoch} despite cluster-replica-no-failover.");
             context.report(Cause::IneligibleCandidate, text);
         }
+
         // The server subtracts one node timeout from the age, and measures it in whole seconds.
         let factor = u64::from(self.config.cluster_replica_validity_factor);
         let limit = timeout.times(factor + 1)
@@ -193,6 +198,7 @@ impl ClusterNodeRules {
             );
             context.report(Cause::IneligibleCandidate, text);
         }
+
         // Valkey 9.0 has the shortest delay for each rank. Earlier versions wait a second.
         let step = Duration::millis((timeout.as_nanos() / 30_000_000).min(500) * 2);
         if let Some((planned, ahead)) = self.candidate.planned_election.take()
@@ -216,21 +222,21 @@ impl ClusterNodeRules {
         if self.previous_view.own_primary_has_failed() && !self.saved.own_primary_has_failed() {
             self.candidate.recovery_epoch = self.saved.current_epoch;
         }
-        if self.previous_view.myself().primary.is_none() {
+
+        // A promotion turns a replica into a primary with slots.
+        let Some(primary) = self.previous_view.myself().primary else {
             // Votes that arrive after a victory do not count for a later promotion.
             self.candidate.votes.clear();
-        }
-        let (Some(primary), true) = (
-            self.previous_view.myself().primary,
-            self.saved.myself().is_voter,
-        ) else {
             return;
         };
-        let (requested, election) = (
-            self.candidate.requested.take(),
-            self.candidate.election_epoch,
-        );
+        if !self.saved.myself().is_voter {
+            return;
+        }
+
+        let requested = self.candidate.requested.take();
+        let election = self.candidate.election_epoch;
         let votes = std::mem::take(&mut self.candidate.votes).len();
+
         // From 9.0 on, a node also takes the slots of a primary that declares itself its replica.
         let follows =
             |header: &super::LatestBusHeader| header.primary == Some(self.previous_view.me);
@@ -239,13 +245,15 @@ impl ClusterNodeRules {
             .nodes
             .get(&primary)
             .map(|node| &node.slots);
-        if requested == Some(RequestedFailoverKind::Takeover)
-            || self.headers.get(&primary).is_some_and(follows)
-            || (context.resharded && *inherited != Some(&self.saved.myself().slots))
-        {
+        let is_takeover = requested == Some(RequestedFailoverKind::Takeover);
+        let was_handed_over = self.headers.get(&primary).is_some_and(follows);
+        let was_given_slots = context.resharded && *inherited != Some(&self.saved.myself().slots);
+        if is_takeover || was_handed_over || was_given_slots {
             return;
         }
-        let (voters, epoch) = (self.voter_count(), self.saved.myself().epoch);
+
+        let voters = self.voter_count();
+        let epoch = self.saved.myself().epoch;
         if votes > 0 && epoch == election {
             self.unlogged.witness(WitnessedAction::Victory(epoch));
         }

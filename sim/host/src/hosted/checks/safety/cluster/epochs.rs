@@ -109,24 +109,22 @@ impl ClusterNodeRules {
         }
     }
 
+    /// Checks that no saved epoch has decreased, and that `currentEpoch` covers the messages read.
     pub(super) fn judge_saved_epochs(&self, context: &mut RuleContext) {
-        let (old, new) = (&self.previous_view, &self.saved);
-        let stays_primary = old.myself().is_primary && new.myself().is_primary;
-        let epochs = [
-            Some(("currentEpoch", old.current_epoch, new.current_epoch)),
-            Some(("lastVoteEpoch", old.last_vote_epoch, new.last_vote_epoch)),
-            stays_primary.then(|| ("config epoch", old.myself().epoch, new.myself().epoch)),
-        ];
-        for (name, old, new) in epochs
-            .into_iter()
-            .flatten()
-            .filter(|(_, old, new)| new < old)
-        {
-            context.report(
-                Cause::EpochDecreased,
-                format!("lowered its {name} from {old} to {new}."),
-            );
+        let old = &self.previous_view;
+        let new = &self.saved;
+        let mut judge = |name: &str, before: u64, after: u64| {
+            if after < before {
+                let text = format!("lowered its {name} from {before} to {after}.");
+                context.report(Cause::EpochDecreased, text);
+            }
+        };
+        judge("currentEpoch", old.current_epoch, new.current_epoch);
+        judge("lastVoteEpoch", old.last_vote_epoch, new.last_vote_epoch);
+        if old.myself().is_primary && new.myself().is_primary {
+            judge("config epoch", old.myself().epoch, new.myself().epoch);
         }
+
         if new.current_epoch < self.epochs.heard_at_save && !context.resharded {
             let text = format!(
                 "saved currentEpoch {} after it had read a message of epoch {}.",

@@ -77,6 +77,7 @@ impl ClusterNodeRules {
             let Some(old) = self.previous_view.nodes.get(name) else {
                 continue;
             };
+
             if new.failed && !old.failed {
                 // From 8.1 on, a node whose address answers with another ID fails at once.
                 if new.has_address && !self.failures.has_fail_message(*name) {
@@ -99,11 +100,13 @@ impl ClusterNodeRules {
                 context.report(Cause::FailClearedEarly, text);
             }
         }
+
         self.failures.reports.retain(|_, report| !report.withdrawn);
         self.failures.fail_messages.clear();
         self.failures.was_interrupted = false;
     }
 
+    /// Checks that a majority of the primaries had reported a node that this one marks as `FAIL`.
     fn judge_fail_mark(&self, failed: ClusterNodeName, context: &mut RuleContext) {
         // From 9.0 on, the time of a report is rounded up to a second.
         let validity = self.config.cluster_node_timeout.times(2) + Duration::secs(1);
@@ -114,13 +117,12 @@ impl ClusterNodeRules {
         let reports_itself = [&self.previous_view, &self.saved].iter().any(|view| {
             view.myself().is_voter || (self.empty_primaries_report && view.myself().is_primary)
         });
-        let (count, voters) = (
-            reports.count() + usize::from(reports_itself),
-            self.voter_count(),
-        );
+        let count = reports.count() + usize::from(reports_itself);
+        let voters = self.voter_count();
         if count >= majority(voters) {
             return;
         }
+
         // `clusterUpdateState` does not count the voters during the delay after a start.
         let is_starting = self.writes.is_starting
             && (context.running_since).is_none_or(|since| !context.is_past(since, WRITABLE_DELAY));

@@ -122,6 +122,7 @@ impl ClusterNodeRules {
             unlogged: UnloggedClusterEvents::default(),
             previous_view: view,
         };
+
         rules.judge_loaded_file(context);
         Some(rules)
     }
@@ -189,6 +190,7 @@ impl ClusterNodeRules {
             let may_overtake_save = last.is_none_or(|last| last == self.iteration)
                 || self.read_in == Some(self.iteration);
             let Some(message) = message else { continue };
+
             if !may_overtake_save {
                 self.judge_announced_epoch(&message, context);
             }

@@ -31,15 +31,20 @@ pub(super) struct SavedClusterView {
 }
 
 impl SavedClusterView {
+    /// Returns `None` if a node's ID or epoch is invalid, or no line has the flag `myself`.
     pub(super) fn parse(text: &str) -> Option<SavedClusterView> {
-        let (mut me, mut nodes) = (None, BTreeMap::new());
+        let mut me = None;
+        let mut nodes = BTreeMap::new();
         for line in text.lines().filter_map(ClusterNodesLine::parse) {
             let name = ClusterNodeName::parse(line.id.as_bytes())?;
             let mut slots = SlotBitmap::EMPTY;
             for (first, last) in line.slot_ranges().flatten() {
                 slots.insert_range(first.into(), last.into());
             }
-            me = me.or(line.has_flag("myself").then_some(name));
+            if me.is_none() && line.has_flag("myself") {
+                me = Some(name);
+            }
+
             let node = SavedClusterNode {
                 is_primary: line.is_primary(),
                 primary: line
@@ -53,6 +58,7 @@ impl SavedClusterView {
             };
             nodes.insert(name, node);
         }
+
         let variables = text
             .lines()
             .find_map(SavedVariables::parse)

@@ -41,7 +41,8 @@ impl UnloggedClusterEvents {
         {
             self.victory_epochs.insert(epoch);
         } else if let ClusterLogEvent::ManualFailoverRequested(_) = event {
-            (self.logs_pauses, self.is_paused) = (true, true);
+            self.logs_pauses = true;
+            self.is_paused = true;
         } else if event == ClusterLogEvent::ManualFailoverTimedOut {
             self.end_pause();
         }
@@ -60,7 +61,9 @@ impl UnloggedClusterEvents {
             }
             WitnessedAction::PauseTimeout => std::mem::take(&mut self.is_paused),
         };
-        self.missing.extend(is_new.then_some(action));
+        if is_new {
+            self.missing.push(action);
+        }
     }
 
     pub(in crate::hosted::checks::safety) fn take(

@@ -46,7 +46,8 @@ impl ClusterNodeRules {
 
     /// Checks that a starting node's file still has its last vote.
     pub(super) fn judge_loaded_file(&mut self, context: &mut RuleContext) {
-        let (promised, loaded) = (self.promises.saved_vote, self.previous_view.last_vote_epoch);
+        let promised = self.promises.saved_vote;
+        let loaded = self.previous_view.last_vote_epoch;
         if self.promises.name == Some(self.previous_view.me) && loaded < promised {
             let text = format!(
                 "voted in epoch {promised}, but restarted with lastVoteEpoch {loaded} in nodes.conf."
@@ -64,12 +65,14 @@ impl ClusterNodeRules {
         context: &mut RuleContext,
     ) {
         let epoch = vote.current_epoch;
+        // The promises that it made under another ID do not bind it.
         if self.promises.name != Some(vote.sender) {
             self.promises = ClusterNodePromises {
                 name: Some(vote.sender),
                 ..ClusterNodePromises::default()
             };
         }
+
         if !self.promises.votes.insert(epoch) {
             context.report(Cause::DoubleVote, format!("voted twice in epoch {epoch}."));
         }
@@ -77,6 +80,8 @@ impl ClusterNodeRules {
             let text = format!("voted in epoch {epoch}, although it is not a primary with slots.");
             context.report(Cause::IneligibleVoter, text);
         }
+
+        // A vote must be saved before it is sent.
         let is_saved = self.saved.last_vote_epoch.min(self.saved.current_epoch) >= epoch;
         if is_saved {
             self.promises.saved_vote = self.promises.saved_vote.max(epoch);
@@ -93,6 +98,7 @@ impl ClusterNodeRules {
             };
             context.report(cause, text);
         }
+
         // The vote is wrong only if every request that it may answer had to be refused.
         let answered = self.requests.iter().filter(|request| {
             request.message.current_epoch == epoch
@@ -102,6 +108,7 @@ impl ClusterNodeRules {
             self.unlogged
                 .witness(WitnessedAction::Vote(request.message.sender, epoch));
         }
+
         let objections: Vec<_> = answered
             .map(|request| self.reason_to_refuse(request))
             .collect();
@@ -110,9 +117,10 @@ impl ClusterNodeRules {
                 format!("voted in epoch {epoch} for a node that had not asked in that epoch.");
             context.report(Cause::StaleVote, text);
         } else if is_saved
-            && let Some(objections) = objections.into_iter().collect::<Option<Vec<_>>>()
+            && objections.iter().all(Option::is_some)
+            && let Some(first) = objections.into_iter().flatten().next()
         {
-            context.violations.extend(objections.into_iter().take(1));
+            context.violations.push(first);
         }
     }
 
@@ -123,7 +131,10 @@ impl ClusterNodeRules {
             &request.before,
             request.after.as_ref().unwrap_or(&self.saved),
         ];
-        let (candidate, epoch) = (message.sender, message.current_epoch);
+        let candidate = message.sender;
+        let epoch = message.current_epoch;
+
+        // The candidate's primary must have failed, unless the failover is manual.
         let primaries = views.map(|view| view.primary_of(candidate));
         let mut primaries = primaries.into_iter().chain([message.primary]).flatten();
         let has_failed = primaries.any(|node| views.iter().any(|view| view.has_failed(node)));
@@ -134,6 +145,8 @@ impl ClusterNodeRules {
             );
             return Some((Cause::VoteWithoutFailure, text));
         }
+
+        // The candidate must not claim a slot that another primary has with a newer epoch.
         let [before, after] = views.map(|view| {
             let mut newer = view
                 .voters()
@@ -145,7 +158,10 @@ impl ClusterNodeRules {
                 Some((slot, *name, node.epoch))
             })
         });
-        let (slot, owner, newer) = before.filter(|_| before == after)?;
+        if before != after {
+            return None;
+        }
+        let (slot, owner, newer) = before?;
         let text = format!(
             "voted for {candidate} in epoch {epoch}, although that node claimed slot {slot} with \
              config epoch {}, and {owner} had it with config epoch {newer}.",

@@ -86,7 +86,8 @@ impl WriteGateState {
             }
         }
         if !new.myself().is_primary {
-            (self.is_starting, self.in_minority_at) = (false, None);
+            self.is_starting = false;
+            self.in_minority_at = None;
         }
     }
 }
@@ -94,11 +95,13 @@ impl WriteGateState {
 impl ClusterNodeRules {
     /// Notes whether the node must know by now that it cannot reach a majority of the primaries.
     pub(super) fn track_minority(&mut self, context: &RuleContext) {
-        let (Some(running_since), true) =
-            (context.running_since, self.previous_view.myself().is_voter)
-        else {
+        let Some(running_since) = context.running_since else {
             return;
         };
+        if !self.previous_view.myself().is_voter {
+            return;
+        }
+
         // A `PING` is due after half the timeout. It may wait for a new connection, and then has the
         // whole timeout to be answered.
         let timeout = self.config.cluster_node_timeout.as_nanos();
@@ -109,6 +112,7 @@ impl ClusterNodeRules {
                 || !node.has_address
                 || !context.is_past(heard.max(running_since), limit)
         });
+
         let needed = majority(self.previous_view.voters().count());
         if reachable.take(needed).count() < needed {
             self.writes.in_minority_at = Some(context.now);
@@ -162,11 +166,9 @@ impl ClusterNodeRules {
         if message.state_ok && message.primary.is_none() {
             self.judge_start("announced the cluster state ok", context);
         }
-        if let Some(pause) = self
-            .writes
-            .pause
-            .as_ref()
-            .filter(|_| self.saved.myself().is_voter)
+
+        if let Some(pause) = &self.writes.pause
+            && self.saved.myself().is_voter
         {
             if message.paused && pause.socket == socket && pause.offset.is_none() {
                 self.unlogged.witness(WitnessedAction::Pause(pause.replica));
@@ -174,12 +176,18 @@ impl ClusterNodeRules {
                 self.unlogged.witness(WitnessedAction::PauseTimeout);
             }
         }
-        let Some(pause) = self.writes.pause.as_mut().filter(|_| message.paused) else {
+
+        // The offset must stay where it was when the node first announced the pause to the replica.
+        if !message.paused {
+            return;
+        }
+        let Some(pause) = &mut self.writes.pause else {
             return;
         };
         if pause.socket == socket {
             pause.offset.get_or_insert(message.offset);
         }
+
         let timeout = (self.config.cluster_manual_failover_timeout).min(Duration::secs(5));
         // A node also replicates the deletion of the keys in a slot that it loses.
         if let Some(paused) = pause.offset

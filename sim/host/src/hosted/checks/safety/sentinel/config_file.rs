@@ -36,28 +36,31 @@ impl SavedSentinelState {
             .lines()
             .filter_map(|line| line.strip_prefix("sentinel "));
         let lines: Vec<Vec<&str>> = lines.map(|line| line.split(' ').collect()).collect();
-        let all = |name: &'static str| lines.iter().filter(move |words| words[0] == name);
-        let last_word = |name| all(name).next_back()?.last().copied();
+        let lines_named = |name: &'static str| lines.iter().filter(move |words| words[0] == name);
+        let last_word = |name| lines_named(name).next_back()?.last().copied();
         let number = |name, default| {
             last_word(name)
                 .and_then(|word| word.parse().ok())
                 .unwrap_or(default)
         };
-        let [monitor] = all("monitor").collect::<Vec<_>>()[..] else {
+
+        let [monitor] = lines_named("monitor").collect::<Vec<_>>()[..] else {
             return None;
         };
         let [_, service, ip, port, quorum] = monitor[..] else {
             return None;
         };
         let primary = nodes.parse(ip, port)?;
+
         let mut replicas = BTreeSet::new();
-        for words in all("known-replica") {
+        for words in lines_named("known-replica") {
             let replica = nodes.parse(words.get(2)?, words.get(3)?)?;
             let is_repeated = !replicas.insert(replica) || replica == primary;
             if is_repeated && nodes.merges_addresses() {
                 return None;
             }
         }
+
         Some(SavedSentinelState {
             id: last_word("myid")?.to_owned(),
             service: service.trim_matches('"').to_owned(),
@@ -72,7 +75,7 @@ impl SavedSentinelState {
             config_epoch: number("config-epoch", 0),
             leader_epoch: number("leader-epoch", 0),
             replicas,
-            sentinel_count: all("known-sentinel").count() + 1,
+            sentinel_count: lines_named("known-sentinel").count() + 1,
         })
     }
 }

@@ -34,22 +34,22 @@ impl SentinelRules {
         let highest = state.announced_epochs.entry(hello.primary).or_default();
         *highest = hello.config_epoch.max(*highest);
         // A Sentinel does not save a higher epoch for the primary that it already has.
-        let own = state
+        let known_epoch = state
             .announced_epochs
             .get(&self.saved.primary)
             .copied()
             .unwrap_or(0);
-        let own = own.max(self.saved.config_epoch);
+        let known_epoch = known_epoch.max(self.saved.config_epoch);
         // Until its own failover ends, it compares announcements with the old primary.
-        if hello.config_epoch > own
+        if hello.config_epoch > known_epoch
             && state.promoted_replica.is_none()
             && !context.cannot_save
             && state.outdated_in.insert(state.iteration)
             && state.outdated_in.len() > IGNORED_ANNOUNCEMENTS
         {
             let text = format!(
-                "kept the primary {} with configuration epoch {own}, although it was repeatedly \
-                 told of {} with epoch {}.",
+                "kept the primary {} with configuration epoch {known_epoch}, although it was \
+                 repeatedly told of {} with epoch {}.",
                 self.saved.primary, hello.primary, hello.config_epoch
             );
             context.report(Cause::NewerConfigIgnored, text);
@@ -74,9 +74,14 @@ impl SentinelRules {
     /// Judges `+switch-master`.
     pub(super) fn judge_switch(&mut self, to: Option<SocketAddrV4>, context: &mut RuleContext) {
         let promoted = self.configuration.promoted_replica.take();
-        let Some(to) = to.filter(|_| to != promoted) else {
+        let Some(to) = to else {
             return;
         };
+        // A leader switches to the replica that it has promoted without reading of it from a peer.
+        if promoted == Some(to) {
+            return;
+        }
+
         let announced = self
             .configuration
             .announced_epochs
@@ -95,7 +100,10 @@ impl SentinelRules {
 
     /// Judges the file at the end of an iteration.
     pub(super) fn judge_saved_state(&mut self, context: &mut RuleContext) {
-        let (old, new, state) = (&self.previous_view, &self.saved, &mut self.configuration);
+        let old = &self.previous_view;
+        let new = &self.saved;
+        let state = &mut self.configuration;
+
         let epochs = [
             ("current-epoch", old.current_epoch, new.current_epoch),
             ("leader-epoch", old.leader_epoch, new.leader_epoch),
@@ -106,6 +114,7 @@ impl SentinelRules {
                 format!("lowered its {name} from {old} to {new}."),
             );
         }
+
         let elected_in = self.election.failover_epoch;
         if std::mem::take(&mut state.has_just_promoted)
             && state.promoted_replica == Some(new.primary)
@@ -117,8 +126,9 @@ impl SentinelRules {
             );
             context.report(Cause::StaleConfigEpoch, text);
         }
+
         state.iteration += 1;
-        if (old.primary, old.config_epoch) != (new.primary, new.config_epoch) {
+        if old.primary != new.primary || old.config_epoch != new.config_epoch {
             state.outdated_in.clear();
         }
         if old != new {

@@ -55,7 +55,8 @@ impl LeaderElectionState {
     }
 
     pub(super) fn on_failover_requested(&mut self, coordinated: bool) {
-        (self.is_requested, self.is_coordinated) = (true, coordinated);
+        self.is_requested = true;
+        self.is_coordinated = coordinated;
         self.is_forced |= !coordinated;
         self.has_silent_sdown = true;
     }
@@ -82,11 +83,15 @@ impl LeaderElectionState {
             self.down_reports.remove(&peer);
         }
         self.candidates.extend(vote.clone());
-        self.peer_votes.extend(vote.map(|vote| (peer, vote)));
+        if let Some(vote) = vote {
+            self.peer_votes.insert(peer, vote);
+        }
     }
 
     pub(super) fn reset(&mut self) {
-        (self.sdown_since, self.odown, self.deferred_at) = (None, false, None);
+        self.sdown_since = None;
+        self.odown = false;
+        self.deferred_at = None;
         self.has_silent_sdown = false;
     }
 
@@ -102,7 +107,8 @@ impl LeaderElectionState {
 impl SentinelRules {
     /// Checks that a starting Sentinel's file still has its last vote.
     pub(super) fn judge_loaded_file(&self, context: &mut RuleContext) {
-        let (promised, loaded) = (self.promises.saved_vote, self.saved.leader_epoch);
+        let promised = self.promises.saved_vote;
+        let loaded = self.saved.leader_epoch;
         if loaded < promised {
             let text =
                 format!("voted in epoch {promised}, but restarted with leader-epoch {loaded}.");
@@ -165,14 +171,16 @@ impl SentinelRules {
             ["-tilt", ..] => election.in_tilt = false,
             ["+sdown", "master", ..] => election.sdown_since = Some(context.now),
             ["-sdown", "master", ..] => {
-                (election.sdown_since, election.has_silent_sdown) = (None, false)
+                election.sdown_since = None;
+                election.has_silent_sdown = false;
             }
             ["-odown", ..] => election.odown = false,
             ["+odown", ..] => self.judge_odown(context),
             ["+try-failover", ..] => self.judge_attempt(context),
             ["+elected-leader", ..] => self.judge_leader(context),
             ["+new-epoch", epoch] => {
-                let (old, new) = (election.current_epoch, epoch.parse().unwrap_or(u64::MAX));
+                let old = election.current_epoch;
+                let new = epoch.parse().unwrap_or(u64::MAX);
                 if new <= old {
                     let text = format!("began epoch {new} when it was already in epoch {old}.");
                     context.report(Cause::EpochDecreased, text);
@@ -186,6 +194,7 @@ impl SentinelRules {
             }
             _ => {}
         }
+
         self.election.was_down |= self.election.may_report_down();
         if let ["+odown" | "+elected-leader" | "+selected-slave", ..] = words {
             self.judge_tilt(words[0], context);
@@ -229,7 +238,9 @@ impl SentinelRules {
     fn judge_odown(&mut self, context: &mut RuleContext) {
         let election = &mut self.election;
         election.odown = true;
-        let (reports, quorum) = (election.down_reports.len() + 1, self.saved.quorum);
+
+        let reports = election.down_reports.len() + 1;
+        let quorum = self.saved.quorum;
         if election.sdown_since.is_none() && !election.has_silent_sdown {
             let text = "marked the primary as ODOWN without considering it down itself.";
             context.report(Cause::OdownWithoutQuorum, text.to_owned());
@@ -268,17 +279,21 @@ impl SentinelRules {
     /// `sentinelGetLeader` (9.1.2, sentinel.c:4690). Every release also counts the votes of a later
     /// epoch than the attempt's.
     fn judge_leader(&self, context: &mut RuleContext) {
-        let (epoch, id) = (self.election.failover_epoch, &self.saved.id);
-        let peers = self.election.peer_votes.values();
-        let own = self
+        let epoch = self.election.failover_epoch;
+        let id = &self.saved.id;
+        let voted_for_itself = self
             .promises
             .votes
             .range(epoch..)
             .any(|(_, leader)| leader == id);
-        let votes = usize::from(own)
-            + peers
-                .filter(|vote| vote.0 == *id && vote.1 >= epoch)
-                .count();
+        let peer_votes = self
+            .election
+            .peer_votes
+            .values()
+            .filter(|(leader, vote_epoch)| leader == id && *vote_epoch >= epoch)
+            .count();
+        let votes = usize::from(voted_for_itself) + peer_votes;
+
         let needed = majority(self.saved.sentinel_count).max(self.saved.quorum);
         if votes < needed && !self.election.is_forced && !context.cannot_save {
             let text = format!(

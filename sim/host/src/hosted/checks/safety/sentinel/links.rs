@@ -103,6 +103,7 @@ impl SentinelLinkDecoder {
         Ok(messages)
     }
 
+    /// Decodes a command that the Sentinel sends, and queues the kind of reply that it awaits.
     fn decode_command(
         &mut self,
         frame: &Resp,
@@ -110,6 +111,7 @@ impl SentinelLinkDecoder {
     ) -> Option<SentinelLinkMessage> {
         let items = frame.items().unwrap_or_default();
         let words: Vec<String> = items.iter().filter_map(Resp::text).collect();
+
         let (awaited, message) = match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["PING"] => (AwaitedSentinelReply::Pong, None),
             ["INFO", ..] => (AwaitedSentinelReply::Info, None),
@@ -131,10 +133,12 @@ impl SentinelLinkDecoder {
             ),
             _ => (AwaitedSentinelReply::Other, None),
         };
+
         self.awaited.push_back(awaited);
         message
     }
 
+    /// Decodes a published hello message, or else the reply to the oldest unanswered command.
     fn decode_reply(
         &mut self,
         frame: &Resp,
@@ -146,6 +150,7 @@ impl SentinelLinkDecoder {
             return ParsedSentinelHello::parse(&payload.text()?, nodes)
                 .map(SentinelLinkMessage::Hello);
         }
+
         match self.awaited.pop_front()? {
             AwaitedSentinelReply::Answer => {
                 let [Resp::Int(down), leader, Resp::Int(epoch)] = frame.items()? else {

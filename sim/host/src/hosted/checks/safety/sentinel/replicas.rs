@@ -90,7 +90,8 @@ impl MonitoredInstanceState {
                 ..ReportedInstanceInfo::default()
             });
         let before = (info.is_primary, info.primary_host.clone());
-        (info.at, info.link_down_for) = (now, 0);
+        info.at = now;
+        info.link_down_for = 0;
         for (name, value) in text.lines().filter_map(|line| line.split_once(':')) {
             match name {
                 "run_id" => value.clone_into(&mut info.run_id),
@@ -104,7 +105,7 @@ impl MonitoredInstanceState {
                 _ => {}
             }
         }
-        if (info.is_primary, &info.primary_host) != (before.0, &before.1) {
+        if info.is_primary != before.0 || info.primary_host != before.1 {
             info.changed_at = now;
         }
     }
@@ -255,7 +256,8 @@ impl SentinelRules {
         let instances = &mut self.instances;
         if event == "+slave-reconf-sent" {
             instances.syncing_replicas.insert(node);
-            let (count, limit) = (instances.syncing_replicas.len(), self.saved.parallel_syncs);
+            let count = instances.syncing_replicas.len();
+            let limit = self.saved.parallel_syncs;
             if count > limit && !context.cannot_save {
                 let text =
                     format!("reconfigured {count} replicas at once. parallel-syncs is {limit}.");
