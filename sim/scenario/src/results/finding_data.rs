@@ -98,7 +98,9 @@ impl FailoverEvent {
     /// Describes the event in one sentence.
     pub fn describe(&self, names: DisplayNames<'_>) -> String {
         use FailoverEventKind as Kind;
-        let (node, at) = (names.quoted_node(self.node), self.at);
+        let node = names.quoted_node(self.node);
+        let at = self.at;
+
         match self.kind {
             Kind::Command(kind) => format!("The operator ran {} on {node} at {at}.", kind.name()),
             Kind::FailoverAborted => format!("The failover on {node} was aborted at {at}."),
@@ -109,9 +111,13 @@ impl FailoverEvent {
                 let primary = names.quoted().listener(primary);
                 format!("{node} was demoted to a replica of {primary} at {at}.")
             }
-            Kind::Sentinel(by, event) => {
-                let (action, by) = (sentinel_action(event, node), names.sentinel(by));
-                format!("Sentinel {action} at {at} ({} on {by}).", event.name())
+            Kind::Sentinel(sentinel, event) => {
+                let action = sentinel_action(event, node);
+                let sentinel = names.sentinel(sentinel);
+                format!(
+                    "Sentinel {action} at {at} ({} on {sentinel}).",
+                    event.name()
+                )
             }
             Kind::MarkedFailed(by) => {
                 format!("{} marked {node} FAIL at {at}.", names.quoted_node(by))

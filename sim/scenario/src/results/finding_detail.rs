@@ -42,10 +42,11 @@ impl FindingDetail {
     /// Returns the site of a program's or a script's `exit`. The words of its own `message` that have
     /// digits are left out, because counts, times and IDs change as a run shrinks.
     pub fn site_of_exit(exit: &str, message: &str) -> String {
-        let words = message
+        let words: Vec<&str> = message
             .split(|char: char| !char.is_alphanumeric() && char != '-')
-            .filter(|word| !word.is_empty() && !word.contains(char::is_numeric));
-        format!("{exit}: {}", Vec::from_iter(words).join(" "))
+            .filter(|word| !word.is_empty() && !word.contains(char::is_numeric))
+            .collect();
+        format!("{exit}: {}", words.join(" "))
     }
 }
 

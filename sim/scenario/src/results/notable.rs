@@ -70,31 +70,35 @@ impl NotableRuns {
             })
         };
         let mut findings = run.worst_first().into_iter();
-        let finding = findings.find(|it| !it.check.is_inconclusive());
+        let finding = findings.find(|finding| !finding.check.is_inconclusive());
+
         self.merge(NotableRuns {
             runs: 1,
             outage: maximum(longest_outage_ns(run)),
             loss: maximum(run.writes.lost),
-            finding: finding.map(|it| SeedFinding {
+            finding: finding.map(|finding| SeedFinding {
                 seed: seed.to_string(),
-                check: it.check,
-                owner: it.owner(),
-                why: it.why.clone(),
-                severity: Some(RunSeverity::of(it.check, run)),
+                check: finding.check,
+                owner: finding.owner(),
+                why: finding.why.clone(),
+                severity: Some(RunSeverity::of(finding.check, run)),
             }),
         });
     }
 
+    /// Keeps the worse run of each kind. The lower seed wins a tie, whatever the order of merging.
     pub(super) fn merge(&mut self, other: NotableRuns) {
-        let number = |seed: &str| seed.parse::<u64>().ok();
+        let seed_number = |seed: &str| seed.parse::<u64>().ok();
         self.runs = self.runs.saturating_add(other.runs);
+
         for (ours, theirs) in [
             (&mut self.outage, other.outage),
             (&mut self.loss, other.loss),
         ] {
             let both = ours.take().into_iter().chain(theirs);
-            *ours = both.min_by_key(|it| (Reverse(it.value), number(&it.seed)));
+            *ours = both.min_by_key(|maximum| (Reverse(maximum.value), seed_number(&maximum.seed)));
         }
+
         let both = self.finding.take().into_iter().chain(other.finding);
         self.finding = both.min_by_key(|finding| {
             let harm = finding.check.description().harm;
@@ -104,7 +108,7 @@ impl NotableRuns {
                 harm,
                 finding.check,
                 severity,
-                number(&finding.seed),
+                seed_number(&finding.seed),
             )
         });
     }

@@ -255,6 +255,7 @@ impl<'de> Deserialize<'de> for Finding {
             replay: String,
             owner: Option<Owner>,
         }
+
         let stored = StoredFinding::deserialize(deserializer)?;
         let known = Cause::named(stored.check, &stored.cause).zip(stored.owner);
         Ok(Finding {

@@ -100,28 +100,31 @@ pub struct SeedByChainLength {
 impl SweepTally {
     /// Adds the report of the run with `seed`.
     pub fn add(&mut self, seed: u64, run: &RunReport) {
-        let mark = || SeedTraceHash {
+        let seed_and_hash = || SeedTraceHash {
             seed,
             trace_hash: run.trace_hash.clone(),
         };
+
         match run.verdict {
             Verdict::Clean => self.verdicts.clean += 1,
             Verdict::Flagged => {
                 self.verdicts.flagged += 1;
-                self.add_flagged([mark()]);
+                self.add_flagged([seed_and_hash()]);
             }
             Verdict::Inconclusive => {
                 self.verdicts.inconclusive += 1;
-                keep_lowest(&mut self.inconclusive, [mark()]);
+                keep_lowest(&mut self.inconclusive, [seed_and_hash()]);
             }
         }
+
         if run.hops.max_chain > 0 && self.is_among_worst(seed, run.hops.max_chain) {
             let entry = SeedByChainLength {
                 max_chain: run.hops.max_chain,
-                mark: mark(),
+                mark: seed_and_hash(),
             };
             keep_worst(&mut self.worst, [entry]);
         }
+
         add_counts(&mut self.findings, &run.findings_total);
         for check in run.found() {
             add_count(&mut self.finding_seeds, check, 1);
@@ -130,6 +133,7 @@ impl SweepTally {
         self.causes.add(seed, run);
         self.owners.add(seed, run);
         self.notable.add(seed, run);
+
         for site in run
             .real_servers
             .iter()
@@ -137,6 +141,7 @@ impl SweepTally {
         {
             self.add_crashes(site.clone(), (1, seed));
         }
+
         StepSweepSummary::add_run(&mut self.steps, seed, &run.steps);
         self.add_limits(run.stopped.clone(), &run.checks_off);
         self.add_hops(&run.hops, &run.bounces);
@@ -147,6 +152,7 @@ impl SweepTally {
         self.add_writes(&run.writes);
         self.events += run.events;
         add_buckets(&mut self.chains, [(chain_bucket(run.hops.max_chain), 1)]);
+
         self.digest = self.digest.wrapping_add(digest_term(seed, run));
     }
 
@@ -161,18 +167,22 @@ impl SweepTally {
         for (site, crashes) in other.crashes {
             self.add_crashes(site, crashes);
         }
+
         self.further_flagged.extend(other.further_flagged);
         self.add_flagged(other.flagged);
         keep_lowest(&mut self.inconclusive, other.inconclusive);
         keep_worst(&mut self.worst, other.worst);
+
         add_counts(&mut self.findings, &other.findings);
         add_counts(&mut self.finding_seeds, &other.finding_seeds);
         for (check, seed) in &other.finding_first {
             keep_minimum(&mut self.finding_first, check, *seed);
         }
+
         self.causes.merge(other.causes);
         self.owners.merge(other.owners);
         self.notable.merge(other.notable);
+
         StepSweepSummary::merge_all(&mut self.steps, other.steps);
         self.add_limits(other.stopped, &other.checks_off);
         self.add_hops(&other.hops, &other.bounces);
@@ -185,6 +195,7 @@ impl SweepTally {
         self.events += other.events;
         add_buckets(&mut self.chains, other.chains.into_iter().enumerate());
         self.digest = self.digest.wrapping_add(other.digest);
+
         match (&mut self.detail, other.detail) {
             (Some(ours), Some(theirs)) => ours.merge(theirs),
             (None, Some(theirs)) => self.detail = Some(theirs),

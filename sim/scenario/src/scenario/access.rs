@@ -135,12 +135,13 @@ impl Plan {
 
     /// Describes a setting that can decide the outcome and that the model does not simulate.
     pub fn unsimulated_setting(&self) -> Option<String> {
-        let access = self
-            .access_restriction()
-            .filter(|_| self.extensions().has_access_settings);
-        access
-            .map(str::to_owned)
-            .or_else(|| self.unresolved_announcement())
+        if self.extensions().has_access_settings
+            && let Some(restriction) = self.access_restriction()
+        {
+            return Some(restriction.to_owned());
+        }
+
+        self.unresolved_announcement()
             .or_else(|| self.whole_cluster_move())
             .or_else(|| {
                 self.actions()

@@ -447,6 +447,7 @@ impl TimelineAction {
         self.fields_mut().0
     }
 
+    /// Returns the action's kind, its target, and its duration or the delay before a restart.
     fn fields(&self) -> (ActionKind, ActionTarget<'_>, Option<Duration>) {
         use ActionKind as Kind;
         use ActionTarget as Target;
@@ -516,6 +517,7 @@ impl TimelineAction {
         }
     }
 
+    /// Returns the action's paths, and its duration or the delay before a restart, for editing.
     fn fields_mut(&mut self) -> (Option<&mut Paths>, Option<&mut Duration>) {
         match self {
             Self::Paths(paths, _, lasts) => (Some(paths), Some(lasts)),

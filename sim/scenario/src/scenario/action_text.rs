@@ -76,13 +76,15 @@ impl ActionKind {
 pub fn describe_connections(from: Vec<String>, to: Vec<String>, both_ways: bool) -> String {
     const MAX_NAMED: usize = 3;
     let [from, to] = [from, to].map(|names| {
-        let names = Vec::from_iter(BTreeSet::from_iter(names));
+        let distinct: BTreeSet<String> = names.into_iter().collect();
+        let names: Vec<String> = distinct.into_iter().collect();
         if names.len() > MAX_NAMED {
             format!("{} (and {} others)", names[0], names.len() - 1)
         } else {
             names.join(", ")
         }
     });
+
     if both_ways {
         format!("the connections between {from} and {to}")
     } else {
@@ -113,12 +115,17 @@ impl ActionTarget<'_> {
 /// Spells the commands of an action that sends some.
 fn command_texts(plan: &Plan, action: &TimelineAction) -> Option<Vec<String>> {
     if let TimelineAction::Operator(_, commands) = action {
-        Some(commands.iter().map(|it| node_command(plan, *it)).collect())
+        Some(
+            commands
+                .iter()
+                .map(|command| node_command(plan, *command))
+                .collect(),
+        )
     } else if let TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) = action {
         Some(
             commands
                 .iter()
-                .map(|it| sentinel_command(plan, *it))
+                .map(|command| sentinel_command(plan, *command))
                 .collect(),
         )
     } else if let TimelineAction::Send(_, indices) = action {
@@ -139,7 +146,10 @@ fn detail_phrases(plan: &Plan, action: &TimelineAction) -> Vec<String> {
     {
         vec!["in one direction".to_owned()]
     } else if let TimelineAction::RestartWith(_, changes) = action {
-        let version = changes.version.as_ref().map(|it| format!("as {}", it.name));
+        let version = changes
+            .version
+            .as_ref()
+            .map(|version| format!("as {}", version.name));
         let host = changes
             .address
             .map(|(to, _)| &plan.addresses.entry(to).host);

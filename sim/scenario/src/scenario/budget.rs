@@ -122,16 +122,21 @@ impl Plan {
     fn server_events_per_second(&self) -> u64 {
         // A tick of the cron may retry a connection, and a replica acknowledges once a second.
         let crons = self.nodes.iter().map(|node| 4 * u64::from(node.config.hz));
+
         // `clusterCron` pings every node at least twice in a node timeout. Each PING and PONG
         // arrives and wakes its receiver.
         let timeouts = (self.nodes.iter()).map(|node| node.config.cluster_node_timeout);
         let timeout = timeouts.min().unwrap_or_default();
         let pings = self.bus_links() * 2 * NANOS_PER_SECOND / timeout.as_nanos().max(200_000_000);
+
         // It also redials dead nodes ten times a second. At worst half of the nodes are dead.
         let redials = 2 * self.bus_links();
+
         // Each Sentinel pings every instance, and every node relays its hello to all Sentinels.
-        let (nodes, sentinels) = (self.nodes.len() as u64, self.sentinels().count() as u64);
+        let nodes = self.nodes.len() as u64;
+        let sentinels = self.sentinels().count() as u64;
         let monitoring = sentinels * (40 * (nodes + sentinels) + nodes * sentinels);
+
         crons.sum::<u64>() + 4 * pings + redials + monitoring
     }
 
@@ -153,13 +158,17 @@ impl Plan {
 
     /// Returns the events of a group's average command, with replication and fan-out.
     fn events_per_command(&self, group: &ClientGroup) -> u64 {
-        let (mix, nodes) = (&group.workload.mix, self.nodes.len() as u64);
+        let mix = &group.workload.mix;
+        let nodes = self.nodes.len() as u64;
         let primaries = self.nodes.iter().filter(|node| node.replica_of.is_none());
-        let shard = nodes.div_ceil((primaries.count() as u64).max(1));
+        let shard_size = nodes.div_ceil((primaries.count() as u64).max(1));
+
+        // A transaction adds `MULTI` and `EXEC` to its commands.
         let requests = match mix.multi {
             0 => 1,
             _ => u64::from(group.workload.transaction_size) + 2,
         };
+
         let subscribers = self.groups.iter().filter(|other| {
             let mix = &other.workload.mix;
             mix.subscribe > 0 || mix.ssubscribe > 0
@@ -168,9 +177,10 @@ impl Plan {
         let fan_out = u64::from(mix.publish) * (subscribers + 2 * nodes)
             + u64::from(mix.spublish) * subscribers;
         let shares: u64 = mix.shares().map(|(_, share)| u64::from(share)).sum();
+
         // Each request and its reply arrive, and so does the write at every node of the shard, which
         // wakes it.
-        2 * requests + 2 * shard + fan_out.div_ceil(shares.max(1))
+        2 * requests + 2 * shard_size + fan_out.div_ceil(shares.max(1))
     }
 }
 

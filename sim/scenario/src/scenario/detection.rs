@@ -30,14 +30,18 @@ impl Plan {
         is_running: impl Fn(InstanceId) -> bool,
     ) -> Option<Duration> {
         let mut detectors = self.failure_detectors();
-        detectors.sort_by_key(|it| it.timeout);
-        let (running, down): (Vec<_>, Vec<_>) =
-            detectors.iter().partition(|it| is_running(it.process));
+        detectors.sort_by_key(|detector| detector.timeout);
+        let (running, down): (Vec<_>, Vec<_>) = detectors
+            .iter()
+            .partition(|detector| is_running(detector.process));
+
         // The failed primary of a cluster does not report itself. At worst, it is the fastest.
-        let includes_failed = self.cluster.is_some() && down.iter().all(|it| it.quorum.is_none());
+        let includes_failed =
+            self.cluster.is_some() && down.iter().all(|detector| detector.quorum.is_none());
         let voters = running
             .iter()
-            .filter_map(|it| Some((it.timeout, it.quorum?)));
+            .filter_map(|detector| Some((detector.timeout, detector.quorum?)));
+
         let mut needed = usize::MAX;
         for (suspicions, (timeout, quorum)) in (1..).zip(voters.skip(includes_failed.into())) {
             // A process applies its quorum only once it suspects the primary itself.
@@ -46,29 +50,43 @@ impl Plan {
                 return Some(timeout);
             }
         }
-        running.last().or(down.last()).map(|it| it.timeout)
+
+        running
+            .last()
+            .or(down.last())
+            .map(|detector| detector.timeout)
     }
 
     /// Each Sentinel has its own quorum (`sentinelCheckObjectivelyDown`, 8.0.1, sentinel.c:4383). A
     /// cluster needs a majority of the primaries with slots (`markNodeAsFailingIfNeeded`).
     fn failure_detectors(&self) -> Vec<FailureDetector> {
         let Some(cluster) = &self.cluster else {
-            return Vec::from_iter(self.sentinels().filter_map(|id| {
+            let detectors = self.sentinels().filter_map(|id| {
                 let config = self.sentinel_plan(id)?.config;
                 Some(FailureDetector {
                     process: InstanceId::Sentinel(id),
                     timeout: config.down_after,
                     quorum: Some(config.quorum as usize),
                 })
-            }));
+            });
+            return detectors.collect();
         };
-        let majority = cluster.slots.iter().filter(|it| !it.is_empty()).count() / 2 + 1;
+
+        let majority = cluster
+            .slots
+            .iter()
+            .filter(|slots| !slots.is_empty())
+            .count()
+            / 2
+            + 1;
         let members = self.buses().zip(&self.nodes).zip(&cluster.slots);
-        Vec::from_iter(members.map(|((id, node), slots)| FailureDetector {
-            process: InstanceId::Node(id),
-            timeout: node.config.cluster_node_timeout,
-            quorum: (!slots.is_empty()).then_some(majority),
-        }))
+        members
+            .map(|((id, node), slots)| FailureDetector {
+                process: InstanceId::Node(id),
+                timeout: node.config.cluster_node_timeout,
+                quorum: (!slots.is_empty()).then_some(majority),
+            })
+            .collect()
     }
 }
 

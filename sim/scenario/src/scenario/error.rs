@@ -161,9 +161,12 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
         .or_else(|| rest.rsplit_once("`, there are no "))
         // A struct with flattened fields does not list them.
         .or_else(|| rest.rsplit_once('`'))?;
+    // Every second part stands between backticks.
     let names: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
+
     // Serde does not list the aliases, which can be misspelt too.
     let corrected = rebound_server::text::nearest(found, &["version", "library"]).unwrap_or(found);
+    // If the name has a synonym that is valid here, the hint is based on that synonym.
     let groups = SYNONYMS
         .iter()
         .map(|group| group.split(' '))
@@ -172,6 +175,7 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
         .flatten()
         .find(|word| names.contains(word))
         .unwrap_or(found);
+
     let example = if (found, meant) == ("failover", "command") {
         r#". A failover is a command: {"command": {"node": "NAME", "run": ["FAILOVER"]}}"#
     } else {
@@ -191,7 +195,15 @@ fn wrong_type(text: &str, range: Option<[u64; 2]>) -> Option<String> {
         .or_else(|| text.strip_prefix("invalid value: "))
         .or_else(|| text.strip_prefix("invalid length "))?;
     let (found, expected) = rest.rsplit_once(", expected ")?;
-    let found = match found {
+
+    let found = describe_found(found, expected);
+    let expected = describe_expected(expected, range);
+    Some(format!("found {found}, expected {expected}"))
+}
+
+/// Translates serde's description of the value that it found into the terms of a scenario file.
+fn describe_found(found: &str, expected: &str) -> String {
+    match found {
         "map" => "an object".to_owned(),
         "sequence" => "a list".to_owned(),
         "null" => "null".to_owned(),
@@ -204,11 +216,17 @@ fn wrong_type(text: &str, range: Option<[u64; 2]>) -> Option<String> {
             }
         }
         other => shorten_in_quotes(other),
-    };
-    let expected = match expected {
+    }
+}
+
+/// Translates the Rust type that serde expected into the terms of a scenario file. `range` holds
+/// the limits of a numeric field, if they are known.
+fn describe_expected(expected: &str, range: Option<[u64; 2]>) -> String {
+    match expected {
         // Apart from ports, the range of a type is far wider than that of its fields.
         "u8" | "u16" | "u32" | "u64" => {
-            match range.or((expected == "u16").then_some([0, 65_535])) {
+            let port_range = (expected == "u16").then_some([0, 65_535]);
+            match range.or(port_range) {
                 Some([least, most]) => format!("a whole number from {least} to {most}"),
                 None => "a whole number from 0 up to the field's limit".to_owned(),
             }
@@ -222,8 +240,7 @@ fn wrong_type(text: &str, range: Option<[u64; 2]>) -> Option<String> {
             Some(size) => format!("a list of {size} values"),
             None => other.trim_start_matches("struct ").to_owned(),
         },
-    };
-    Some(format!("found {found}, expected {expected}"))
+    }
 }
 
 /// Rewords ``missing field `x` ``.

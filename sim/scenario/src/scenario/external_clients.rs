@@ -388,7 +388,10 @@ impl Plan {
 
     /// Returns the recording, if the plan replays a session of `serve`.
     pub fn session(&self) -> Option<&dyn RecordedClients> {
-        self.visit.as_deref().filter(|_| self.programs().is_none())
+        if self.programs().is_some() {
+            return None;
+        }
+        self.visit.as_deref()
     }
 
     /// Returns this plan with external clients in place of its own. They inherit the paths and

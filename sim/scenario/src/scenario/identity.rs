@@ -27,17 +27,17 @@ impl Plan {
     /// Returns [`Plan::sentinel`] with the settings of one Sentinel.
     pub fn sentinel_plan(&self, sentinel: SentinelId) -> Option<SentinelPlan> {
         let mut plan = self.sentinel.clone()?;
-        if let Some(own) = self
+        if let Some(instance_config) = self
             .extensions()
             .sentinel_instance(sentinel)
-            .and_then(|it| it.config.as_ref())
+            .and_then(|instance| instance.config.as_ref())
         {
             let config = &mut plan.config;
-            config.quorum = own.quorum;
-            config.down_after = own.down_after;
-            config.failover_timeout = own.failover_timeout;
-            config.parallel_syncs = own.parallel_syncs;
-            config.reboot_down_after = own.reboot_down_after;
+            config.quorum = instance_config.quorum;
+            config.down_after = instance_config.down_after;
+            config.failover_timeout = instance_config.failover_timeout;
+            config.parallel_syncs = instance_config.parallel_syncs;
+            config.reboot_down_after = instance_config.reboot_down_after;
         }
         Some(plan)
     }
@@ -56,7 +56,7 @@ impl Plan {
                 let has_volume = self
                     .extensions()
                     .sentinel_instance(id)
-                    .and_then(|it| it.has_volume);
+                    .and_then(|instance| instance.has_volume);
                 !has_volume.unwrap_or(!changes_address)
             }
         }
@@ -106,6 +106,7 @@ impl Plan {
                 self.names().party(*process)
             ));
         }
+
         if let TimelineAction::RestartWith(InstanceId::Node(node), changes) = action
             && let Some((address, _)) = changes.address
             && self.addresses.node(address) != Some(*node)
@@ -115,15 +116,17 @@ impl Plan {
                 self.quoted_node(*node)
             ));
         }
+
         let is_outage = matches!(action.kind(), ActionKind::Crash | ActionKind::HostDown);
-        let restarts =
-            action.kind() == ActionKind::Restart || is_outage && action.duration().is_some();
+        let ends_in_restart = is_outage && action.duration().is_some();
+        let restarts = action.kind() == ActionKind::Restart || ends_in_restart;
         let loses_volume = |process: &InstanceId| restarts && self.loses_volume(*process, false);
         let process = match action.target() {
             ActionTarget::Node(node) => Some(InstanceId::Node(node)).filter(loses_volume),
             ActionTarget::Sentinel(SentinelTarget::This(id)) => {
                 Some(InstanceId::Sentinel(id)).filter(loses_volume)
             }
+            // The leader is not known before the run, so it may be any Sentinel.
             ActionTarget::Sentinel(SentinelTarget::Leader) => self
                 .sentinels()
                 .map(InstanceId::Sentinel)
@@ -134,17 +137,19 @@ impl Plan {
             | ActionTarget::Name(_)
             | ActionTarget::Deployment => None,
         }?;
+
         // Any other node has only its data to lose, which the model simulates.
         let saves_configuration = self.cluster.is_some()
             || self.sentinel.is_some()
             || self
                 .operators_commands()
-                .any(|it| it.kind() == CommandKind::ConfigRewrite);
-        saves_configuration.then(|| {
-            format!(
-                "{} restarts without a volume",
-                self.names().quoted().party(process)
-            )
-        })
+                .any(|command| command.kind() == CommandKind::ConfigRewrite);
+        if !saves_configuration {
+            return None;
+        }
+        Some(format!(
+            "{} restarts without a volume",
+            self.names().quoted().party(process)
+        ))
     }
 }

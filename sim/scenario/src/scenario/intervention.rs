@@ -45,19 +45,27 @@ impl InterventionReader {
         let word = |index| str::from_utf8(words.clone().nth(index)?).ok();
         match reply {
             ExecutionEvidence::NoEffect => {}
-            ExecutionEvidence::Queued => self.queued.extend(parse(word)),
+            ExecutionEvidence::Queued => {
+                if let Some(intervention) = parse(word) {
+                    self.queued.push(intervention);
+                }
+            }
             ExecutionEvidence::Executed if is_any(word(0), &["MULTI"]) => self.queued.clear(),
             ExecutionEvidence::Executed if is_any(word(0), &["EXEC"]) => {
                 return std::mem::take(&mut self.queued);
             }
-            ExecutionEvidence::Executed => return Vec::from_iter(parse(word)),
+            ExecutionEvidence::Executed => return parse(word).into_iter().collect(),
         }
         Vec::new()
     }
 }
 
 fn is_any(word: Option<&str>, keywords: &[&str]) -> bool {
-    word.is_some_and(|word| keywords.iter().any(|it| it.eq_ignore_ascii_case(word)))
+    word.is_some_and(|word| {
+        keywords
+            .iter()
+            .any(|keyword| keyword.eq_ignore_ascii_case(word))
+    })
 }
 
 fn parse<'a>(word: impl Fn(usize) -> Option<&'a str>) -> Option<Intervention> {

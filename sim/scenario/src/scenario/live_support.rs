@@ -51,13 +51,14 @@ fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
 /// Returns everything in `plan` that prevents a live run. The scenario's behaviour is ignored,
 /// since real servers have their own.
 pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
-    let mut found = Vec::new();
+    let mut obstacles = Vec::new();
     let mut refuse = |place: String, why: &str| {
-        found.push(LiveRunObstacle {
+        obstacles.push(LiveRunObstacle {
             place,
             why: why.to_owned(),
         });
     };
+
     if is_never_healthy(plan) {
         let why = "a live run starts when the cluster is healthy, which never happens with \
                    unassigned slots";
@@ -69,6 +70,7 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         refuse("nodes".to_owned(), &why);
     }
     check_names(plan, &mut refuse);
+
     if !plan.extensions().known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
     }
@@ -78,6 +80,7 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
     if !plan.names.is_empty() {
         refuse("names".to_owned(), "live runs do not support names");
     }
+
     if plan.nodes.len() > MAX_NODES {
         refuse("nodes".to_owned(), "at most 8 servers are supported");
     }
@@ -86,21 +89,42 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
             "more than 200 clients would measure the machine that they share with the servers";
         refuse("clients".to_owned(), why);
     }
+
+    check_network(plan, &mut refuse);
+    check_choices(plan, &mut refuse);
+    for (index, node) in plan.nodes.iter().enumerate() {
+        for why in node_obstacles(node) {
+            refuse(format!("nodes[{index}]"), &why);
+        }
+    }
+    check_timeline(plan, &mut refuse);
+    for (index, spec) in plan.faults.specs.iter().enumerate() {
+        if let Some(why) = action_obstacle(plan, &spec.action) {
+            refuse(format!("faults.may[{index}]"), &why);
+        }
+    }
+    obstacles
+}
+
+/// Refuses the network settings that the proxies between real servers cannot reproduce.
+fn check_network(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
     if plan.network.tcp != TcpTimers::default() {
         refuse(
             "network.tcp".to_owned(),
             "TCP timers belong to the host kernel",
         );
     }
-    for (place, profile) in plan.network.profiles.iter().enumerate() {
+
+    for (index, profile) in plan.network.profiles.iter().enumerate() {
         if profile.loss != Probability::per_million(0) {
             refuse("network".to_owned(), "a TCP proxy cannot drop segments");
         }
+
         // The default latency models hosts next to each other, which real servers are without a
         // proxy's help.
-        let drawn = !matches!(profile.latency, Distribution::Constant(_));
-        if drawn && !is_default_latency(&profile.latency) && in_use(plan, place) {
-            let field = match place {
+        let is_random = !matches!(profile.latency, Distribution::Constant(_));
+        if is_random && !is_default_latency(&profile.latency) && in_use(plan, index) {
+            let field = match index {
                 0 => "network.latency",
                 _ => "network.paths",
             };
@@ -108,51 +132,42 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
             refuse(field.to_owned(), why);
         }
     }
-    for name in plan
-        .choices
-        .iter()
-        .flat_map(|choices| choices.choices.keys())
-    {
+}
+
+/// Refuses the fixed random choices, except those that the scenario itself makes.
+fn check_choices(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
+    let Some(fixed) = &plan.choices else {
+        return;
+    };
+    for name in fixed.choices.keys() {
         if !SCENARIO_CHOICES.contains(&name.what.as_str()) {
             let why = "real servers and networks make their own random choices";
             refuse(format!("choices.\"{name}\""), why);
         }
     }
-    for (place, node) in plan.nodes.iter().enumerate() {
-        for why in node_obstacles(node) {
-            refuse(format!("nodes[{place}]"), &why);
+}
+
+/// Refuses the steps whose action a live run cannot perform, and then those whose timing it cannot
+/// follow.
+fn check_timeline(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
+    for (index, step) in plan.timeline.iter().enumerate() {
+        if let Some(why) = action_obstacle(plan, &step.action) {
+            refuse(format!("timeline[{index}]"), &why);
         }
     }
-    let timeline = plan.timeline.iter().map(|item| &item.action).enumerate();
-    for (place, action) in timeline {
-        if let Some(why) = action_obstacle(plan, action) {
-            refuse(format!("timeline[{place}]"), &why);
+
+    for (index, step) in plan.timeline.iter().enumerate() {
+        let mut refuse_step = |why: &str| refuse(format!("timeline[{index}]"), why);
+        if let StepTiming::Then(_) = step.occasion {
+            refuse_step("\"then\" runs only in virtual time");
+        }
+        if plan.is_orderly_step(index) {
+            refuse_step("\"orderly\" runs only in virtual time");
+        }
+        if step.waits_for_real_server() {
+            refuse_step("this trigger fires only in virtual time");
         }
     }
-    for (place, item) in plan.timeline.iter().enumerate() {
-        if let StepTiming::Then(_) = item.occasion {
-            refuse(
-                format!("timeline[{place}]"),
-                "\"then\" runs only in virtual time",
-            );
-        }
-        if plan.is_orderly_step(place) {
-            refuse(
-                format!("timeline[{place}]"),
-                "\"orderly\" runs only in virtual time",
-            );
-        }
-        if item.waits_for_real_server() {
-            let why = "this trigger fires only in virtual time";
-            refuse(format!("timeline[{place}]"), why);
-        }
-    }
-    for (place, spec) in plan.faults.specs.iter().enumerate() {
-        if let Some(why) = action_obstacle(plan, &spec.action) {
-            refuse(format!("faults.may[{place}]"), &why);
-        }
-    }
-    found
 }
 
 fn check_sentinels(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
@@ -201,44 +216,48 @@ fn in_use(plan: &Plan, profile: usize) -> bool {
     paths.any(|path| path.forward == profile || path.backward == profile)
 }
 
+/// Returns a reason for each setting of `node` that a real server cannot take in a live run.
 fn node_obstacles(node: &NodePlan) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut reasons = Vec::new();
     if let Some(behaviour) = node.behaviour {
-        found.push(format!(
+        reasons.push(format!(
             "its behaviour is set to {}, but a real server has its own",
             behaviour.name
         ));
     }
+
     let config = &node.config;
     if config.requirepass {
-        found.push("requirepass: passwords are not supported".to_owned());
+        reasons.push("requirepass: passwords are not supported".to_owned());
     }
     if config.primaryauth {
-        found.push("primaryauth: passwords are not supported".to_owned());
+        reasons.push("primaryauth: passwords are not supported".to_owned());
     }
     if config.dual_channel_replication_enabled {
         let why = "the proxies do not support dual-channel replication";
-        found.push(format!("dual-channel-replication-enabled: {why}"));
+        reasons.push(format!("dual-channel-replication-enabled: {why}"));
     }
+
     let defaults = Config::default().machine_times();
-    for ((name, own), (_, default)) in config.machine_times().into_iter().zip(defaults) {
-        if own != default {
-            found.push(format!("{name} depends on the machine"));
+    for ((name, value), (_, default)) in config.machine_times().into_iter().zip(defaults) {
+        if value != default {
+            reasons.push(format!("{name} depends on the machine"));
         }
     }
     if config.persistence == Persistence::Everything {
-        found.push("a killed server keeps only what it has saved".to_owned());
+        reasons.push("a killed server keeps only what it has saved".to_owned());
     }
     if config.value_size > 0 {
-        found.push("value-size: live runs write short values".to_owned());
+        reasons.push("value-size: live runs write short values".to_owned());
     }
+
     for parameter in Parameter::ALL {
         if let Some(unit) = parameter.rounded_to(config) {
             let name = parameter.name();
-            found.push(format!("real servers take {name} in whole {unit}"));
+            reasons.push(format!("real servers take {name} in whole {unit}"));
         }
     }
-    found
+    reasons
 }
 
 /// Returns the reason why a live run cannot perform `action`, if there is one.
@@ -250,12 +269,18 @@ fn action_obstacle(plan: &Plan, action: &TimelineAction) -> Option<String> {
         return paths_obstacle(plan, paths);
     }
     if let TimelineAction::Sentinel(_, SentinelAction::Commands(commands)) = action {
-        let is_supported = |it: &SentinelCommand| {
-            matches!(it, SentinelCommand::Failover(_) | SentinelCommand::Reset)
+        let is_supported = |command: &SentinelCommand| {
+            matches!(
+                command,
+                SentinelCommand::Failover(_) | SentinelCommand::Reset
+            )
         };
-        return (!commands.iter().all(is_supported))
-            .then(|| "SENTINEL MONITOR, REMOVE and SET run only in virtual time".to_owned());
+        if commands.iter().all(is_supported) {
+            return None;
+        }
+        return Some("SENTINEL MONITOR, REMOVE and SET run only in virtual time".to_owned());
     }
+
     action.commands().iter().find_map(|command| {
         let encoded = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
         let why = encoded.err()?.reason();

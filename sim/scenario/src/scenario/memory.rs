@@ -52,18 +52,21 @@ impl Plan {
     }
 
     fn memory_with_keys_of(&self, bytes_per_key: u64) -> u64 {
-        let (mut connections, mut open, mut keys) = (0_u64, 0_u64, 0_u64);
+        let mut connections = 0_u64;
+        let mut open_commands = 0_u64;
+        let mut keys = 0_u64;
         for group in &self.groups {
             let clients = u64::from(group.count);
             // Count one node: few clients stay connected to several.
             connections += clients * u64::from(group.workload.connections);
-            open += clients.saturating_mul(group.workload.open_commands());
+            open_commands += clients.saturating_mul(group.workload.open_commands());
             let owners = if group.workload.own_keys { clients } else { 1 };
             keys += owners.saturating_mul(group.workload.keys.into());
         }
+
         self.memory_at_start()
             .saturating_add(connections.saturating_mul(CONNECTION))
-            .saturating_add(open.saturating_mul(OPEN_COMMAND))
+            .saturating_add(open_commands.saturating_mul(OPEN_COMMAND))
             .saturating_add(keys.saturating_mul(bytes_per_key))
     }
 }

@@ -94,14 +94,20 @@ impl<'a> DisplayNames<'a> {
     /// Returns a node's name without the domain that all nodes share, such as `cache-0` for
     /// `cache-0.cache.svc`. An IP address stays whole.
     pub fn short_node(&self, node: NodeId) -> &'a str {
-        let (name, nodes) = (self.plan.node_name(node), &self.plan.nodes);
+        let name = self.plan.node_name(node);
+        let nodes = &self.plan.nodes;
         let is_host_name = name.starts_with(|first: char| first.is_ascii_alphabetic());
-        let is_shared = |dot: &usize| nodes.iter().all(|it| it.name.ends_with(&name[*dot..]));
+        if !is_host_name || nodes.len() <= 1 {
+            return name;
+        }
+
+        let is_shared = |dot: &usize| {
+            nodes
+                .iter()
+                .all(|other| other.name.ends_with(&name[*dot..]))
+        };
         let mut dots = name.match_indices('.').map(|(dot, _)| dot);
-        let shared = dots
-            .find(is_shared)
-            .filter(|_| is_host_name && nodes.len() > 1);
-        shared.map_or(name, |dot| &name[..dot])
+        dots.find(is_shared).map_or(name, |dot| &name[..dot])
     }
 
     /// Returns a client's name, `group/number`, numbered from zero.
@@ -234,12 +240,12 @@ impl<'a> DisplayNames<'a> {
         let nodes = self.plan.nodes.iter().map(|node| node.name.chars().count());
         let groups = self.plan.groups.iter().enumerate().map(|(index, group)| {
             let digits = group.count.saturating_sub(1).to_string().len();
-            let named = self
+            let name_lengths = self
                 .plan
                 .named_clients(index)
                 .iter()
-                .map(|it| it.name.len());
-            group.name.chars().count() + 1 + named.max().unwrap_or(digits)
+                .map(|client| client.name.len());
+            group.name.chars().count() + 1 + name_lengths.max().unwrap_or(digits)
         });
         let sentinels = self.plan.sentinels();
         let sentinels = sentinels.map(|sentinel| self.sentinel(sentinel).len());
@@ -283,10 +289,10 @@ impl<'a> DisplayNames<'a> {
     /// A sentence that lists the clients.
     pub fn client_named(&self, text: &str) -> Result<ClientId, String> {
         let total = self.plan.clients();
-        let none = || {
-            let groups = self.plan.groups.iter().filter(|g| g.count > 0);
+        let no_such_client = || {
+            let groups = self.plan.groups.iter().filter(|group| group.count > 0);
             let groups: Vec<_> = groups
-                .map(|g| format!("{0}/0 to {0}/{1}", g.name, g.count - 1))
+                .map(|group| format!("{0}/0 to {0}/{1}", group.name, group.count - 1))
                 .collect();
             format!(
                 "no client \"{text}\": there are {} (or 0 to {} through all groups)",
@@ -294,12 +300,14 @@ impl<'a> DisplayNames<'a> {
                 total.saturating_sub(1)
             )
         };
+
         let mut external = (self.plan.modelled_clients()..total).map(ClientId);
         if let Some(client) = external.find(|client| self.client(*client) == text) {
             return Ok(client);
         }
+
         if let Some((group, number)) = text.rsplit_once('/') {
-            let number: u32 = number.parse().map_err(|_| none())?;
+            let number: u32 = number.parse().map_err(|_| no_such_client())?;
             let mut first = 0;
             for candidate in &self.plan.groups {
                 if candidate.name == group && number < candidate.count {
@@ -307,11 +315,12 @@ impl<'a> DisplayNames<'a> {
                 }
                 first += candidate.count;
             }
-            return Err(none());
+            return Err(no_such_client());
         }
+
         match text.parse() {
             Ok(number) if number < total => Ok(ClientId(number)),
-            Ok(_) | Err(_) => Err(none()),
+            Ok(_) | Err(_) => Err(no_such_client()),
         }
     }
 }

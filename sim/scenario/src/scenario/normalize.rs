@@ -57,18 +57,23 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
     let Some(root) = document.as_object_mut() else {
         return state;
     };
+
     state.normalize_server_fields("", root);
     for (path, node) in list_entries(root, "nodes") {
         state.normalize_server_fields(&path, node);
-        let slots = node.get_mut("slots").and_then(Value::as_array_mut);
-        slots.into_iter().flatten().for_each(number_to_text);
+        if let Some(Value::Array(slots)) = node.get_mut("slots") {
+            slots.iter_mut().for_each(number_to_text);
+        }
     }
+
     for (path, expectation) in list_entries(root, "expect") {
         state.rename(&path, expectation, "behaviors", "behaviours");
         state.rename(&path, expectation, "versions", "behaviours");
-        let names = expectation.get_mut("behaviours");
-        (names.and_then(Value::as_array_mut).into_iter().flatten()).for_each(version);
+        if let Some(Value::Array(names)) = expectation.get_mut("behaviours") {
+            names.iter_mut().for_each(version);
+        }
     }
+
     for (path, group) in list_entries(root, "clients") {
         state.rename(&path, group, "library", "policy");
         let preset = match group.get_mut("policy") {
@@ -81,15 +86,20 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
             name.make_ascii_lowercase();
         }
     }
+
     for list in ["timeline", "faults", "network"] {
-        (root.get_mut(list).into_iter()).for_each(|steps| state.normalize_nested(list, steps));
+        if let Some(steps) = root.get_mut(list) {
+            state.normalize_nested(list, steps);
+        }
     }
+
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
         state.normalize_sentinel("sentinel", sentinel);
         for (path, instance) in list_entries(sentinel, "instances") {
             state.normalize_sentinel(&join("sentinel", &path), instance);
         }
     }
+
     match shards::expand(root) {
         Ok(origins) => state.node_origins = origins,
         Err(error) => {
@@ -168,28 +178,33 @@ impl NormalizationResult {
 
     /// Replaces a field such as `loss: 2%` with `loss_ppm: 20000`. In `do`, `loss` is the action.
     fn normalize_percentage(&mut self, path: &str, object: &mut JsonObject, name: &str) {
-        let Some(text) = object
-            .get(name)
-            .and_then(scalar_text)
-            .filter(|_| !path.ends_with(".do"))
-        else {
+        if path.ends_with(".do") {
+            return;
+        }
+        let Some(text) = object.get(name).and_then(scalar_text) else {
             return;
         };
-        let number = text
-            .strip_suffix('%')
-            .or((text == "0").then_some("0"))
-            .and_then(|digits| digits.trim().parse::<f64>().ok());
+
+        // Only zero may be written without a percent sign.
+        let digits = if text == "0" {
+            Some("0")
+        } else {
+            text.strip_suffix('%')
+        };
+        let number = digits.and_then(|digits| digits.trim().parse::<f64>().ok());
         let most = if name == "loss" { 50.0 } else { 100.0 };
-        let percent = number
-            .filter(|percent| (0.0..=most).contains(percent))
-            .unwrap_or_else(|| {
+        let percent = match number {
+            Some(percent) if (0.0..=most).contains(&percent) => percent,
+            Some(_) | None => {
                 let message = format!(
                     "found {}, expected a percentage from 0% to {most}%, such as 2%",
                     quoted(&text)
                 );
                 self.errors.push(FieldError::new(join(path, name), message));
                 1.0
-            });
+            }
+        };
+
         object[name] = ((percent * 10_000.0).round() as u64).into();
         self.rename(path, object, name, &format!("{name}_ppm"));
     }
@@ -201,19 +216,26 @@ impl NormalizationResult {
         let Some(Value::Object(config)) = section.get_mut("config") else {
             return;
         };
-        let (path, defaults) = (join(path, "config"), fields_of(&Config::default()));
+
+        let path = join(path, "config");
+        let defaults = fields_of(&Config::default());
         for written in config.keys().cloned().collect::<Vec<_>>() {
             let key = setting_name(&written);
-            let parameter = Parameter::ALL.iter().find(|it| it.name() == key);
+            let parameter = Parameter::ALL
+                .iter()
+                .find(|parameter| parameter.name() == key);
             if parameter.is_none() && !defaults.contains_key(&key) {
                 continue;
             }
+
             let value = &mut config[&written];
             if !PASSWORD_SETTINGS.contains(&&*key) {
                 normalize_setting_value(parameter.copied(), defaults.get(&key), value);
             } else if !value.is_boolean() {
+                // Keep only whether there is a password.
                 let text = scalar_text(value);
-                *value = (!value.is_null() && text.is_none_or(|it| sets_password(&it))).into();
+                let has_password = !value.is_null() && text.is_none_or(|text| sets_password(&text));
+                *value = has_password.into();
                 self.removed_password = true;
             }
             self.rename(&path, config, &written, &key);
@@ -235,7 +257,7 @@ impl NormalizationResult {
         self.reject_pasted_files(path, sentinel);
         for (setting, field, is_millis) in SENTINEL_SETTINGS {
             if let Some(value) = sentinel.get_mut(setting)
-                && let Some(number) = scalar_text(value).and_then(|it| it.parse::<u64>().ok())
+                && let Some(number) = scalar_text(value).and_then(|text| text.parse::<u64>().ok())
             {
                 *value = match (field, number) {
                     // Zero turns this limit off (sentinel.conf).
@@ -246,7 +268,10 @@ impl NormalizationResult {
             }
             self.rename(path, sentinel, setting, field);
         }
-        (sentinel.get_mut("version").into_iter()).for_each(normalize_sentinel_version);
+
+        if let Some(written) = sentinel.get_mut("version") {
+            normalize_sentinel_version(written);
+        }
     }
 }
 
@@ -290,6 +315,7 @@ fn normalize_setting_value(
     let Some(text) = scalar_text(value) else {
         return;
     };
+
     let converted = match default {
         Some(Value::Bool(_)) => match &*text.to_ascii_lowercase() {
             "yes" | "true" => Some(true.into()),
@@ -298,7 +324,8 @@ fn normalize_setting_value(
         },
         Some(Value::Number(_)) => {
             // The only number that is not a parameter is `value-size`.
-            let is_size = parameter.is_none_or(|it| ConfigSetting::read(it, "1kb").is_ok());
+            let is_size =
+                parameter.is_none_or(|parameter| ConfigSetting::read(parameter, "1kb").is_ok());
             let number = if is_size {
                 parse_bytes(&text)
             } else {
@@ -306,6 +333,7 @@ fn normalize_setting_value(
             };
             number.map(Value::from)
         }
+        // Let the server's parser read any other value, and take the field that it sets.
         _ => parameter.and_then(|parameter| {
             let mut config = Config::default();
             ConfigSetting::read(parameter, &text)
@@ -314,6 +342,7 @@ fn normalize_setting_value(
             fields_of(&config).remove(parameter.name())
         }),
     };
+
     if let Some(converted) = converted {
         *value = converted;
     }

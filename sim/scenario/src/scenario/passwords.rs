@@ -84,17 +84,23 @@ fn replace_passwords(value: &mut Value, replace: &mut PasswordReplacer<'_>) -> b
     has_changed
 }
 
+/// Replaces the passwords in the value of the setting `name`, which is one line or a list of lines.
+/// Returns whether the value has changed.
 fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordReplacer<'_>) -> bool {
+    // The words before the first password name a user or a service.
     let leading_words = match name {
         "requirepass" | "masterauth" | "primaryauth" | "sentinel sentinel-pass" => 0,
         "user" | "sentinel auth-pass" => 1,
         _ => return false,
     };
+
     let line = match value {
         Value::Array(lines) => {
-            return lines.iter_mut().fold(false, |any, line| {
-                replace_in_setting(name, line, replace) | any
-            });
+            let mut has_changed = false;
+            for line in lines {
+                has_changed |= replace_in_setting(name, line, replace);
+            }
+            return has_changed;
         }
         Value::String(text) => text.clone(),
         Value::Number(number) => number.to_string(),
@@ -106,12 +112,14 @@ fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordRepla
         *value = "\"".into();
         return true;
     };
+
     let mut words = written.clone();
     for word in words
         .iter_mut()
         .skip(leading_words)
         .filter(|word| !word.is_empty())
     {
+        // An ACL rule adds a password with `>` or `#`, and removes one with `<` or `!`.
         let (sign, password) = match word.split_at_checked(1) {
             _ if name != "user" => ("", WrittenPassword::Plain(word)),
             Some((sign @ (">" | "<"), text)) => (sign, WrittenPassword::Plain(text)),
@@ -123,6 +131,7 @@ fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordRepla
             *word = format!("{sign}{placeholder}");
         }
     }
+
     let has_changed = words != written;
     if has_changed {
         let quoted: Vec<String> = words.iter().map(|word| quote_config_word(word)).collect();

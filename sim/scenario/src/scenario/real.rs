@@ -70,16 +70,16 @@ impl RealServerPlan {
 
     /// Returns the lines of every `server_config`.
     pub fn all_settings(&self) -> impl Iterator<Item = &ServerSetting> {
-        let own = self
+        let instance_settings = self
             .extensions
             .sentinel_instances
             .iter()
-            .flat_map(|it| &it.settings);
+            .flat_map(|instance| &instance.settings);
         self.node_settings
             .iter()
             .flatten()
             .chain(&self.sentinel_settings)
-            .chain(own)
+            .chain(instance_settings)
     }
 }
 
@@ -246,14 +246,18 @@ impl Plan {
     /// Returns that path and reason if the servers use names whose records can change.
     fn changing_hostnames(&self) -> Option<(String, String)> {
         let dns = self.dns();
-        let can_change = || self.changes_addresses() || dns.records.iter().any(|it| it.vanishes);
+        let place = if dns.uses_hostnames {
+            "dns.hostnames"
+        } else if !dns.announcing.is_empty() {
+            "server_config"
+        } else {
+            return None;
+        };
+
+        let can_change =
+            self.changes_addresses() || dns.records.iter().any(|record| record.vanishes);
         let why = "records change in this scenario, and the model's servers do not resolve names";
-        let announced = (!dns.announcing.is_empty()).then_some("server_config");
-        let place = dns
-            .uses_hostnames
-            .then_some("dns.hostnames")
-            .or(announced)?;
-        can_change().then(|| (place.to_owned(), why.to_owned()))
+        can_change.then(|| (place.to_owned(), why.to_owned()))
     }
 
     /// Describes the scenario's `known_problems`, which keep every run from being judged.

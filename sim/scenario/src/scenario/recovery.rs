@@ -72,18 +72,16 @@ fn dependent_paths(path: &str) -> Vec<String> {
         let sections = [&["name"][..], &DEPENDENTS.map(|(section, _)| section)].concat();
         pattern = nearest(path, &sections).unwrap_or(path).to_owned();
     }
+
     let entry = DEPENDENTS
         .iter()
         .find(|(part, _)| match part.strip_suffix('*') {
             Some(start) => pattern.starts_with(start),
             None => strip_key(&pattern, part).is_some(),
         });
-    paths.extend(
-        entry
-            .iter()
-            .flat_map(|(_, it)| *it)
-            .map(|&it| it.to_owned()),
-    );
+    if let Some((_, dependents)) = entry {
+        paths.extend(dependents.iter().map(|&dependent| dependent.to_owned()));
+    }
     paths
 }
 
@@ -108,22 +106,30 @@ pub(super) fn independent_errors(
     mut document: Value,
     validate: impl Fn(&Value) -> Option<ValidationError>,
 ) -> Vec<FieldError> {
-    let (mut errors, mut removals) = (Vec::new(), Vec::new());
+    let mut errors = Vec::new();
+    let mut removals = Vec::new();
     // The original paths of the values that have lost a part, and of those that depend on one.
-    let (mut incomplete, mut doubtful) = (Vec::<String>::new(), Vec::<String>::new());
+    let mut incomplete: Vec<String> = Vec::new();
+    let mut doubtful: Vec<String> = Vec::new();
+
     for _ in 0..MAX_ROUNDS {
         let Some(error) = validate(&document) else {
             break;
         };
+
+        // Report the error, unless an earlier removal may have caused it.
         let is_about_meaning = matches!(error, ValidationError::Meaning(_));
         let FieldError { path, message, .. } = error.into_inner();
         let original = original_path(&path, &removals);
         let covers = |part: &String| part.is_empty() || strip_key(&original, part).is_some();
-        let is_consequence =
-            incomplete.contains(&original) || is_about_meaning && doubtful.iter().any(covers);
+        let lacks_removed_part = incomplete.contains(&original);
+        let depends_on_removal = is_about_meaning && doubtful.iter().any(covers);
+        let is_consequence = lacks_removed_part || depends_on_removal;
         if !is_consequence {
             errors.push(FieldError::new(original, message));
         }
+
+        // Remove the mistake, and supply what the next validation needs to get further.
         let removed = remove(&mut document, &path);
         let Some(fields) = document.as_object_mut() else {
             break;
@@ -136,12 +142,14 @@ pub(super) fn independent_errors(
             // The node may have lost its `replica_of`.
             fields.insert("allow_several_primaries".to_owned(), true.into());
         }
+
         match removed {
             Some(removed) => {
                 incomplete.push(original_path(&removed.parent, &removals));
                 doubtful.extend(dependent_paths(&original_path(&removed.path, &removals)));
                 removals.push(removed);
             }
+            // The added name is progress, although nothing was removed.
             None if lacks_name => {}
             None => break,
         }

@@ -45,6 +45,7 @@ fn add_field_aliases(schema: &mut Value) {
     } else if let Value::Object(fields) = schema {
         fields.values_mut().for_each(add_field_aliases);
     }
+
     for (field, alias) in [
         ("behaviour", "behavior"),
         ("behaviour", "version"),
@@ -64,6 +65,8 @@ fn add_field_aliases(schema: &mut Value) {
                 "anyOf": [{"type": "string", "pattern": r"^([0-9]*\.?[0-9]+ *%|0)$"}, {"const": 0}],
             });
         }
+
+        // Either name satisfies a required field.
         if let Some(Value::Array(required)) = schema.get_mut("required")
             && required.contains(&field.into())
         {
@@ -77,11 +80,14 @@ fn digits_schema() -> Value {
     json!({"type": ["string", "integer"], "pattern": "^[0-9]+$", "minimum": 0})
 }
 
+/// Makes the schema of `config` accept the values of valkey.conf, and the old names of settings.
 fn widen_config(config: &mut Value) {
     let keys = config["properties"].as_object().into_iter().flatten();
     for key in keys.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
         let property = &mut config["properties"][&key];
-        let is_parameter = Parameter::ALL.iter().any(|it| it.name() == key);
+        let is_parameter = Parameter::ALL
+            .iter()
+            .any(|parameter| parameter.name() == key);
         if PASSWORD_SETTINGS.contains(&&*key) {
             add_alternative(property, json!({"type": "string"}));
         } else if property["type"] == "boolean" || property["type"][0] == "boolean" {
@@ -92,6 +98,7 @@ fn widen_config(config: &mut Value) {
         } else if is_parameter {
             add_alternative(property, digits_schema());
         }
+
         let old = match key.as_str() {
             "primaryauth" => "masterauth".to_owned(),
             key if key.contains("replicat") || key.contains("migration") => continue,
@@ -112,7 +119,10 @@ fn add_alternative(schema: &mut Value, alternative: Value) {
     }
     let mut narrow = schema.take();
     for annotation in ["description", "default"] {
-        if let Some(value) = narrow.as_object_mut().and_then(|it| it.remove(annotation)) {
+        if let Some(value) = narrow
+            .as_object_mut()
+            .and_then(|fields| fields.remove(annotation))
+        {
             schema[annotation] = value;
         }
     }

@@ -55,12 +55,13 @@ impl ReleaseRange {
         // A release candidate counts as its release.
         let version = version.split(['-', '+']).next().and_then(version_numbers);
         product == self.product
-            && version.is_some_and(|it| self.first <= it && is_up_to(&it, &self.last))
+            && version
+                .is_some_and(|version| self.first <= version && is_up_to(&version, &self.last))
     }
 }
 
 fn version_numbers(version: &str) -> Option<Vec<u32>> {
-    let numbers: Option<Vec<u32>> = version.split('.').map(|it| it.parse().ok()).collect();
+    let numbers: Option<Vec<u32>> = version.split('.').map(|part| part.parse().ok()).collect();
     numbers.filter(|numbers| numbers.len() <= 3)
 }
 

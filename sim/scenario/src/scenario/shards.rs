@@ -34,20 +34,25 @@ pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeSourceIndices,
     let Some(Value::Object(cluster)) = root.get_mut("cluster") else {
         return Ok(NodeSourceIndices::default());
     };
-    let [shards, replicas, zones] =
-        ["shards", "replicas", "zones"].map(|key| cluster.remove(key).filter(|it| !it.is_null()));
+    let [shards, replicas, zones] = ["shards", "replicas", "zones"]
+        .map(|key| cluster.remove(key).filter(|value| !value.is_null()));
     let Some(shards) = shards else {
-        let field = replicas.map(|_| "replicas").or(zones.map(|_| "zones"));
-        return field.map_or(Ok(NodeSourceIndices::default()), |field| {
-            Err(FieldError::new(
-                format!("cluster.{field}"),
-                format!("\"{field}\" applies to generated nodes: expected \"shards\" as well"),
-            ))
-        });
+        let field = if replicas.is_some() {
+            "replicas"
+        } else if zones.is_some() {
+            "zones"
+        } else {
+            return Ok(NodeSourceIndices::default());
+        };
+        return Err(FieldError::new(
+            format!("cluster.{field}"),
+            format!("\"{field}\" applies to generated nodes: expected \"shards\" as well"),
+        ));
     };
+
     let shards = parse_bounded_number("cluster.shards", &shards, 1, MAX_NODES)?;
-    let replicas = replicas.map_or(Ok(1), |it| {
-        parse_bounded_number("cluster.replicas", &it, 0, MAX_NODES - 1)
+    let replicas = replicas.map_or(Ok(1), |value| {
+        parse_bounded_number("cluster.replicas", &value, 0, MAX_NODES - 1)
     })?;
     let zones = zones.map_or(Ok(Vec::new()), zone_names)?;
     let total = shards * (1 + replicas);
@@ -59,6 +64,7 @@ pub(super) fn expand(root: &mut Map<String, Value>) -> Result<NodeSourceIndices,
             ),
         ));
     }
+
     let written = match root.remove("nodes") {
         None | Some(Value::Null) => Vec::new(),
         Some(Value::Array(written)) => written,
@@ -76,9 +82,11 @@ fn parse_bounded_number(
     least: usize,
     most: usize,
 ) -> Result<usize, FieldError> {
-    let number = value.as_u64().and_then(|it| usize::try_from(it).ok());
+    let number = value
+        .as_u64()
+        .and_then(|number| usize::try_from(number).ok());
     let problem = || FieldError::new(path, format!("expected a number from {least} to {most}"));
-    (number.filter(|it| (least..=most).contains(it))).ok_or_else(problem)
+    (number.filter(|number| (least..=most).contains(number))).ok_or_else(problem)
 }
 
 fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
@@ -92,12 +100,13 @@ fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
         let message = format!("{} zones: expected 1 to {MAX_NODES}", listed.len());
         return Err(FieldError::new("cluster.zones", message));
     }
+
     let mut names: Vec<String> = Vec::new();
     for (index, name) in listed.iter().enumerate() {
         let path = format!("cluster.zones[{index}]");
         let Some(name) = name
             .as_str()
-            .filter(|it| !names.iter().any(|name| name == it))
+            .filter(|name| !names.iter().any(|earlier| earlier == name))
         else {
             return Err(FieldError::new(
                 path,
@@ -139,7 +148,9 @@ fn merge(nodes: &mut Vec<Value>, written: Vec<Value>) -> NodeSourceIndices {
     let mut generated: BTreeMap<String, usize> = names.map(str::to_owned).zip(0..).collect();
     let mut origins = vec![None; nodes.len()];
     for (origin, entry) in written.into_iter().enumerate() {
-        let index = entry["name"].as_str().and_then(|it| generated.remove(it));
+        let index = entry["name"]
+            .as_str()
+            .and_then(|name| generated.remove(name));
         match (index, entry) {
             (Some(index), Value::Object(fields)) => {
                 for (key, value) in fields {

@@ -55,11 +55,14 @@ impl Plan {
         let (hooks, others): (Vec<_>, Vec<_>) = unknowns
             .filter(|unknown| !is_answered(unknown))
             .partition(|unknown| unknown.script == Some(AnsweringScript::PreStop));
-        let (skips_hook, open) = if hooks.is_empty() {
-            (false, others)
-        } else {
-            (true, hooks)
-        };
+
+        // Skipped hooks are reported alone, if there are any.
+        let skips_hook = !hooks.is_empty();
+        let open = if skips_hook { hooks } else { others };
+        if open.is_empty() {
+            return None;
+        }
+
         let quoted = open.iter().take(QUOTED_UNKNOWNS);
         let mut text = quoted
             .map(|unknown| &*unknown.text)
@@ -71,6 +74,6 @@ impl Plan {
                 open.len() - QUOTED_UNKNOWNS
             );
         }
-        (!open.is_empty()).then_some((skips_hook, text))
+        Some((skips_hook, text))
     }
 }

@@ -10,8 +10,11 @@ impl Plan {
         if behaviour.binaries().is_some() {
             return None;
         }
-        let own = self.nodes.iter().map(|node| node.behaviour);
-        let bases = own.map(|own| own.map_or(behaviour.base, |own| own.base));
+
+        let bases = self
+            .nodes
+            .iter()
+            .map(|node| node.behaviour.unwrap_or(behaviour).base);
         let unvalidated = |base: &BaseVersion| match base {
             BaseVersion::V9_2 | BaseVersion::Redis8_0 => true,
             BaseVersion::V7_2_7 | BaseVersion::V8_1_1 => self.cluster.is_some(),
@@ -28,6 +31,7 @@ impl Plan {
             | BaseVersion::Redis8_6
             | BaseVersion::Redis8_8 => false,
         };
+
         bases.into_iter().find(unvalidated).map(|base| {
             let clusters = match self.cluster {
                 Some(_) => "clusters of ",

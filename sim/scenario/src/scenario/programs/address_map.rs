@@ -47,11 +47,11 @@ impl Plan {
         let nodes = self.addresses.nodes().map(|(node, _)| {
             // The address of a DNS record follows a node that moves.
             let record = self.dns().host_record(InstanceId::Node(node));
-            let own = record.address.filter(|_| record.process().is_some());
-            (
-                self.node_name(node).to_owned(),
-                own.unwrap_or(AddressBook::of(node)),
-            )
+            let address = match record.address {
+                Some(address) if record.process().is_some() => address,
+                Some(_) | None => AddressBook::of(node),
+            };
+            (self.node_name(node).to_owned(), address)
         });
         let names = (self.nodes.len()..)
             .take(self.names.len())
@@ -63,11 +63,13 @@ impl Plan {
         nodes.chain(names).chain(sentinels).collect()
     }
 
+    /// Resolves the values of `--map`, each of the form `HOST:PORT=TARGET`.
     pub(super) fn resolve_address_map(
         &self,
         texts: &[String],
     ) -> Result<Vec<AddressMapping>, ScenarioError> {
-        let (targets, mut map) = (self.mapping_targets(), Vec::<AddressMapping>::new());
+        let targets = self.mapping_targets();
+        let mut map: Vec<AddressMapping> = Vec::new();
         for text in texts {
             let error = |message| ScenarioError {
                 file: format!("{} with --map {}", self.path, quoted(text)),
@@ -75,6 +77,7 @@ impl Plan {
                 path: String::new(),
                 message,
             };
+
             let parts = text.split_once('=').and_then(|(address, name)| {
                 let (host, port) = split_host_and_port(address)?;
                 is_host(host).then_some((host, port?, name))
@@ -85,8 +88,13 @@ impl Plan {
                     targets[0].0
                 )));
             };
-            let Some((_, target)) = targets.iter().find(|(own, _)| own == name) else {
-                let known: Vec<&str> = targets.iter().map(|(own, _)| &**own).collect();
+
+            let Some((_, target)) = targets.iter().find(|(target_name, _)| target_name == name)
+            else {
+                let known: Vec<&str> = targets
+                    .iter()
+                    .map(|(target_name, _)| &**target_name)
+                    .collect();
                 return Err(error(no_such(
                     "node, name or Sentinel",
                     "targets",
@@ -94,6 +102,7 @@ impl Plan {
                     &known,
                 )));
             };
+
             let mapping = AddressMapping::new(host, port, *target);
             if map
                 .iter()

@@ -84,8 +84,10 @@ impl Plan {
     /// If a target is not one of the groups, or an address is mapped to no server.
     pub fn with_programs(&self, launcher: Arc<dyn ProgramLauncher>) -> Result<Plan, ScenarioError> {
         let programs = launcher.reports();
-        let targets: Vec<&str> = programs.iter().map(|it| &*it.group).collect();
+        let targets: Vec<&str> = programs.iter().map(|program| &*program.group).collect();
         let replaced = self.replaced_groups(&targets)?;
+
+        // The groups that remain modelled come first, and those of the programs follow.
         let is_modelled =
             |group: &Option<usize>| !targets.contains(&ALL_CLIENTS) && !replaced.contains(group);
         // For each new group, its index in the scenario.
@@ -94,30 +96,37 @@ impl Plan {
             .filter(is_modelled)
             .collect();
         let first_group = origins.len();
+
         let mut plan = self.clone();
         if self.password.is_none() && self.nodes.iter().any(|node| node.config.requirepass) {
             plan.password = launcher.password();
         }
+
         plan.groups = origins
             .iter()
             .flatten()
-            .map(|it| self.groups[*it].clone())
+            .map(|origin| self.groups[*origin].clone())
             .collect();
         for (target, origin) in targets.iter().zip(&replaced) {
             let mut group = external_group(target, AddressBook::of(self.root_of(NodeId(0))));
-            if let Some(own) = origin.map(|it| self.groups[it].clone()) {
-                (group.name, group.start, group.arrive) = (own.name, own.start, own.arrive);
+            if let Some(origin) = *origin {
+                let original = &self.groups[origin];
+                group.name = original.name.clone();
+                group.start = original.start.clone();
+                group.arrive = original.arrive;
             }
             plan.groups.push(group);
         }
         origins.extend(replaced);
+
+        // Zones, network paths and actions refer to groups by index, so they follow the new order.
         plan.zones.groups = origins
             .iter()
-            .map(|it| self.zones.of_group((*it)?))
+            .map(|origin| self.zones.of_group((*origin)?))
             .collect();
-        let new_index = |group| origins.iter().position(|it| *it == Some(group));
+        let new_index = |group| origins.iter().position(|origin| *origin == Some(group));
         plan.redirect_group_paths(|group| new_index(group).map(HostSelector::Group));
-        let for_all = targets.iter().position(|it| *it == ALL_CLIENTS);
+        let for_all = targets.iter().position(|target| *target == ALL_CLIENTS);
         for action in plan.actions_mut() {
             if let TimelineAction::Program(group, _) = action {
                 *group = new_index(*group)
@@ -125,6 +134,7 @@ impl Plan {
                     .expect("a group is kept or replaced");
             }
         }
+
         // The last millisecond lets the run see a program being killed.
         plan.limits.deadline = self.limits.deadline + EXIT_GRACE + Duration::millis(1);
         plan.extensions_mut().programs = Some(ProgramPlan {
@@ -144,7 +154,10 @@ impl Plan {
     fn replaced_groups(&self, targets: &[&str]) -> Result<Vec<Option<usize>>, ScenarioError> {
         let names: Vec<&str> = self.groups.iter().map(|group| &*group.name).collect();
         let find = |target: &&str| match names.iter().position(|name| name == target) {
-            None if *target == ALL_CLIENTS => Ok(names.iter().position(|it| !targets.contains(it))),
+            // A program for all clients takes the place of the first group that no other targets.
+            None if *target == ALL_CLIENTS => {
+                Ok(names.iter().position(|name| !targets.contains(name)))
+            }
             None if *target != OPERATOR => {
                 let known = [&names[..], &[ALL_CLIENTS, OPERATOR]].concat();
                 Err(ScenarioError {
@@ -195,14 +208,17 @@ impl Plan {
 
     /// Returns `true` if a program is the operator, whose commands are then unknown before the run.
     pub fn has_operator_program(&self) -> bool {
-        let groups = self.programs().map(|it| &self.groups[it.first_group..]);
-        groups.into_iter().flatten().any(|it| it.name == OPERATOR)
+        let Some(programs) = self.programs() else {
+            return false;
+        };
+        let groups = &self.groups[programs.first_group..];
+        groups.iter().any(|group| group.name == OPERATOR)
     }
 
     /// Returns the time at which a program that is still running receives `SIGTERM`.
     pub fn program_deadline(&self) -> Time {
         self.programs()
-            .map_or(self, |it| &it.scenario)
+            .map_or(self, |programs| &programs.scenario)
             .limits
             .deadline
     }
@@ -237,9 +253,13 @@ impl Plan {
 
     /// Returns the clients of a group if they are known by name: those of a program with several.
     pub(super) fn named_clients(&self, group: usize) -> &[ExternalClientIdentity] {
-        let own =
-            (self.programs()).and_then(|it| it.clients.get(group.checked_sub(it.first_group)?));
-        own.filter(|own| own.len() > 1).map_or(&[], Vec::as_slice)
+        let clients = self.programs().and_then(|programs| {
+            let program = group.checked_sub(programs.first_group)?;
+            programs.clients.get(program)
+        });
+        clients
+            .filter(|clients| clients.len() > 1)
+            .map_or(&[], Vec::as_slice)
     }
 
     /// Returns the name of a client group that a process fault targets, but that runs no program.

@@ -100,18 +100,21 @@ impl Plan {
     /// Returns the options that select the programs, each followed by its unquoted value.
     pub fn program_options(&self) -> Vec<String> {
         let programs = self.program_reports();
-        let option = |it: &ProgramReport| format!("--program {}={}", it.group, it.command);
+        let option =
+            |program: &ProgramReport| format!("--program {}={}", program.group, program.command);
         let mut options: Vec<String> = programs.iter().map(option).collect();
+
         if let Some(first) = programs.first() {
-            options.extend(first.variables.iter().map(|name| format!("--env {name}")));
-            let plain = first.plain_variables.iter();
-            options.extend(plain.map(|(name, value)| format!("--plain-env {name}={value}")));
-            options.extend(
-                first
-                    .address_map
-                    .iter()
-                    .map(|mapping| format!("--map {mapping}")),
-            );
+            for name in &first.variables {
+                options.push(format!("--env {name}"));
+            }
+            for (name, value) in &first.plain_variables {
+                options.push(format!("--plain-env {name}={value}"));
+            }
+            for mapping in &first.address_map {
+                options.push(format!("--map {mapping}"));
+            }
+
             let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
             options.push(format!("--program-hash {}", hashes.join(",")));
         }

@@ -77,13 +77,16 @@ pub struct ProgramRequest {
 impl ProgramRequest {
     /// Returns whether its error has this code or text, which `EXEC` or a script may have wrapped.
     pub fn failed_with(&self, code: &str) -> bool {
-        self.error.as_ref().is_some_and(|it| it.contains(code))
+        self.error
+            .as_ref()
+            .is_some_and(|error| error.contains(code))
     }
 
     /// Returns a text such as `RPUSH orders in MULTI`, with `key` in place of its own.
     pub fn label(&self, key: &str) -> String {
         let words = [&*self.command, key, &self.qualifier].into_iter();
-        Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
+        let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+        words.join(" ")
     }
 }
 
@@ -101,7 +104,10 @@ impl RequestTrigger {
     /// Returns whether `pattern` matches the first words of a request's label.
     pub fn matches_label(pattern: &str, label: &str) -> bool {
         // The spaces make the pattern end at the end of a word.
-        let (label, pattern) = (format!("{label} "), format!("{pattern} "));
+        let label = format!("{label} ");
+        let pattern = format!("{pattern} ");
+
+        // The part before the first `*` begins the label, and the others follow in their order.
         let mut literals = pattern.split('*');
         let rest = literals.next().and_then(|first| label.strip_prefix(first));
         rest.and_then(|rest| {
@@ -125,13 +131,15 @@ impl RequestNames {
     /// Returns the values for a request to `node`. The roles are those at the start of the run.
     pub fn of(plan: &Plan, node: NodeId, slot: Option<HashSlot>) -> RequestNames {
         let replica_of = |primary| {
-            Some(NodeId(
-                plan.nodes
-                    .iter()
-                    .position(|it| it.replica_of == Some(primary))? as u16,
-            ))
+            let index = plan
+                .nodes
+                .iter()
+                .position(|node| node.replica_of == Some(primary))?;
+            Some(NodeId(index as u16))
         };
         let mut names = RequestNames::with_roles(plan, node, slot, |first| first, replica_of);
+
+        // Keep only the names that the timeline mentions.
         let timeline = plan.written["timeline"].to_string();
         names.0.retain(|(name, _)| timeline.contains(name));
         names
@@ -150,15 +158,19 @@ impl RequestNames {
         let primary = slot
             .and_then(|slot| cluster?.initial_owner(slot))
             .unwrap_or(plan.root_of(node));
-        let other = plan
+        let other_primary = plan
             .buses()
             .find(|other| *other != primary && first_slot(*other).is_some());
+
         let name = |node| plan.node_name(node).to_owned();
         let values = [
             ("request/node", Some(name(node))),
             ("request/primary", Some(name(current(primary)))),
             ("request/replica", replica_of(primary).map(name)),
-            ("request/other-primary", other.map(current).map(name)),
+            (
+                "request/other-primary",
+                other_primary.map(current).map(name),
+            ),
             (
                 "request/slot",
                 slot.or(first_slot(primary)).map(|slot| slot.0.to_string()),

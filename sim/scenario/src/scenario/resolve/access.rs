@@ -63,19 +63,22 @@ pub(super) fn check_line(
     let Some(usage) = usage_of(name) else {
         return Ok(());
     };
+
     let words = split_config_line(value).ok_or("unbalanced quotes: close each quote")?;
-    let fits = if name == "user" {
+    let has_right_length = if name == "user" {
         !words.is_empty()
     } else {
         words.len() == usage.split(' ').count()
     };
-    if !fits || usage.starts_with("SERVICE") && words[0] != service {
+    let names_other_service = || usage.starts_with("SERVICE") && words[0] != service;
+    if !has_right_length || names_other_service() {
         let usage = usage.replace("SERVICE", service);
         return Err(format!(
             "expected {}, with quotes around an argument that has spaces",
             quoted(&usage)
         ));
     }
+
     if words.iter().any(|word| word.contains(char::is_control)) {
         return Err("expected no control characters".to_owned());
     }
@@ -104,6 +107,7 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
             .access_of(InstanceId::Node(first_primary(&plan.nodes)))
             .required_password;
     }
+
     let describe = |id| (plan.names().quoted().party(id), plan.access_of(id));
     let nodes: Vec<_> = plan
         .addresses
@@ -123,15 +127,19 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
             "no node requires a password: expected \"requirepass\": true in \"config\""
         );
     }
+
     if !has_settings && replicas_can_log_in(plan) {
         return Ok(());
     }
     check_raw_commands(plan)?;
-    let all = || nodes.iter().chain(&sentinels);
-    plan.extensions_mut().access_restriction = all()
+
+    // The model simulates the passwords only if nothing else restricts access.
+    let processes = || nodes.iter().chain(&sentinels);
+    plan.extensions_mut().access_restriction = processes()
         .find_map(acl_restriction)
         .or_else(|| password_mismatch(plan, &nodes, &sentinels))
-        .or_else(|| all().find_map(|process| missing_command(plan, process)));
+        .or_else(|| processes().find_map(|process| missing_command(plan, process)));
+
     if plan.extensions().access_restriction.is_none() {
         for (node, (_, access)) in plan.nodes.iter_mut().zip(&nodes) {
             node.config.requirepass = access.required_password.is_some();
@@ -193,7 +201,7 @@ fn password_mismatch(
     nodes: &[NamedAccess],
     sentinels: &[NamedAccess],
 ) -> Option<String> {
-    let log_in = |from: &str, setting: &str, sent: Option<&str>, targets: &[NamedAccess]| {
+    let failed_login = |from: &str, setting: &str, sent: Option<&str>, targets: &[NamedAccess]| {
         let (to, access) = targets
             .iter()
             .find(|(to, access)| access.required_password.as_deref() != sent && to != from)?;
@@ -203,28 +211,32 @@ fn password_mismatch(
             (Some(_), Some(_)) => format!("the {setting} of {from} is not the password of {to}"),
         })
     };
-    let to_nodes = |(name, access): &NamedAccess, setting| {
-        log_in(name, setting, access.node_password.as_deref(), nodes)
+
+    let failed_login_at_nodes = |(name, access): &NamedAccess, setting| {
+        failed_login(name, setting, access.node_password.as_deref(), nodes)
     };
+
     // A primary without `masterauth` works until it is demoted, and the model simulates that.
     let mut replicating = nodes
         .iter()
         .zip(&plan.nodes)
         .filter(|((_, access), node)| node.replica_of.is_some() || access.node_password.is_some());
-    let to_peers = |(name, access): &NamedAccess| {
+
+    let failed_login_at_peers = |(name, access): &NamedAccess| {
         let sent = access
             .peer_password
             .as_deref()
             .or(access.required_password.as_deref());
-        log_in(name, "sentinel-pass or requirepass", sent, sentinels)
+        failed_login(name, "sentinel-pass or requirepass", sent, sentinels)
     };
+
     sentinels
         .iter()
-        .find_map(|sentinel| to_nodes(sentinel, "auth-pass"))
-        .or_else(|| replicating.find_map(|(node, _)| to_nodes(node, "masterauth")))
-        .or_else(|| sentinels.iter().find_map(to_peers))
+        .find_map(|sentinel| failed_login_at_nodes(sentinel, "auth-pass"))
+        .or_else(|| replicating.find_map(|(node, _)| failed_login_at_nodes(node, "masterauth")))
+        .or_else(|| sentinels.iter().find_map(failed_login_at_peers))
         .or_else(|| {
-            log_in(
+            failed_login(
                 "the clients",
                 "password",
                 Some(plan.password.as_deref()?),
@@ -240,19 +252,22 @@ fn missing_command(plan: &Plan, (name, access): &NamedAccess) -> Option<String> 
             "{name} sends renamed commands (sentinel rename-command)"
         ));
     }
+
     let is_needed = |command: &str| {
         let is_for_operator = OPERATOR_ONLY_COMMANDS.contains(&command)
-            || command == "CONFIG" && plan.sentinel.is_none();
-        !is_for_operator
-            || plan
-                .operators_commands()
-                .any(|it| it.kind().name().split(' ').next() == Some(command))
+            || (command == "CONFIG" && plan.sentinel.is_none());
+        if !is_for_operator {
+            return true;
+        }
+        plan.operators_commands()
+            .any(|sent| sent.kind().name().split(' ').next() == Some(command))
     };
-    let (command, new) = access
+
+    let (command, new_name) = access
         .renamed_commands
         .iter()
         .find(|(command, _)| is_needed(command))?;
-    let verb = if new.is_empty() {
+    let verb = if new_name.is_empty() {
         "disables"
     } else {
         "renames"

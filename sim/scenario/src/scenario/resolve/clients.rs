@@ -19,6 +19,8 @@ const MAX_OPEN: u64 = 10_000_000;
 /// The maximum weight of a command in a mix.
 const MAX_WEIGHT: u64 = 1_000_000;
 
+/// Resolves the client groups. The limits on clients, open commands, connections and keys apply to
+/// the sum of all groups, and an error names the group that exceeds one.
 pub fn groups(
     written: &[ClientGroupSection],
     nodes: &[NodePlan],
@@ -27,10 +29,15 @@ pub fn groups(
     cluster: Option<&ClusterPlan>,
 ) -> Result<Vec<ClientGroup>> {
     let mut groups: Vec<ClientGroup> = Vec::new();
-    let (mut clients, mut commands, mut connections, mut keys) = (0_u64, 0_u64, 0_u64, 0_u64);
+    let mut clients = 0_u64;
+    let mut commands = 0_u64;
+    let mut connections = 0_u64;
+    let mut keys = 0_u64;
+
     for (index, group) in written.iter().enumerate() {
         let path = format!("clients[{index}]");
         let resolved = resolve_group(&path, group, nodes, names, limits, cluster)?;
+
         let count = u64::from(resolved.count);
         let workload = &resolved.workload;
         clients += count;
@@ -52,7 +59,9 @@ pub fn groups(
                 );
             }
         }
-        let (policy, workload) = (&resolved.policy, &resolved.workload);
+
+        // The policy and the workload must suit each other, and the cluster if there is one.
+        let policy = &resolved.policy;
         ClientSpec::new(policy.clone(), workload.clone(), nodes.len() as u16)
             .map_err(|message| FieldError::new(&path, message))?;
         if let Some(cluster) = cluster {
@@ -64,6 +73,8 @@ pub fn groups(
     Ok(groups)
 }
 
+/// Resolves one client group. By default it has one client, which connects to the first primary
+/// within the first 100 ms.
 fn resolve_group(
     path: &str,
     group: &ClientGroupSection,
@@ -74,6 +85,7 @@ fn resolve_group(
 ) -> Result<ClientGroup> {
     let count = group.count.unwrap_or(1);
     check::between(format!("{path}.count"), count, 1, MAX_CLIENTS)?;
+
     let mut policy = resolve_policy(
         &format!("{path}.policy"),
         group.policy.as_ref(),
@@ -84,6 +96,7 @@ fn resolve_group(
         policy.readonly = readonly;
     }
     check_workload(&format!("{path}.workload"), &group.workload)?;
+
     let (from, to) = match &group.arrive {
         Some(arrival) => (arrival.from, arrival.to),
         None => (
@@ -92,7 +105,8 @@ fn resolve_group(
         ),
     };
     check::ordered(format!("{path}.arrive"), from, to)?;
-    let (from, to) = (Time::ZERO + from, Time::ZERO + to);
+    let from = Time::ZERO + from;
+    let to = Time::ZERO + to;
     if to > limits.load_until {
         bail!(
             format!("{path}.arrive"),
@@ -100,6 +114,7 @@ fn resolve_group(
             limits.load_until
         );
     }
+
     let asks_sentinels = policy.sentinel.is_some();
     let start = match &group.start {
         Some(written) => names.starts(&format!("{path}.start"), written, asks_sentinels)?,
@@ -124,6 +139,7 @@ pub fn default_preset(in_cluster: bool) -> &'static str {
     }
 }
 
+/// Returns the chosen preset, or else the default one, with the scenario's changes applied.
 fn resolve_policy(
     path: &str,
     choice: Option<&ClientPolicySpec>,
@@ -143,6 +159,7 @@ fn resolve_policy(
         ));
     };
     let policy: Policy = check::with_changes(path, &preset.policy(), &choice.overrides)?;
+
     check_policy_mode(path, &choice.preset, &policy, cluster.is_some())?;
     if policy.sentinel.is_some() && !names.has_sentinels() {
         bail!(
@@ -151,6 +168,7 @@ fn resolve_policy(
             choice.preset
         );
     }
+
     for (field, span) in [
         ("dial_timeout", Some(policy.dial_timeout)),
         ("command_timeout", policy.command_timeout),
@@ -194,36 +212,64 @@ fn check_policy_mode(path: &str, preset: &str, policy: &Policy, cluster: bool) -
     Err(FieldError::new(path, message))
 }
 
+/// Checks that each number of a workload is within its limits.
 fn check_workload(path: &str, workload: &Workload) -> Result<()> {
-    let at = |field: &str| format!("{path}.{field}");
+    let field_path = |field: &str| format!("{path}.{field}");
     match workload.pace {
         WorkloadPace::Closed { workers, think } => {
-            check::between(at("pace.closed.workers"), workers, 1, u16::MAX.into())?;
-            check::not_longer_than_a_run(at("pace.closed.think"), think)?;
+            check::between(
+                field_path("pace.closed.workers"),
+                workers,
+                1,
+                u16::MAX.into(),
+            )?;
+            check::not_longer_than_a_run(field_path("pace.closed.think"), think)?;
         }
         WorkloadPace::Open { every, max_open } => {
-            check::require_positive(at("pace.open.every"), every)?;
-            check::between(at("pace.open.max_open"), max_open, 1, u16::MAX.into())?;
+            check::require_positive(field_path("pace.open.every"), every)?;
+            check::between(
+                field_path("pace.open.max_open"),
+                max_open,
+                1,
+                u16::MAX.into(),
+            )?;
         }
     }
-    let mut sum = 0;
+
+    let mut total_weight = 0;
     for (command, weight) in workload.mix.shares() {
-        check::between(at(&format!("mix.{command}")), weight, 0, MAX_WEIGHT)?;
-        sum += u64::from(weight);
+        check::between(field_path(&format!("mix.{command}")), weight, 0, MAX_WEIGHT)?;
+        total_weight += u64::from(weight);
     }
-    if sum == 0 {
+    if total_weight == 0 {
         let message = "every command has frequency 0: expected at least one above 0";
-        return Err(FieldError::new(at("mix"), message));
+        return Err(FieldError::new(field_path("mix"), message));
     }
-    check::between(at("keys"), workload.keys, 1, KEYS.into())?;
-    let most = u64::from(if workload.mix.mget > 0 {
-        workload.keys
+
+    check::between(field_path("keys"), workload.keys, 1, KEYS.into())?;
+    let max_mget_keys = if workload.mix.mget > 0 {
+        u64::from(workload.keys).min(255)
     } else {
         255
-    });
-    check::between(at("mget_keys"), workload.mget_keys, 1, most.min(255))?;
-    check::between(at("transaction_size"), workload.transaction_size, 1, 255)?;
-    check::between(at("pipeline"), workload.pipeline, 1, u16::MAX.into())?;
-    check::between(at("connections"), workload.connections, 1, 1_000)?;
-    check::not_longer_than_a_run(at("blpop_timeout"), workload.blpop_timeout)
+    };
+    check::between(
+        field_path("mget_keys"),
+        workload.mget_keys,
+        1,
+        max_mget_keys,
+    )?;
+    check::between(
+        field_path("transaction_size"),
+        workload.transaction_size,
+        1,
+        255,
+    )?;
+    check::between(
+        field_path("pipeline"),
+        workload.pipeline,
+        1,
+        u16::MAX.into(),
+    )?;
+    check::between(field_path("connections"), workload.connections, 1, 1_000)?;
+    check::not_longer_than_a_run(field_path("blpop_timeout"), workload.blpop_timeout)
 }

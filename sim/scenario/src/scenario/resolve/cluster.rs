@@ -18,10 +18,12 @@ const MAX_PER_TAG: u64 = 1_000_000;
 /// First and last slot of a range.
 type SlotBounds = (HashSlot, HashSlot);
 
+/// Resolves the `cluster` section and assigns the slots: evenly, unless some node lists its own.
+/// Without that section, no node may have a field of cluster mode.
 pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<ClusterPlan>> {
     let Some(written) = &scenario.cluster else {
-        let of_clusters = |node: &NodeSection| node.slots.is_some() || node.alone;
-        return match scenario.nodes.iter().position(of_clusters) {
+        let has_cluster_field = |node: &NodeSection| node.slots.is_some() || node.alone;
+        return match scenario.nodes.iter().position(has_cluster_field) {
             None => Ok(None),
             Some(index) if scenario.nodes[index].alone => Err(FieldError::new(
                 format!("nodes[{index}].alone"),
@@ -34,24 +36,28 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
             )),
         };
     };
+
     let keys_per_tag = written.keys_per_tag.unwrap_or(1);
     check::between("cluster.keys_per_tag", keys_per_tag, 1, MAX_PER_TAG)?;
     check_no_chains(nodes)?;
     let alone = resolve_lone_nodes(scenario, nodes)?;
-    let explicit = scenario.nodes.iter().any(|node| node.slots.is_some());
-    let slots = if explicit {
+
+    let lists_slots = scenario.nodes.iter().any(|node| node.slots.is_some());
+    let slots = if lists_slots {
         resolve_explicit_slots(scenario, nodes)?
     } else {
         even_slots(nodes, &alone)
     };
-    let free = first_free(&slots);
-    if let (Some((first, last)), false) = (free, written.uncovered) {
+    if let Some((first, last)) = first_free(&slots)
+        && !written.uncovered
+    {
         bail!(
             "nodes",
             "no node owns {}: expected it in some primary's \"slots\", or \"uncovered\": true in \"cluster\"",
             describe_slots(first, last)
         );
     }
+
     Ok(Some(ClusterPlan {
         slots,
         alone,
@@ -163,7 +169,12 @@ fn check_no_chains(nodes: &[NodePlan]) -> Result<()> {
 
 /// Returns for each node whether it starts alone. Such a node has no slots, replicas or primary.
 fn resolve_lone_nodes(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
-    for (index, node) in scenario.nodes.iter().enumerate().filter(|(_, it)| it.alone) {
+    for (index, node) in scenario
+        .nodes
+        .iter()
+        .enumerate()
+        .filter(|(_, node)| node.alone)
+    {
         let replica = (nodes.iter()).find(|other| other.replica_of == Some(NodeId(index as u16)));
         let what = match replica {
             Some(replica) => format!("\"{}\" is its replica", replica.name),
@@ -200,12 +211,13 @@ fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<SlotBounds>> {
     nodes.iter().zip(alone).map(share).collect()
 }
 
+/// Returns the sorted slot ranges that each node lists. A slot may have only one owner.
 fn resolve_explicit_slots(
     scenario: &ScenarioFile,
     nodes: &[NodePlan],
 ) -> Result<Vec<Vec<SlotBounds>>> {
     let mut owners: Vec<Option<&str>> = vec![None; usize::from(HASH_SLOTS)];
-    let mut all = Vec::with_capacity(nodes.len());
+    let mut ranges_by_node = Vec::with_capacity(nodes.len());
     for (index, node) in scenario.nodes.iter().enumerate() {
         let path = format!("nodes[{index}].slots");
         if node.slots.is_some() && node.replica_of.is_some() {
@@ -214,6 +226,7 @@ fn resolve_explicit_slots(
                 "a replica has no slots of its own: expected them at its primary"
             );
         }
+
         let mut ranges = Vec::new();
         for (nth, text) in node.slots.iter().flatten().enumerate() {
             let path = format!("{path}[{nth}]");
@@ -230,9 +243,9 @@ fn resolve_explicit_slots(
             ranges.push((first, last));
         }
         ranges.sort();
-        all.push(ranges);
+        ranges_by_node.push(ranges);
     }
-    Ok(all)
+    Ok(ranges_by_node)
 }
 
 /// Parses `7000` or `0-5460`.

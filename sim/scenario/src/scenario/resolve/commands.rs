@@ -28,6 +28,7 @@ pub(super) fn check_mode(command: Command, cluster: bool) -> Result<(), String> 
                 .to_owned(),
         );
     }
+
     let kind = command.kind();
     match (kind, cluster) {
         (CommandKind::Failover, true) => Err(

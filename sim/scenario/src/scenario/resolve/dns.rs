@@ -30,6 +30,7 @@ pub(super) fn plan(
     let failure_latency = section.failure_latency.unwrap_or_default();
     check::not_longer_than_a_run("dns.failure_latency", failure_latency)?;
     check::between("dns.records", section.records.len() as u64, 0, MAX_RECORDS)?;
+
     let mut builder = DnsPlanBuilder {
         section,
         names,
@@ -41,6 +42,8 @@ pub(super) fn plan(
         let record = builder.add(&named.name, DnsTarget::LoadBalancer(address));
         builder.plan.records[record].address = Some(address);
     }
+
+    // The entries of `dns.records` change those records, or add new ones.
     let mut listed = BTreeSet::new();
     for (index, written) in section.records.iter().enumerate() {
         let path = format!("dns.records[{index}]");
@@ -53,6 +56,7 @@ pub(super) fn plan(
         }
     }
     builder.add_announced(real);
+
     let mut plan = builder.plan;
     plan.uses_hostnames = section.hostnames;
     plan.failure_latency = failure_latency;
@@ -101,18 +105,22 @@ impl DnsPlanBuilder<'_> {
         let sentinels = (self.names.sentinels().zip(0..))
             .map(|(name, id)| (InstanceId::Sentinel(SentinelId(id)), name.replace('/', "-")));
         let names = scenario.names.iter();
-        let mut taken: BTreeSet<String> = names.map(|it| it.name.to_ascii_lowercase()).collect();
+        let mut taken: BTreeSet<String> =
+            names.map(|named| named.name.to_ascii_lowercase()).collect();
+
         for (process, mut name) in nodes.chain(sentinels) {
             let mut number = self.plan.records.len();
             while !is_host_name(&name) || !taken.insert(name.clone()) {
                 name = format!("host-{number}");
                 number += 1;
             }
+
             let index = self.add(&name, DnsTarget::Processes(vec![process]));
             // The short name of a host is its `hostname`, which is the whole of its node's name.
             let record = &mut self.plan.records[index];
             record.short_length = record.name.len();
             self.plan.hosts.push((process, index));
+
             if let Some(domain) = &self.section.domain {
                 require_host_name("dns.domain", domain)?;
                 let full = format!("{name}.{}", domain.trim_end_matches('.'));
@@ -127,7 +135,9 @@ impl DnsPlanBuilder<'_> {
     fn add_written(&mut self, path: &str, written: &DnsRecordSpec) -> Result<usize> {
         require_host_name(&format!("{path}.name"), &written.name)?;
         check_times(path, written.ttl, written.delay)?;
-        let (name, at_targets) = (quoted(&written.name), format!("{path}.leads_to"));
+
+        let name = quoted(&written.name);
+        let at_targets = format!("{path}.leads_to");
         let index = match (self.plan.find(&written.name), &written.leads_to) {
             (Some(index), None) => index,
             (None, Some(list)) => {
@@ -143,6 +153,7 @@ impl DnsPlanBuilder<'_> {
                 "missing field \"leads_to\": expected the nodes or Sentinels behind {name}"
             ),
         };
+
         let record = &mut self.plan.records[index];
         if let DnsTarget::LoadBalancer(_) = record.target {
             record.target = DnsTarget::Name(index - self.plan.hosts.len());
@@ -159,7 +170,9 @@ impl DnsPlanBuilder<'_> {
         let is_node = |process: &InstanceId| matches!(process, InstanceId::Node(_));
         Ok(match name {
             "nodes" => all.filter(is_node).collect(),
-            SENTINEL if self.names.has_sentinels() => all.filter(|it| !is_node(it)).collect(),
+            SENTINEL if self.names.has_sentinels() => {
+                all.filter(|process| !is_node(process)).collect()
+            }
             _ => vec![resolve_process(path, name, self.names)?],
         })
     }

@@ -8,6 +8,8 @@ use crate::scenario::quoted;
 use crate::scenario::server_expectation::{ReleaseRange, ServerExpectation};
 use rebound_server::valkey::Behaviour;
 
+/// Resolves the entries of `expect`. One that names neither behaviours nor servers applies to the
+/// behaviour `default`.
 pub(crate) fn resolve_expectations(
     written: &[ExpectationSpec],
     default: &'static Behaviour,
@@ -18,6 +20,7 @@ pub(crate) fn resolve_expectations(
         let path = format!("expect[{index}]");
         let behaviours = resolve_behaviours(&path, expected, default, &expectations)?;
         check_findings(&path, expected, checks)?;
+
         if let (Some(max), Some(least)) = (expected.max_chain, expected.min_max_chain)
             && least > max
         {
@@ -26,6 +29,7 @@ pub(crate) fn resolve_expectations(
                 "{least} exceeds max_chain ({max}): no sweep can satisfy both"
             );
         }
+
         let verdict = verdict(&path, expected)?;
         check_verdict(&path, verdict)?;
         expectations.push(Expectation {
@@ -54,13 +58,18 @@ pub(crate) fn server_expectations(written: &[ExpectationSpec]) -> Result<Vec<Ser
             }
             continue;
         };
+
         if expected.behaviours.is_some() {
             bail!(
                 path,
                 "both \"behaviours\" and \"servers\": write an entry for each"
             );
         }
-        let Some(reason) = expected.reason.clone().filter(|it| !it.trim().is_empty()) else {
+        let Some(reason) = expected
+            .reason
+            .clone()
+            .filter(|reason| !reason.trim().is_empty())
+        else {
             bail!(
                 path,
                 "no \"reason\": say why these servers have an expectation of their own"
@@ -72,7 +81,8 @@ pub(crate) fn server_expectations(written: &[ExpectationSpec]) -> Result<Vec<Ser
                 "an empty list: expected at least one server"
             );
         }
-        let range = |(number, text): (usize, &String)| {
+
+        let parse_range = |(number, text): (usize, &String)| {
             ReleaseRange::parse(text).ok_or_else(|| {
                 let problem = format!(
                     "found {}, expected \"valkey\" or \"redis\", a version such as \"redis-7.0\", \
@@ -89,7 +99,7 @@ pub(crate) fn server_expectations(written: &[ExpectationSpec]) -> Result<Vec<Ser
             releases: servers
                 .iter()
                 .enumerate()
-                .map(range)
+                .map(parse_range)
                 .collect::<Result<_>>()?,
         });
     }
@@ -118,6 +128,8 @@ fn verdict(path: &str, expected: &ExpectationSpec) -> Result<ExpectedVerdict> {
     }
 }
 
+/// Returns the behaviours that an entry applies to: none if it names real servers. A behaviour may
+/// have only one entry, so it must not occur in an `earlier` one.
 fn resolve_behaviours(
     path: &str,
     expected: &ExpectationSpec,
@@ -127,8 +139,14 @@ fn resolve_behaviours(
     if expected.servers.is_some() {
         return Ok(Vec::new());
     }
+
+    let has_entry = |behaviour: &'static Behaviour| {
+        earlier
+            .iter()
+            .any(|entry| entry.behaviours.contains(&behaviour))
+    };
     let Some(written) = &expected.behaviours else {
-        if earlier.iter().any(|e| e.behaviours.contains(&default)) {
+        if has_entry(default) {
             return Err(duplicate_error(format!("{path}.behaviours"), default));
         }
         return Ok(vec![default]);
@@ -139,16 +157,17 @@ fn resolve_behaviours(
             "an empty list: expected at least one behaviour"
         );
     }
-    let mut found = Vec::new();
+
+    let mut behaviours = Vec::new();
     for (index, name) in written.iter().enumerate() {
         let at = format!("{path}.behaviours[{index}]");
         let behaviour = names::behaviour(&at, name)?;
-        if found.contains(&behaviour) || earlier.iter().any(|e| e.behaviours.contains(&behaviour)) {
+        if behaviours.contains(&behaviour) || has_entry(behaviour) {
             return Err(duplicate_error(at, behaviour));
         }
-        found.push(behaviour);
+        behaviours.push(behaviour);
     }
-    Ok(found)
+    Ok(behaviours)
 }
 
 fn duplicate_error(path: String, behaviour: &Behaviour) -> FieldError {

@@ -27,7 +27,8 @@ pub(super) fn phases(scenario: &ScenarioFile) -> RunPhasesSection {
     let last = times
         .max()
         .filter(|last| (Duration::secs(8)..super::LONGEST_RUN).contains(last));
-    if let (None, None, Some(last)) = (phases.faults_until, phases.load_until, last) {
+    let sets_neither_end = phases.faults_until.is_none() && phases.load_until.is_none();
+    if sets_neither_end && let Some(last) = last {
         phases.faults_until = Some(last + Duration::secs(30));
         phases.load_until = Some(last + Duration::secs(60));
     }
@@ -40,46 +41,60 @@ pub(super) fn phases_around_faults(
     written: &Value,
     usual: &RunPhasesSection,
 ) -> Option<RunPhasesSection> {
-    let time = |value: &Value| {
+    if scenario.phases.faults_until.is_some() {
+        return None;
+    }
+
+    let steps = [&written["timeline"], &written["faults"]["may"]]
+        .into_iter()
+        .filter_map(Value::as_array)
+        .flatten();
+    let last_end = Duration(steps.map(latest_end_nanos).max()?);
+    let load_until = scenario.phases.load_until;
+    let end = last_end.min(load_until.unwrap_or(super::LONGEST_RUN));
+
+    let usual_end = usual.faults_until.unwrap_or(Duration::secs(5));
+    if end <= usual_end || end >= super::LONGEST_RUN {
+        return None;
+    }
+    Some(RunPhasesSection {
+        faults_until: Some(end),
+        load_until: load_until.or(Some(end + Duration::secs(30))),
+        ..usual.clone()
+    })
+}
+
+/// Returns the latest time at which a written step or random fault ends. A field that is absent or
+/// invalid counts as zero.
+fn latest_end_nanos(step: &Value) -> u64 {
+    let nanos = |value: &Value| {
         value
             .as_str()
             .and_then(|text| Duration::parse(text).ok())
             .map_or(0, Duration::as_nanos)
     };
-    let steps = [&written["timeline"], &written["faults"]["may"]]
+
+    let actions = step["do"]
+        .as_object()
         .into_iter()
-        .filter_map(Value::as_array)
-        .flatten();
-    let ends = steps.map(|step| {
-        let actions = step["do"]
-            .as_object()
-            .into_iter()
-            .flat_map(|action| action.values());
-        let lengths = actions
-            .flat_map(|fields| [&fields["lasts"], &fields["restart_after"]])
-            .chain([&step["lasts"][1]])
-            .map(time);
-        // A fault without an end must still begin before the others heal.
-        let length = lengths.fold(Duration::secs(1).as_nanos(), u64::max);
-        [
-            &step["at"],
-            &step["not_before"],
-            &step["after"],
-            &step["between"][1],
-        ]
-        .map(time)
+        .flat_map(|action| action.values());
+    let lengths = actions
+        .flat_map(|fields| [&fields["lasts"], &fields["restart_after"]])
+        .chain([&step["lasts"][1]])
+        .map(nanos);
+    // A fault without an end must still begin before the others heal.
+    let length = lengths.fold(Duration::secs(1).as_nanos(), u64::max);
+
+    let delays = [
+        &step["at"],
+        &step["not_before"],
+        &step["after"],
+        &step["between"][1],
+    ];
+    delays
         .into_iter()
+        .map(nanos)
         .fold(length, u64::saturating_add)
-    });
-    let load_until = scenario.phases.load_until;
-    let end = Duration(ends.max()?).min(load_until.unwrap_or(super::LONGEST_RUN));
-    let is_longer =
-        end > usual.faults_until.unwrap_or(Duration::secs(5)) && end < super::LONGEST_RUN;
-    (scenario.phases.faults_until.is_none() && is_longer).then(|| RunPhasesSection {
-        faults_until: Some(end),
-        load_until: load_until.or(Some(end + Duration::secs(30))),
-        ..usual.clone()
-    })
 }
 
 /// Resolves the name of a node or of one particular Sentinel.
@@ -135,12 +150,15 @@ fn reserve(
     context: &mut ActionResolveContext<'_>,
 ) -> Result<Addr> {
     check::require_identifier(path, text)?;
-    let (found, addresses) = (quoted(text), &mut *context.addresses);
+    let found = quoted(text);
+    let addresses = &mut *context.addresses;
+
     let port = match process {
         InstanceId::Node(node) => addresses.entry(AddressBook::of(node)).port,
         InstanceId::Sentinel(_) => sentinel::PORT,
     };
-    let host = split_host_and_port(text).filter(|(_, own)| own.is_none_or(|own| own == port));
+    let host = split_host_and_port(text)
+        .filter(|(_, written_port)| written_port.is_none_or(|written_port| written_port == port));
     let Some((host, _)) = host else {
         bail!(
             path,
@@ -148,10 +166,11 @@ fn reserve(
         );
     };
     let addr = (addresses.intern(host, port)).map_err(|why| FieldError::new(path, why))?;
-    let of_sentinels = &mut context.real.extensions.sentinel_addresses;
-    let sentinel = of_sentinels
+
+    let sentinel_addresses = &mut context.real.extensions.sentinel_addresses;
+    let sentinel = sentinel_addresses
         .iter()
-        .find(|(own, _)| *own == addr)
+        .find(|(reserved, _)| *reserved == addr)
         .map(|(_, id)| InstanceId::Sentinel(*id));
     // Only the run shows whether the other node has left the address by then.
     if matches!(process, InstanceId::Node(_))
@@ -160,6 +179,7 @@ fn reserve(
     {
         return Ok(addr);
     }
+
     let is_taken = match addresses.node(addr).map(InstanceId::Node).or(sentinel) {
         Some(owner) => owner != process,
         None => addr < context.names.first_free_address(),
@@ -170,9 +190,14 @@ fn reserve(
             "{found} belongs to a Sentinel or to a name: expected an unused address, or that of a stopped node"
         );
     }
+
     match process {
         InstanceId::Node(node) => addresses.reserve(addr, node),
-        InstanceId::Sentinel(id) => of_sentinels.extend(sentinel.is_none().then_some((addr, id))),
+        InstanceId::Sentinel(id) => {
+            if sentinel.is_none() {
+                sentinel_addresses.push((addr, id));
+            }
+        }
     }
     Ok(addr)
 }
@@ -187,6 +212,7 @@ pub(super) fn restart_with(
 ) -> Result<TimelineAction> {
     let at = |field: &str| format!("{path}.{field}");
     let process = resolve_instance(at("node"), name, context.names)?;
+
     let version = behaviour.map(|name| -> Result<RestartVersion> {
         let behaviour = match process {
             InstanceId::Node(_) => nodes::node_behaviour(at("behaviour"), name)?,
@@ -197,6 +223,7 @@ pub(super) fn restart_with(
             behaviour,
         })
     });
+
     let address = match (address, old_address) {
         (Some(text), old) => Some((
             reserve(&at("address"), process, text, context)?,
@@ -208,6 +235,7 @@ pub(super) fn restart_with(
         ),
         (None, None) => None,
     };
+
     let version = version.transpose()?;
     Ok(TimelineAction::RestartWith(
         process,
@@ -233,34 +261,49 @@ pub(super) fn terminate(
     Ok(TimelineAction::Terminate(process, grace))
 }
 
+/// Resolves the state that a step waits for, and the process that must reach it.
 pub(super) fn wait(
     path: &str,
     written: &WaitSpec,
     names: &ScenarioNameTable<'_>,
 ) -> Result<StepWait> {
-    let (at, state) = (|field: &str| format!("{path}.{field}"), written.is);
-    let process = match (&written.node, state == AwaitedState::ClusterHealthy) {
-        (None, _) if state == AwaitedState::Accepted => None,
-        (Some(_), _) if state == AwaitedState::Accepted => bail!(
-            at("node"),
-            "\"accepted\" concerns the previous step: expected no \"node\""
-        ),
-        (None, true) if names.is_cluster() => None,
-        (None, true) => bail!(
-            at("is"),
-            "standalone servers have no cluster state: expected \"in-sync\" and a \"node\""
-        ),
-        (Some(_), true) => bail!(
-            at("node"),
-            "\"cluster-healthy\" concerns all nodes: expected no \"node\""
-        ),
-        (None, false) => bail!(
-            path,
-            "missing field \"node\": expected the node that must be {}",
-            state.name()
-        ),
-        (Some(name), false) => Some(resolve_instance(at("node"), name, names)?),
+    let at = |field: &str| format!("{path}.{field}");
+    let state = written.is;
+
+    // Two states concern no single process. The others need one.
+    let process = if state == AwaitedState::Accepted {
+        if written.node.is_some() {
+            bail!(
+                at("node"),
+                "\"accepted\" concerns the previous step: expected no \"node\""
+            );
+        }
+        None
+    } else if state == AwaitedState::ClusterHealthy {
+        if written.node.is_some() {
+            bail!(
+                at("node"),
+                "\"cluster-healthy\" concerns all nodes: expected no \"node\""
+            );
+        }
+        if !names.is_cluster() {
+            bail!(
+                at("is"),
+                "standalone servers have no cluster state: expected \"in-sync\" and a \"node\""
+            );
+        }
+        None
+    } else {
+        let Some(name) = &written.node else {
+            bail!(
+                path,
+                "missing field \"node\": expected the node that must be {}",
+                state.name()
+            );
+        };
+        Some(resolve_instance(at("node"), name, names)?)
     };
+
     let suits_sentinel = matches!(state, AwaitedState::Ready | AwaitedState::Stopped);
     if matches!(process, Some(InstanceId::Sentinel(_))) && !suits_sentinel {
         bail!(
@@ -269,6 +312,7 @@ pub(super) fn wait(
             state.name()
         );
     }
+
     if let Some(within) = written.within {
         check::not_longer_than_a_run(at("within"), within)?;
     }

@@ -39,20 +39,19 @@ impl<'s> ScenarioNameTable<'s> {
     /// Collects the names and rejects duplicates. `sentinel` is reserved if there are Sentinels.
     pub fn new(scenario: &'s ScenarioFile) -> Result<ScenarioNameTable<'s>> {
         check_numbers(scenario)?;
-        let (nodes, groups) = (&scenario.nodes, &scenario.clients);
+        let nodes = &scenario.nodes;
+        let groups = &scenario.clients;
         let sentinels = sentinel_names(scenario);
+
+        // Nodes, client groups and DNS names share one namespace.
+        let node_names = (nodes.iter().enumerate())
+            .map(|(index, node)| (format!("nodes[{index}].name"), node.name.as_str()));
+        let group_names = (groups.iter().enumerate())
+            .map(|(index, group)| (format!("clients[{index}].name"), group.name.as_str()));
+        let dns_names = (scenario.names.iter().enumerate())
+            .map(|(index, named)| (format!("names[{index}].name"), named.name.as_str()));
         let mut seen: BTreeMap<String, String> = BTreeMap::new();
-        let indices = (nodes.iter().enumerate())
-            .map(|(i, node)| (format!("nodes[{i}].name"), node.name.as_str()))
-            .chain(
-                (groups.iter().enumerate())
-                    .map(|(i, group)| (format!("clients[{i}].name"), group.name.as_str())),
-            )
-            .chain(
-                (scenario.names.iter().enumerate())
-                    .map(|(i, named)| (format!("names[{i}].name"), named.name.as_str())),
-            );
-        for (path, name) in indices {
+        for (path, name) in node_names.chain(group_names).chain(dns_names) {
             check::require_identifier(&path, name)?;
             if SETS.iter().any(|set| set.eq_ignore_ascii_case(name)) {
                 bail!(
@@ -75,6 +74,7 @@ impl<'s> ScenarioNameTable<'s> {
                 return Err(FieldError::new(path, message));
             }
         }
+
         Ok(ScenarioNameTable {
             nodes: nodes.iter().map(|node| node.name.as_str()).collect(),
             groups: groups.iter().map(|group| group.name.as_str()).collect(),
@@ -203,6 +203,7 @@ impl<'s> ScenarioNameTable<'s> {
             "bus" if self.cluster => return Ok(HostSelector::Bus),
             _ => {}
         }
+
         let path = path.into();
         if let Some(zone) = zones::resolve_target(&self.zones, &path, name)? {
             return Ok(HostSelector::Zone(zone));
@@ -210,6 +211,7 @@ impl<'s> ScenarioNameTable<'s> {
         if let Some(zone) = name.strip_prefix(OUTSIDE) {
             return zones::resolve_zone(&self.zones, &path, zone).map(HostSelector::OutsideZone);
         }
+
         let (host, on_the_bus) = match name.strip_suffix(BUS) {
             Some(host) => (host, true),
             None => (name, name == "bus"),
@@ -223,6 +225,7 @@ impl<'s> ScenarioNameTable<'s> {
         if on_the_bus {
             return self.node(path, host).map(HostSelector::BusOf);
         }
+
         if let Some(node) = self.find_node(name) {
             return Ok(HostSelector::Node(node));
         }
@@ -235,6 +238,8 @@ impl<'s> ScenarioNameTable<'s> {
         if !self.sentinels.is_empty() && name == SENTINEL {
             return Ok(HostSelector::Sentinels);
         }
+
+        // Nothing has this name. Only the wording of the error remains.
         if self.zones.find(name).is_some() {
             return Err(FieldError::new(path, self.no_node_error(name)));
         }
@@ -256,26 +261,29 @@ impl<'s> ScenarioNameTable<'s> {
         to: &PathEndHosts,
         both_ways: bool,
     ) -> Result<Vec<(HostSelector, HostSelector)>> {
-        let opens = self.end(&format!("{path}.from"), from)?;
-        let accepts = self.end(&format!("{path}.to"), to)?;
-        let number = opens.len() * accepts.len();
-        if number > MAX_PAIRS {
+        let openers = self.end(&format!("{path}.from"), from)?;
+        let acceptors = self.end(&format!("{path}.to"), to)?;
+        let pair_count = openers.len() * acceptors.len();
+        if pair_count > MAX_PAIRS {
             bail!(
                 path,
-                "{number} pairs of names: expected {MAX_PAIRS} at most"
+                "{pair_count} pairs of names: expected {MAX_PAIRS} at most"
             );
         }
+
         let mut pairs = Vec::new();
-        let mut unconnected = None;
-        for (accepts, name) in accepts.into_iter().zip(&to.0) {
-            for opens in &opens {
+        let mut first_reason = None;
+        for (accepts, name) in acceptors.into_iter().zip(&to.0) {
+            for opens in &openers {
                 match why_unconnected(*opens, accepts, name, both_ways) {
-                    Some(reason) => unconnected = unconnected.or(Some(reason)),
+                    Some(reason) => first_reason = first_reason.or(Some(reason)),
                     None => pairs.push((*opens, accepts)),
                 }
             }
         }
-        match unconnected {
+
+        // A pair that never connects is a mistake only if no other pair remains.
+        match first_reason {
             Some(reason) if pairs.is_empty() => Err(FieldError::new(format!("{path}.to"), reason)),
             Some(_) | None => Ok(pairs),
         }
@@ -287,7 +295,8 @@ impl<'s> ScenarioNameTable<'s> {
         path: &str,
         groups: &[PathEndHosts],
     ) -> Result<Vec<(HostSelector, HostSelector)>> {
-        let (mut earlier, mut pairs) = (Vec::new(), Vec::new());
+        let mut earlier = Vec::new();
+        let mut pairs = Vec::new();
         for (index, group) in groups.iter().enumerate() {
             let path = format!("{path}[{index}]");
             let hosts = self.end(&path, group)?;
@@ -298,6 +307,7 @@ impl<'s> ScenarioNameTable<'s> {
                         "\"{name}\" is in an earlier group too: expected each host in one group"
                     );
                 }
+
                 let peers = earlier
                     .iter()
                     .filter(|peer| why_unconnected(**peer, *host, name, true).is_none());
@@ -311,6 +321,7 @@ impl<'s> ScenarioNameTable<'s> {
             }
             earlier.extend(hosts);
         }
+
         if pairs.is_empty() {
             bail!(
                 path,
@@ -351,21 +362,23 @@ pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
     let mut taken: BTreeMap<(String, u16), usize> = BTreeMap::new();
     for (index, node) in scenario.nodes.iter().enumerate() {
         let at = |field: &str| format!("nodes[{index}].{field}");
-        let Some((host, in_name)) = split_host_and_port(&node.name) else {
+        let Some((host, port_in_name)) = split_host_and_port(&node.name) else {
             bail!(
                 at("name"),
                 "name {}: expected HOST, HOST:PORT or [IPV6]:PORT, with a port from 1 to 65535",
                 quoted(&node.name)
             );
         };
-        let port = node.port.or(in_name).unwrap_or(6379);
+
+        let port = node.port.or(port_in_name).unwrap_or(6379);
         check::between(at("port"), port, 1, 65_535)?;
-        if let Some(other) = in_name.filter(|other| *other != port) {
+        if let Some(other) = port_in_name.filter(|other| *other != port) {
             bail!(
                 at("port"),
                 "found {port}, but the name says {other}: expected one port"
             );
         }
+
         if let Some(other) = taken.insert((host.to_ascii_lowercase(), port), index) {
             bail!(
                 at("name"),
@@ -374,6 +387,7 @@ pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
         }
         nodes.push((host, port));
     }
+
     for (index, DnsName { name, .. }) in scenario.names.iter().enumerate() {
         let is_taken = taken.contains_key(&(name.to_ascii_lowercase(), DNS_NAME_PORT));
         if split_host_and_port(name) != Some((name, None)) || is_taken {
@@ -384,6 +398,7 @@ pub(super) fn address_book(scenario: &ScenarioFile) -> Result<AddressBook> {
             );
         }
     }
+
     let named = scenario.nodes.iter().zip(nodes);
     Ok(AddressBook::new(
         named.map(|(node, (_, port))| (node.name.clone(), port)),
@@ -410,15 +425,16 @@ fn why_unconnected(
     name: &str,
     both_ways: bool,
 ) -> Option<String> {
-    let one = matches!(
+    let is_single_host = matches!(
         opens,
         HostSelector::Node(_) | HostSelector::BusOf(_) | HostSelector::Sentinel(_)
     );
-    if opens == accepts && one {
+    if opens == accepts && is_single_host {
         return Some(format!(
             "\"{name}\" has no connections to itself: expected another host"
         ));
     }
+
     let reason = match (kind_of(opens), kind_of(accepts)) {
         (HostKind::Clients, HostKind::Clients) => "there are no connections between clients",
         (HostKind::Sentinels | HostKind::Nodes, HostKind::Clients) if !both_ways => {

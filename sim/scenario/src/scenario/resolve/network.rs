@@ -20,6 +20,8 @@ pub(in crate::scenario) fn is_default_latency(latency: &Distribution) -> bool {
     resolve_shape("network.latency", &DEFAULT_LATENCY).is_ok_and(|default| default == *latency)
 }
 
+/// Resolves the `network` section. Profile 0 and path 0 are the default, from all hosts to all. A
+/// listed path changes that profile, and its backward direction changes the forward one.
 pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Result<NetworkPlan> {
     let default = LatencyLossProfile {
         latency: match &written.latency {
@@ -35,6 +37,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
         forward: 0,
         backward: 0,
     }];
+
     for (index, path) in written.paths.iter().enumerate() {
         let at = format!("network.paths[{index}]");
         let ends = names.ends(&at, &path.from, &path.to, false)?;
@@ -49,6 +52,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
             )?,
             None => forward,
         };
+
         paths.extend(ends.into_iter().map(|(from, to)| NetworkPathPlan {
             from,
             to,
@@ -62,6 +66,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
             );
         }
     }
+
     Ok(NetworkPlan {
         tcp: resolve_tcp_timers(&written.tcp)?,
         profiles,

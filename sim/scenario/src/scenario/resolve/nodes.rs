@@ -23,6 +23,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
     let shared = resolve_config("config", &Config::default(), scenario.config.as_ref())?;
     let ids = written.iter().zip(0..);
     let ids: BTreeMap<&str, NodeId> = ids.map(|(node, id)| (&*node.name, NodeId(id))).collect();
+
     let mut nodes = Vec::with_capacity(written.len());
     for (index, node) in written.iter().enumerate() {
         let path = format!("nodes[{index}]");
@@ -36,13 +37,14 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
             config: resolve_config(&format!("{path}.config"), &shared, node.config.as_ref())?,
         });
     }
+
     check_no_cycles(&nodes)?;
     let mut primaries = (nodes.iter().enumerate()).filter(|(_, node)| node.replica_of.is_none());
-    if let (Some((_, first)), Some((index, second)), false) = (
-        primaries.next(),
-        primaries.next(),
-        scenario.allow_several_primaries || scenario.cluster.is_some(),
-    ) {
+    let allows_several = scenario.allow_several_primaries || scenario.cluster.is_some();
+    if !allows_several
+        && let Some((_, first)) = primaries.next()
+        && let Some((index, second)) = primaries.next()
+    {
         bail!(
             format!("nodes[{index}]"),
             "\"{}\" and \"{}\" are both primaries at the start: expected \"replica_of\", or \"allow_several_primaries\": true",
@@ -50,6 +52,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
             second.name
         );
     }
+
     Ok((nodes, names::address_book(scenario)?))
 }
 
@@ -71,13 +74,13 @@ pub fn named(
 
 /// Returns the health checks, each after the index of its name.
 pub(super) fn proxies(scenario: &ScenarioFile) -> Result<Vec<(usize, ProxyHealthCheck)>> {
-    let checks = Vec::from_iter(
-        scenario
-            .names
-            .iter()
-            .enumerate()
-            .filter_map(|(index, name)| Some((index, name.health_check?))),
-    );
+    let checks: Vec<_> = scenario
+        .names
+        .iter()
+        .enumerate()
+        .filter_map(|(index, name)| Some((index, name.health_check?)))
+        .collect();
+
     for (index, health) in &checks {
         let path = |field| format!("names[{index}].health_check.{field}");
         for (field, time) in [("every", Some(health.every)), ("timeout", health.timeout)] {
@@ -157,10 +160,11 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
     let Some(ConfigOverrides(changes)) = changes else {
         return Ok(base.clone());
     };
+
     let mut changes = changes.clone();
     if let Some(persistence) = changes.get_mut("persistence") {
         let known = ["none", NO_VOLUME, "last-sync", "everything"];
-        if let Some(unknown) = persistence.as_str().filter(|it| !known.contains(it)) {
+        if let Some(unknown) = persistence.as_str().filter(|value| !known.contains(value)) {
             return Err(FieldError::new(
                 format!("{path}.persistence"),
                 no_such("value", "values", unknown, &known),
@@ -170,6 +174,7 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
             *persistence = "none".into();
         }
     }
+
     let config = super::cluster::config_with_changes(path, base, &changes)?;
     let at = |key: &str| format!("{path}.{key}");
     // These are the simulator's limits, which differ from those of `CONFIG SET`.
@@ -187,6 +192,7 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
     let backlog = Parameter::ReplBacklogSize.name();
     check::between(at(backlog), config.repl_backlog_size, 0, 1 << 40)?;
     check::between(at("value-size"), config.value_size, 0, 1 << 20)?;
+
     if config.appendonly && config.persistence == Persistence::Everything {
         bail!(
             at("persistence"),
@@ -203,6 +209,7 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
             ),
         ));
     }
+
     let delays = [
         (
             Parameter::ReplDisklessSyncDelay,

@@ -50,6 +50,7 @@ pub(super) fn resolve_action(
     let target = resolve_process(format!("{path}.node"), node, names)?;
     let first = plan.commands.len() as u32;
     let mut open_transaction = None;
+
     for (index, written) in run.iter().enumerate() {
         let path = format!("{path}.run[{index}]");
         let words: Vec<&str> = match written {
@@ -65,6 +66,7 @@ pub(super) fn resolve_action(
             text: words.join(" "),
             connection,
         };
+
         if command.is("MULTI") {
             open_transaction = Some(path);
         } else if ["EXEC", "DISCARD", "RESET"]
@@ -75,13 +77,17 @@ pub(super) fn resolve_action(
         }
         plan.commands.push(command);
     }
+
     // The steps of `command` share the first connection, and must not be queued.
-    if let Some(path) = open_transaction.filter(|_| connection == 0) {
+    if connection == 0
+        && let Some(path) = open_transaction
+    {
         bail!(
             path,
             "MULTI without EXEC: expected \"EXEC\" or \"DISCARD\" after it in the same \"run\""
         );
     }
+
     Ok(TimelineAction::Send(
         target,
         first..plan.commands.len() as u32,
@@ -115,6 +121,8 @@ fn check_allowed(words: &[&str]) -> std::result::Result<(), String> {
     };
     let words: Vec<String> = words.iter().map(lower).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
+
+    // The settings that the command changes, and the prefix of their names in `server_config`.
     let (prefix, settings) = match words[..] {
         [] => return Err("empty command".to_owned()),
         ["config", "set", ..] => ("", &words[2..]),
@@ -123,12 +131,15 @@ fn check_allowed(words: &[&str]) -> std::result::Result<(), String> {
         }
         _ => ("", &[][..]),
     };
+
     for (names, reason) in REFUSED {
-        let starts = |name: &&&str| words.starts_with(&name.split(' ').collect::<Vec<_>>());
-        if let Some(name) = names.iter().find(starts) {
+        let is_this_command =
+            |name: &&&str| words.starts_with(&name.split(' ').collect::<Vec<_>>());
+        if let Some(name) = names.iter().find(is_this_command) {
             return Err(format!("{} {reason}: remove it", name.to_ascii_uppercase()));
         }
     }
+
     // Some options of `SENTINEL SET` take two values, so any of its words may be a name.
     let step = if prefix.is_empty() { 2 } else { 1 };
     for pair in settings.windows(2).step_by(step) {

@@ -165,6 +165,8 @@ fn setting_values(value: &Value) -> Option<Vec<String>> {
     lines.iter().map(text).collect()
 }
 
+/// Resolves a `server_config` to one setting for each line, with the name in lower case. `service`
+/// is the name under which Sentinels monitor the primary.
 pub(super) fn resolve_settings(
     path: &str,
     written: &ServerConfig,
@@ -174,10 +176,11 @@ pub(super) fn resolve_settings(
     for (key, value) in written {
         let problem = |message: &str| FieldError::new(format!("{path}.{key}"), message);
         let name = key.to_ascii_lowercase();
+
         // The server unquotes and splits a line, so only a plain name is sure to mean itself.
         let word = name.strip_prefix("sentinel ").unwrap_or(&name);
-        let plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-        if word.is_empty() || !word.chars().all(plain) {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+        if word.is_empty() || !word.chars().all(is_plain) {
             return Err(problem(
                 "expected the name of a setting, such as \"maxmemory\"",
             ));
@@ -187,6 +190,7 @@ pub(super) fn resolve_settings(
                 "expected text; \"requirepass\": true belongs in \"config\"",
             ));
         }
+
         let expected = "expected one line of text, a number, true, false, or a list of these";
         for value in setting_values(value).ok_or_else(|| problem(expected))? {
             if let Some(reason) = refusal(&name, &value) {
@@ -199,24 +203,28 @@ pub(super) fn resolve_settings(
     Ok(settings)
 }
 
-/// Checks every `server_config` of a scenario.
+/// Checks every `server_config` of a scenario, and collects the fields that extend its plan.
 pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
     let service = sentinel::service_name(scenario)?;
+
     let shared = resolve_settings("server_config", &scenario.server_config, service)?;
     let mut plan = RealServerPlan::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
-        let own = resolve_settings(
+        let node_settings = resolve_settings(
             &format!("nodes[{index}].server_config"),
             &node.server_config,
             service,
         )?;
-        plan.node_settings.push([shared.clone(), own].concat());
+        plan.node_settings
+            .push([shared.clone(), node_settings].concat());
     }
+
     if let Some(sentinel) = &scenario.sentinel {
         plan.sentinel_settings =
             resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
     }
-    plan.extensions.localhost_name = scenario.names.iter().position(|it| it.on_localhost);
+
+    plan.extensions.localhost_name = scenario.names.iter().position(|name| name.on_localhost);
     if let Some(saved) = &scenario.reproduces {
         plan.extensions.saved_limits = saved.limits;
         check_one_line("reproduces.symptom".to_owned(), &saved.symptom)?;
@@ -228,6 +236,7 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
             );
         }
     }
+
     for (index, unknown) in scenario.unknowns.iter().enumerate() {
         check_one_line(format!("unknowns[{index}].text"), &unknown.text)?;
         plan.extensions.unknowns.push(unknown.clone());
@@ -236,6 +245,7 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
         check_one_line(format!("known_problems[{index}]"), problem)?;
         plan.extensions.known_problems.push(problem.clone());
     }
+
     plan.extensions.announces_cluster_ip = scenario
         .cluster
         .as_ref()
@@ -279,9 +289,13 @@ pub(super) fn resolve_trigger(
     if when.request.is_none() && when.node.is_empty() {
         bail!(path, "missing field \"node\"");
     }
-    let node = (when.request.is_some() && !when.node.is_empty())
-        .then(|| names.node(format!("{path}.node"), &when.node))
-        .transpose()?;
+
+    // A request may go to any node, unless the trigger names one.
+    let node = if when.request.is_some() && !when.node.is_empty() {
+        Some(names.node(format!("{path}.node"), &when.node)?)
+    } else {
+        None
+    };
     let request = |text: String| {
         RealServerTrigger::Request(RequestTrigger::new(
             &text,
@@ -289,6 +303,7 @@ pub(super) fn resolve_trigger(
             node,
         ))
     };
+
     let kinds = [
         (
             "request",
@@ -304,19 +319,21 @@ pub(super) fn resolve_trigger(
     let Some((field, text, kind)) = given.next() else {
         return Ok(None);
     };
-    let others = [
+
+    let has_model_trigger = [
         when.failover_state.is_some(),
         when.becomes.is_some(),
         when.sends.is_some(),
         when.receives.is_some(),
         when.says.is_some(),
     ];
-    if given.next().is_some() || others.contains(&true) {
+    if given.next().is_some() || has_model_trigger.contains(&true) {
         bail!(path, "expected \"node\" and \"{field}\" alone");
     }
     if text.is_empty() {
         bail!(format!("{path}.{field}"), "expected some text to look for");
     }
+
     let process = match when.request {
         Some(_) => InstanceId::Node(NodeId(0)),
         None => resolve_process(format!("{path}.node"), &when.node, names)?,

@@ -18,6 +18,7 @@ use rebound_server::valkey::{AddressBook, NodeId};
 pub(super) const DEFAULT_SENTINELS: u32 = 3;
 const MAX_SENTINELS: u64 = 15;
 
+/// Resolves the settings that all Sentinels share. The default quorum is a majority.
 pub fn sentinel(
     written: &SentinelSection,
     nodes: &[NodePlan],
@@ -29,6 +30,7 @@ pub fn sentinel(
     };
     let count = written.count.unwrap_or(DEFAULT_SENTINELS);
     check::between("sentinel.count", count, 1, MAX_SENTINELS)?;
+
     let default = SentinelConfig::default();
     let config_write = written.config_write.clone().unwrap_or(LatencySpec::Shape(
         DelayDistributionShape::LogNormal {
@@ -47,6 +49,7 @@ pub fn sentinel(
         timers: default.timers,
     };
     check_config("sentinel", &config)?;
+
     Ok(SentinelPlan {
         count: count as u8,
         config,
@@ -73,26 +76,30 @@ pub(super) fn instances(
     all: &SentinelPlan,
     service: &str,
 ) -> Result<Vec<SentinelInstancePlan>> {
-    let (listed, count) = (written.instances.len(), usize::from(all.count));
+    let listed = written.instances.len();
+    let count = usize::from(all.count);
     if listed > count {
         bail!(
             "sentinel.instances",
             "{listed} entries for {count} Sentinels: expected \"count\": {listed}"
         );
     }
-    let plain = SentinelInstancePlan {
+
+    let unlisted = SentinelInstancePlan {
         has_volume: written.volume,
         ..SentinelInstancePlan::default()
     };
-    let (mut instances, shared) = (vec![plain; count], &all.config);
-    for (index, own) in written.instances.iter().enumerate() {
+    let mut instances = vec![unlisted; count];
+    let shared = &all.config;
+
+    for (index, instance) in written.instances.iter().enumerate() {
         let path = format!("sentinel.instances[{index}]");
         let config = SentinelConfig {
-            quorum: own.quorum.unwrap_or(shared.quorum),
-            down_after: own.down_after.unwrap_or(shared.down_after),
-            failover_timeout: own.failover_timeout.unwrap_or(shared.failover_timeout),
-            parallel_syncs: own.parallel_syncs.unwrap_or(shared.parallel_syncs),
-            reboot_down_after: own.reboot_down_after.or(shared.reboot_down_after),
+            quorum: instance.quorum.unwrap_or(shared.quorum),
+            down_after: instance.down_after.unwrap_or(shared.down_after),
+            failover_timeout: instance.failover_timeout.unwrap_or(shared.failover_timeout),
+            parallel_syncs: instance.parallel_syncs.unwrap_or(shared.parallel_syncs),
+            reboot_down_after: instance.reboot_down_after.or(shared.reboot_down_after),
             ..shared.clone()
         };
         check_config(&path, &config)?;
@@ -100,10 +107,10 @@ pub(super) fn instances(
             config: (config != *shared).then_some(config),
             settings: real::resolve_settings(
                 &format!("{path}.server_config"),
-                &own.server_config,
+                &instance.server_config,
                 service,
             )?,
-            has_volume: own.volume.or(written.volume),
+            has_volume: instance.volume.or(written.volume),
         };
     }
     Ok(instances)
@@ -131,7 +138,7 @@ pub(super) fn service_name(scenario: &ScenarioFile) -> Result<&str> {
     let written = scenario
         .sentinel
         .as_ref()
-        .and_then(|it| it.service.as_deref());
+        .and_then(|section| section.service.as_deref());
     let name = written.unwrap_or(MONITORED);
     // Sentinel writes the name unquoted in its file, its events and its hello messages.
     let is_separator = |c: char| c.is_whitespace() || is_unprintable(c) || ",\"'".contains(c);
@@ -158,13 +165,15 @@ pub(super) fn parse_command(
     let words: Vec<String> = written.iter().map(|word| word.to_uppercase()).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let monitored = service.to_uppercase();
+
     if words.contains(&"AUTH-PASS") {
         bail!(
             path,
             "Rebound gives Sentinels the password itself: expected no auth-pass"
         );
     }
-    let one = match words[..] {
+
+    let command = match words[..] {
         ["SENTINEL", "RESET", pattern] if pattern == "*" || pattern == monitored => {
             SentinelCommand::Reset
         }
@@ -190,7 +199,7 @@ pub(super) fn parse_command(
                 .iter()
                 .map(|[option, value]| SentinelSetting::read(option, value));
             return settings
-                .map(|it| it.map(SentinelCommand::Set).map_err(error))
+                .map(|setting| setting.map(SentinelCommand::Set).map_err(error))
                 .collect();
         }
         ["SENTINEL", "FAILOVER", _, other] if other != "COORDINATED" => {
@@ -223,7 +232,7 @@ pub(super) fn parse_command(
              {service}\""
         ),
     };
-    Ok(vec![one])
+    Ok(vec![command])
 }
 
 /// Parses the arguments of `SENTINEL MONITOR` after the name.
@@ -268,16 +277,18 @@ pub(super) fn resolve_log_trigger(
     event: &str,
     names: &ScenarioNameTable<'_>,
 ) -> Result<Trigger> {
-    let alone = when.failover_state.is_none()
+    let is_alone = when.failover_state.is_none()
         && when.becomes.is_none()
         && when.sends.is_none()
         && when.receives.is_none();
-    if !alone {
+    if !is_alone {
         bail!(
             path,
             "\"says\" cannot be combined with another trigger: expected \"node\" and \"says\" alone"
         );
     }
+
+    // `None` stands for any Sentinel.
     let sentinel = match names.sentinel(&when.node) {
         None if names.has_sentinels() && when.node == SENTINEL => None,
         None => {
@@ -285,8 +296,9 @@ pub(super) fn resolve_log_trigger(
             let message = no_such("Sentinel", "Sentinels", &when.node, &known);
             return Err(FieldError::new(format!("{path}.node"), message));
         }
-        one => one,
+        Some(id) => Some(id),
     };
+
     let known: Vec<&str> = SentinelEvent::events().map(SentinelEvent::name).collect();
     match SentinelEvent::events().find(|candidate| candidate.name() == event) {
         Some(candidate) => Ok(Trigger::Says(sentinel, candidate)),

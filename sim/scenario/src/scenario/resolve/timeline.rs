@@ -72,6 +72,8 @@ fn check_awaited_replies(steps: &[TimelineStep]) -> Result<()> {
     Ok(())
 }
 
+/// Resolves one step. Its action must start in time and, if the step has a fixed time, end before
+/// the faults heal.
 fn timeline_item(
     path: &str,
     item: &StepSpec,
@@ -89,53 +91,9 @@ fn timeline_item(
         None if item.then => TimelineAction::Wait,
         None => bail!(path, "missing field \"do\": expected an action"),
     };
-    if item.wait_for.is_some() && !item.then {
-        bail!(
-            format!("{path}.wait_for"),
-            "\"wait_for\" goes with \"then\": true, in place of \"at\" or \"when\""
-        );
-    }
-    let (timing, field, earliest) = match (&item.at, &item.when) {
-        (None, None) if item.then && item.not_before.is_none() => {
-            let wait = (item.wait_for.as_ref())
-                .map(|wait| lifecycle::wait(&format!("{path}.wait_for"), wait, context.names));
-            (StepTiming::Then(wait.transpose()?), "after", Time::ZERO)
-        }
-        _ if item.then => bail!(
-            format!("{path}.then"),
-            "the step follows the previous one: expected no \"at\", \"when\" or \"not_before\""
-        ),
-        (Some(at), None) => {
-            if item.not_before.is_some() {
-                bail!(
-                    format!("{path}.not_before"),
-                    "\"not_before\" goes with \"when\", not with \"at\""
-                );
-            }
-            let at = Time::ZERO + *at;
-            (StepTiming::At(at), "at", at)
-        }
-        (None, Some(when)) => {
-            let path = format!("{path}.when");
-            let trigger = real::resolve_trigger(&path, when, context.names, context.real)?
-                .map_or_else(|| resolve_trigger(&path, when, context.names), Ok)?;
-            let not_before = Time::ZERO + item.not_before.unwrap_or(Duration::ZERO);
-            let timing = StepTiming::When {
-                trigger,
-                not_before,
-            };
-            (timing, "not_before", not_before)
-        }
-        (None, None) => {
-            bail!(
-                path,
-                "neither \"at\" nor \"when\": expected one of them, or \"then\": true"
-            );
-        }
-        (Some(_), Some(_)) => {
-            bail!(path, "both \"at\" and \"when\": expected one of them");
-        }
-    };
+
+    let (timing, field, earliest) = resolve_timing(path, item, context)?;
+
     let earliest = earliest + after;
     let limits = context.limits;
     if let Some(written) = &item.action {
@@ -151,12 +109,70 @@ fn timeline_item(
             );
         }
     }
+
     Ok(TimelineStep {
         occasion: timing,
         after,
         action,
         may_fail: item.may_fail,
     })
+}
+
+/// Resolves a step's `at`, `when` or `then`, of which it must have exactly one. Also returns the
+/// field to blame if the step starts too late, and its earliest time without the delay `after`.
+fn resolve_timing(
+    path: &str,
+    item: &StepSpec,
+    context: &mut ActionResolveContext<'_>,
+) -> Result<(StepTiming, &'static str, Time)> {
+    if item.then {
+        if item.at.is_some() || item.when.is_some() || item.not_before.is_some() {
+            bail!(
+                format!("{path}.then"),
+                "the step follows the previous one: expected no \"at\", \"when\" or \"not_before\""
+            );
+        }
+        let wait = (item.wait_for.as_ref())
+            .map(|wait| lifecycle::wait(&format!("{path}.wait_for"), wait, context.names));
+        return Ok((StepTiming::Then(wait.transpose()?), "after", Time::ZERO));
+    }
+    if item.wait_for.is_some() {
+        bail!(
+            format!("{path}.wait_for"),
+            "\"wait_for\" goes with \"then\": true, in place of \"at\" or \"when\""
+        );
+    }
+
+    match (&item.at, &item.when) {
+        (Some(at), None) => {
+            if item.not_before.is_some() {
+                bail!(
+                    format!("{path}.not_before"),
+                    "\"not_before\" goes with \"when\", not with \"at\""
+                );
+            }
+            let at = Time::ZERO + *at;
+            Ok((StepTiming::At(at), "at", at))
+        }
+        (None, Some(when)) => {
+            let path = format!("{path}.when");
+            let trigger = match real::resolve_trigger(&path, when, context.names, context.real)? {
+                Some(trigger) => trigger,
+                None => resolve_trigger(&path, when, context.names)?,
+            };
+            let not_before = Time::ZERO + item.not_before.unwrap_or(Duration::ZERO);
+            let timing = StepTiming::When {
+                trigger,
+                not_before,
+            };
+            Ok((timing, "not_before", not_before))
+        }
+        (None, None) => bail!(
+            path,
+            "neither \"at\" nor \"when\": expected one of them, or \"then\": true"
+        ),
+        (Some(_), Some(_)) => bail!(path, "both \"at\" and \"when\": expected one of them"),
+    }
 }
 
 /// Requires a fault to start before `faults_until`, and any other action before `load_until`.
@@ -201,6 +217,7 @@ pub fn faults(
     })
 }
 
+/// Resolves an entry of `faults.may`. Its action carries the longest duration that a run may draw.
 fn resolve_random_fault(
     path: &str,
     may: &RandomFaultSpec,
@@ -208,6 +225,7 @@ fn resolve_random_fault(
 ) -> Result<RandomFaultPlan> {
     let ppm = may.chance_ppm.unwrap_or(1_000_000);
     check::between(format!("{path}.chance_ppm"), ppm, 0, 1_000_000)?;
+
     let (first, last) = may.between;
     check::ordered(format!("{path}.between"), first, last)?;
     check_start(
@@ -216,6 +234,7 @@ fn resolve_random_fault(
         &may.action,
         context.limits,
     )?;
+
     let at_lasts = format!("{path}.lasts");
     let source = match may.lasts {
         Some((low, high)) => {
@@ -232,6 +251,7 @@ fn resolve_random_fault(
             "this action has no duration: expected no \"lasts\""
         );
     }
+
     Ok(RandomFaultPlan {
         odds: Probability::per_million(ppm),
         between: (Time::ZERO + first, Time::ZERO + last),
@@ -306,6 +326,8 @@ fn resolve_action(
     })
 }
 
+/// Resolves an action whose target is not a zone or a machine. `length` says whether its duration
+/// is written in the action or drawn by a random fault.
 #[expect(clippy::too_many_lines, reason = "one arm for each action")]
 fn single_action(
     path: &str,
@@ -318,11 +340,12 @@ fn single_action(
     let at = |field: &str| format!("{path}.{field}");
     let node = |name: &str| names.node(at("node"), name);
     let process = |name: &str| FaultTargetProcess::from_name(at("node"), name, names);
-    let duration = |own: &Option<Duration>| length.required_duration(path, *own);
+    let duration = |written: &Option<Duration>| length.required_duration(path, *written);
     let paths = |from, to, both_ways| {
         let ends = names.ends(path, from, to, both_ways);
         ends.map(|ends| Paths { ends, both_ways })
     };
+
     Ok(match act {
         ActionSpec::Command { node: name, run } => {
             let path = at("run");
@@ -330,8 +353,9 @@ fn single_action(
             match (process(name)?, context.sentinel) {
                 (FaultTargetProcess::Sentinel(sentinel), Some(plan)) => {
                     let mut commands = Vec::new();
-                    for (n, text) in run.iter().enumerate() {
-                        let (path, monitored) = (format!("{path}[{n}]"), (plan, context.service));
+                    for (index, text) in run.iter().enumerate() {
+                        let path = format!("{path}[{index}]");
+                        let monitored = (plan, context.service);
                         commands.extend(sentinel::parse_command(
                             &path,
                             text,
@@ -358,10 +382,10 @@ fn single_action(
             if *failover == FailoverMode::Coordinated {
                 sentinel::check_coordinated(&at("failover"), sentinel)?;
             }
-            let commands = SentinelCommand::Failover(*failover);
+            let command = SentinelCommand::Failover(*failover);
             TimelineAction::Sentinel(
                 SentinelTarget::This(SentinelId(0)),
-                SentinelAction::Commands(vec![commands]),
+                SentinelAction::Commands(vec![command]),
             )
         }
         ActionSpec::Partition { groups, lasts } => {
@@ -421,7 +445,8 @@ fn single_action(
             orderly: _,
         } => TimelineAction::Reset(paths(from, to, *both_ways)?),
         ActionSpec::Pause { node: name, lasts } => {
-            let (process, lasts) = (process(name)?, duration(lasts)?);
+            let process = process(name)?;
+            let lasts = duration(lasts)?;
             process.select_action(
                 |id| TimelineAction::Pause(id, lasts),
                 SentinelAction::Pause(lasts),
@@ -542,22 +567,19 @@ fn parse_commands(
     run: &[String],
     context: &mut ActionResolveContext<'_>,
 ) -> Result<Vec<Command>> {
-    let commands = (run.iter().enumerate())
-        .map(|(index, text)| {
-            codec::parse(text, context.addresses)
-                .map_err(|message| {
-                    // A list of single words is probably one command that was split.
-                    let is_split = run.len() > 1 && !run.iter().any(|it| it.contains(' '));
-                    let hint = ". Each item is a whole command, as in [\"FAILOVER TO new 6379\"]";
-                    message + if is_split { hint } else { "" }
-                })
-                .and_then(|command| {
-                    check_mode(command, context.names.is_cluster())?;
-                    Ok(command)
-                })
-                .map_err(|message| FieldError::new(format!("{path}[{index}]"), message))
-        })
-        .collect::<Result<Vec<_>>>()?;
+    let mut commands = Vec::new();
+    for (index, text) in run.iter().enumerate() {
+        let error = |message: String| FieldError::new(format!("{path}[{index}]"), message);
+        let command = codec::parse(text, context.addresses).map_err(|message| {
+            // A list of single words is probably one command that was split.
+            let is_split = run.len() > 1 && !run.iter().any(|item| item.contains(' '));
+            let hint = ". Each item is a whole command, as in [\"FAILOVER TO new 6379\"]";
+            error(message + if is_split { hint } else { "" })
+        })?;
+        check_mode(command, context.names.is_cluster()).map_err(error)?;
+        commands.push(command);
+    }
+
     if let Some(index) = open_transaction(&commands) {
         bail!(
             format!("{path}[{index}]"),
@@ -574,6 +596,7 @@ fn resolve_direction(heading: PathDirection) -> Direction {
     }
 }
 
+/// Resolves a trigger that the model can fire. It must name exactly one condition.
 fn resolve_trigger(
     path: &str,
     when: &TriggerSpec,
@@ -582,8 +605,9 @@ fn resolve_trigger(
     if let Some(event) = &when.says {
         return sentinel::resolve_log_trigger(path, when, event, names);
     }
+
     let node = names.node(format!("{path}.node"), &when.node)?;
-    let mut found = [
+    let mut triggers = [
         when.failover_state.map(|state| {
             let state = match state {
                 FailoverStateName::NoFailover => FailoverState::NoFailover,
@@ -601,7 +625,8 @@ fn resolve_trigger(
     ]
     .into_iter()
     .flatten();
-    match (found.next(), found.next()) {
+
+    match (triggers.next(), triggers.next()) {
         (Some(trigger), None) => Ok(trigger),
         (None, _) | (Some(_), Some(_)) => Err(FieldError::new(
             path,

@@ -19,30 +19,40 @@ pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
     let mut zones = ZoneLayout::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
         let path = || format!("nodes[{index}].zone");
-        let zone = node.zone.as_ref().map(|it| intern(&mut zones, &path(), it));
+        let zone = node
+            .zone
+            .as_ref()
+            .map(|name| intern(&mut zones, &path(), name));
         zones.nodes.push(zone.transpose()?);
     }
+
     for (index, group) in scenario.clients.iter().enumerate() {
         let path = || format!("clients[{index}].zone");
         let zone = group
             .zone
             .as_ref()
-            .map(|it| intern(&mut zones, &path(), it));
+            .map(|name| intern(&mut zones, &path(), name));
         zones.groups.push(zone.transpose()?);
     }
-    let sentinels = scenario.sentinel.iter().flat_map(|it| &it.instances);
+
+    let sentinels = scenario
+        .sentinel
+        .iter()
+        .flat_map(|section| &section.instances);
     for (index, sentinel) in sentinels.enumerate() {
         let path = || format!("sentinel.instances[{index}].zone");
         let zone = sentinel
             .zone
             .as_ref()
-            .map(|it| intern(&mut zones, &path(), it));
+            .map(|name| intern(&mut zones, &path(), name));
         zones.sentinels.push(zone.transpose()?);
     }
+
     collect_machines(scenario, &mut zones)?;
     Ok(zones)
 }
 
+/// Groups the nodes and Sentinels by the machine that they name. A machine lies in one zone.
 fn collect_machines(scenario: &ScenarioFile, zones: &mut ZoneLayout) -> Result<()> {
     let nodes = (0..=u16::MAX)
         .zip(&scenario.nodes)
@@ -66,6 +76,7 @@ fn collect_machines(scenario: &ScenarioFile, zones: &mut ZoneLayout) -> Result<(
                 InstanceId::Sentinel(SentinelId(index)),
             ))
         });
+
     for (name, path, process) in nodes.chain(sentinels) {
         check::require_identifier(&path, name)?;
         let target = format!("{MACHINE}{name}");
@@ -77,7 +88,9 @@ fn collect_machines(scenario: &ScenarioFile, zones: &mut ZoneLayout) -> Result<(
             zones.machines.push((target, vec![process]));
             continue;
         };
-        if zones.of_process(zones.machines[index].1[0]) != zones.of_process(process) {
+
+        let first_process = zones.machines[index].1[0];
+        if zones.of_process(first_process) != zones.of_process(process) {
             bail!(
                 path,
                 "the machine {} is in two zones: expected the same \"zone\" for all its processes",
@@ -130,14 +143,14 @@ fn processes<'n>(names: &'n ScenarioNameTable<'_>) -> impl Iterator<Item = (Inst
 
 /// Returns the machine that the process called `name` shares with others.
 fn shared_machine(name: &str, names: &ScenarioNameTable<'_>) -> Option<ZoneId> {
-    let (process, zones) = (
-        resolve_process(String::new(), name, names).ok()?,
-        &names.zones,
-    );
-    let machine = zones
+    let process = resolve_process(String::new(), name, names).ok()?;
+    let zones = &names.zones;
+    if zones.on_machine_of(process).len() <= 1 {
+        return None;
+    }
+    zones
         .machine_ids()
-        .find(|machine| zones.contains(*machine, process));
-    machine.filter(|_| zones.on_machine_of(process).len() > 1)
+        .find(|machine| zones.contains(*machine, process))
 }
 
 fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
@@ -176,13 +189,17 @@ pub(super) fn resolve_action(
     let Some(name) = single.node_or_zone_mut() else {
         return resolve(written);
     };
+
     let path = format!("{path}.{}.node", written.kind().name());
+    let mut target = resolve_target(&names.zones, &path, name)?;
     // A machine cannot lose power for only one of its processes.
-    let is_power_loss = matches!(written, ActionSpec::HostDown { .. });
-    let target = resolve_target(&names.zones, &path, name)?;
-    let Some(zone) = target.or_else(|| is_power_loss.then(|| shared_machine(name, names))?) else {
+    if target.is_none() && matches!(written, ActionSpec::HostDown { .. }) {
+        target = shared_machine(name, names);
+    }
+    let Some(zone) = target else {
         return resolve(written);
     };
+
     let mut actions = Vec::new();
     let suits_sentinels = !matches!(written, ActionSpec::Refuse { .. } | ActionSpec::Slow { .. });
     let members = processes(names).filter(|(process, _)| {
@@ -195,6 +212,7 @@ pub(super) fn resolve_action(
         }
         actions.push(resolve(&single)?);
     }
+
     if actions.is_empty() {
         bail!(
             path,

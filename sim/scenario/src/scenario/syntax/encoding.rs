@@ -16,8 +16,11 @@ pub fn decode_text(bytes: &[u8]) -> Result<String, String> {
             });
         }
     };
+
     let (pairs, odd) = bytes.as_chunks();
     let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(unit)).collect();
-    let text = text.ok().filter(|it| odd.is_empty() && !it.contains('\0'));
+    let text = text
+        .ok()
+        .filter(|text| odd.is_empty() && !text.contains('\0'));
     text.ok_or_else(|| "starts like UTF-16 text, but is not: save it as UTF-8".to_owned())
 }

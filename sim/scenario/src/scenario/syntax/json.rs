@@ -26,11 +26,13 @@ pub(super) fn parse(text: &str) -> Result<SyntaxNode, ScenarioSyntaxError> {
 }
 
 fn describe(text: &str, error: &ParseError) -> ScenarioSyntaxError {
-    let (offset, end) = (error.range().start, text.trim_end().len());
+    let offset = error.range().start;
+    let end = text.trim_end().len();
     let kind = error.kind();
     if matches!(kind, ParseErrorKind::NestingDepthExceeded) {
         return ScenarioSyntaxError::too_deep(offset);
     }
+
     let detail = kind.to_string().to_lowercase();
     let is_open = matches!(
         kind,
@@ -43,11 +45,13 @@ fn describe(text: &str, error: &ParseError) -> ScenarioSyntaxError {
     ScenarioSyntaxError::new(offset, format!("not JSON: {detail}"))
 }
 
+/// Converts the parser's tree, in which `value` is nested `depth` levels deep.
 fn convert(value: JsoncValue<'_>, depth: usize) -> Result<SyntaxNode, ScenarioSyntaxError> {
     let offset = value.start();
     if depth > MAX_DEPTH {
         return Err(ScenarioSyntaxError::too_deep(offset));
     }
+
     let field = |property: ObjectProp<'_>| {
         Ok(SyntaxField {
             offset: property.range.start,
@@ -57,21 +61,25 @@ fn convert(value: JsoncValue<'_>, depth: usize) -> Result<SyntaxNode, ScenarioSy
     };
     let content = match value {
         JsoncValue::NullKeyword(_) => SyntaxNodeValue::Scalar(Value::Null),
-        JsoncValue::BooleanLit(it) => SyntaxNodeValue::Scalar(it.value.into()),
-        JsoncValue::StringLit(it) => SyntaxNodeValue::Scalar(it.value.into()),
-        JsoncValue::NumberLit(it) => SyntaxNodeValue::Scalar(
-            parse_number(it.value)
+        JsoncValue::BooleanLit(literal) => SyntaxNodeValue::Scalar(literal.value.into()),
+        JsoncValue::StringLit(literal) => SyntaxNodeValue::Scalar(literal.value.into()),
+        JsoncValue::NumberLit(literal) => SyntaxNodeValue::Scalar(
+            parse_number(literal.value)
                 .ok_or_else(|| ScenarioSyntaxError::new(offset, "not JSON: invalid number"))?,
         ),
-        JsoncValue::Array(it) => {
-            let items = it.elements.into_iter().map(|item| convert(item, depth + 1));
+        JsoncValue::Array(array) => {
+            let items = array
+                .elements
+                .into_iter()
+                .map(|item| convert(item, depth + 1));
             SyntaxNodeValue::List(items.collect::<Result<_, _>>()?)
         }
-        JsoncValue::Object(it) => {
-            let fields = it.properties.into_iter().map(field);
+        JsoncValue::Object(object) => {
+            let fields = object.properties.into_iter().map(field);
             SyntaxNodeValue::Object(fields.collect::<Result<_, ScenarioSyntaxError>>()?)
         }
     };
+
     Ok(SyntaxNode {
         offset,
         content,

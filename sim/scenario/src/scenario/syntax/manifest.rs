@@ -23,10 +23,10 @@ impl ManifestNode {
         let ends: Vec<usize> = text.match_indices('\n').map(|(at, _)| at).collect();
         let line_at = |offset| ends.partition_point(|end| *end < offset);
         let documents =
-            yaml::parse_verbatim(text).map_err(|it| (line_at(it.offset), it.message))?;
+            yaml::parse_verbatim(text).map_err(|error| (line_at(error.offset), error.message))?;
         Ok(documents
             .into_iter()
-            .map(|it| ManifestNode::new(it, &line_at))
+            .map(|document| ManifestNode::new(document, &line_at))
             .collect())
     }
 
@@ -41,8 +41,11 @@ impl ManifestNode {
             SyntaxNodeValue::Scalar(value) => node.text = value.as_str().map(str::to_owned),
             SyntaxNodeValue::List(items) => node.items.extend(items.into_iter().map(convert)),
             SyntaxNodeValue::Object(fields) => {
-                node.fields
-                    .extend(fields.into_iter().map(|it| (it.key, convert(it.value))));
+                node.fields.extend(
+                    fields
+                        .into_iter()
+                        .map(|field| (field.key, convert(field.value))),
+                );
             }
         }
         node

@@ -80,7 +80,9 @@ pub(super) fn parse(text: &str, file: &str) -> Result<SyntaxNode, ScenarioSyntax
     if !text.trim_start().starts_with(['{', '[', '/']) {
         return yaml::parse(text);
     }
-    let extension = Path::new(file).extension().and_then(|it| it.to_str());
+    let extension = Path::new(file)
+        .extension()
+        .and_then(|extension| extension.to_str());
     json::parse(text).or_else(|error| match extension {
         Some("yaml" | "yml") => yaml::parse(text),
         Some("json" | "jsonc") => Err(error),
@@ -96,7 +98,7 @@ fn is_toml(text: &str) -> bool {
     let key = match line.strip_prefix('[') {
         Some(table) => table
             .strip_suffix(']')
-            .map(|it| it.trim_matches(['[', ']'])),
+            .map(|name| name.trim_matches(['[', ']'])),
         None => line.split_once('=').map(|(key, _)| key.trim_end()),
     };
     key.is_some_and(|key| {
@@ -143,15 +145,19 @@ impl SyntaxNode {
 
     /// Returns the offsets of the key and of the value at `path`, or of its nearest ancestor.
     pub fn offsets(&self, mut path: &str) -> (usize, usize) {
-        let (mut key, mut node) = (self.offset, self);
+        let mut key = self.offset;
+        let mut node = self;
         loop {
             let child = match &node.content {
                 SyntaxNodeValue::Scalar(_) => None,
                 SyntaxNodeValue::List(items) => split_index(path).and_then(|(index, rest)| {
                     items.get(index).map(|item| (item.offset, item, rest))
                 }),
+                // A key may itself contain a dot, so the longest match wins.
                 SyntaxNodeValue::Object(fields) => (fields.iter())
-                    .filter_map(|it| Some((it.offset, &it.value, strip_key(path, &it.key)?)))
+                    .filter_map(|field| {
+                        Some((field.offset, &field.value, strip_key(path, &field.key)?))
+                    })
                     .max_by_key(|(_, _, rest)| path.len() - rest.len()),
             };
             match child {

@@ -97,6 +97,7 @@ impl<'t> YamlReader<'t> {
         if depth > MAX_DEPTH {
             return Err(ScenarioSyntaxError::too_deep(offset));
         }
+
         if let Some(id) = event.alias_id() {
             let anchor = self.anchors.get(&id);
             let node = anchor.ok_or_else(|| fail("an alias inside its own anchor"))?;
@@ -104,14 +105,15 @@ impl<'t> YamlReader<'t> {
             self.count_copy(&node, offset, depth)?;
             return Ok(node);
         }
+
         if !self.is_verbatim && event.tag().is_some_and(|tag| tag.is_custom()) {
             return Err(fail("a YAML tag: put a text that starts with ! in quotes"));
         }
         let content = if let Some((text, style)) = event.scalar() {
-            let is_text = event
+            let has_string_tag = event
                 .tag()
-                .is_some_and(|it| it.is_yaml_core_schema_tag("str"))
-                || self.is_verbatim && !plain_scalar(text).is_null();
+                .is_some_and(|tag| tag.is_yaml_core_schema_tag("str"));
+            let is_text = has_string_tag || (self.is_verbatim && !plain_scalar(text).is_null());
             SyntaxNodeValue::Scalar(if style == ScalarStyle::Plain && !is_text {
                 plain_scalar(text)
             } else {
@@ -124,6 +126,7 @@ impl<'t> YamlReader<'t> {
         } else {
             return Err(fail("not JSON or YAML: expected a value"));
         };
+
         let tag = event
             .tag()
             .filter(|tag| tag.is_custom())
@@ -152,7 +155,8 @@ impl<'t> YamlReader<'t> {
     }
 
     fn read_fields(&mut self, depth: usize) -> Result<Vec<SyntaxField>> {
-        let (mut fields, mut merged) = (Vec::new(), Vec::new());
+        let mut fields = Vec::new();
+        let mut merged = Vec::new();
         loop {
             let (event, offset) = self.next()?;
             if matches!(event, Event::MappingEnd) {
@@ -170,8 +174,14 @@ impl<'t> YamlReader<'t> {
                 fields.push(SyntaxField { key, offset, value });
             }
         }
-        let mut keys: BTreeSet<String> = fields.iter().map(|it| it.key.clone()).collect();
-        fields.extend(merged.into_iter().filter(|it| keys.insert(it.key.clone())));
+
+        // The mapping's own keys override merged ones, and an earlier merge overrides a later one.
+        let mut keys: BTreeSet<String> = fields.iter().map(|field| field.key.clone()).collect();
+        fields.extend(
+            merged
+                .into_iter()
+                .filter(|field| keys.insert(field.key.clone())),
+        );
         Ok(fields)
     }
 
