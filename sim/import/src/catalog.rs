@@ -145,9 +145,13 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
         return (SettingTreatment::Simulated, None);
     }
 
-    let find = |table: &[(&str, &'static str)]| Some(table.iter().find(|it| it.0 == name)?.1);
+    let find = |table: &[(&str, &'static str)]| {
+        let (_, text) = table.iter().find(|(setting, _)| *setting == name)?;
+        Some(*text)
+    };
     if let Some(default) = find(RELEVANT) {
-        let is_same_size = parse_bytes(value).is_some_and(|it| Some(it) == parse_bytes(default));
+        let is_same_size =
+            parse_bytes(value).is_some_and(|size| Some(size) == parse_bytes(default));
         if is_same_size || value.eq_ignore_ascii_case(default) {
             return (SettingTreatment::Default, None);
         }
@@ -156,19 +160,24 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
             reason => (SettingTreatment::Unsupported, reason),
         };
     }
+
     if let Some(reason) = find(UNSUPPORTED) {
-        let is_default = value.is_empty() || name.starts_with("cluster-") && value == "ip";
+        let is_default = value.is_empty() || (name.starts_with("cluster-") && value == "ip");
         return if is_default {
             (SettingTreatment::Default, None)
         } else {
             (SettingTreatment::Unsupported, Some(reason))
         };
     }
+
     let (patterns, word) = match name.strip_prefix("sentinel ") {
         Some(word) => (IRRELEVANT_TO_SENTINEL, word),
         None => (IRRELEVANT, name),
     };
-    if patterns.split_whitespace().any(|it| matches_glob(word, it)) {
+    if patterns
+        .split_whitespace()
+        .any(|pattern| matches_glob(word, pattern))
+    {
         (SettingTreatment::Irrelevant, None)
     } else {
         (SettingTreatment::Unknown, None)
@@ -182,8 +191,9 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
 pub fn check_value(name: &str, value: &str) -> Result<(), String> {
     let default = RELEVANT
         .iter()
-        .find(|it| it.0 == name)
-        .map_or("", |it| it.1);
+        .find(|(setting, _)| *setting == name)
+        .map_or("", |(_, default)| default);
+
     let words: &[&str] = match default {
         // It also takes the name of an algorithm.
         _ if name == "repl-compression" => return Ok(()),
@@ -203,18 +213,21 @@ pub fn check_value(name: &str, value: &str) -> Result<(), String> {
         "ignore" => &["ignore", "panic", "panic-on-replicas"],
         "strict" => &["strict", "relaxed"],
         _ => {
-            let is_number = value == "-1"
-                || parse_bytes(value).is_some()
-                || name == "maxmemory-clients" && value.ends_with('%');
-            let fits = is_number || parse_bytes(default).is_none();
-            return fits
-                .then_some(())
-                .ok_or("a number, or a size such as 64mb".to_owned());
+            let expects_number = parse_bytes(default).is_some();
+            let is_percentage = name == "maxmemory-clients" && value.ends_with('%');
+            let is_number = value == "-1" || parse_bytes(value).is_some() || is_percentage;
+            if expects_number && !is_number {
+                return Err("a number, or a size such as 64mb".to_owned());
+            }
+            return Ok(());
         }
     };
-    let fits = words.iter().any(|it| it.eq_ignore_ascii_case(value));
-    fits.then_some(())
-        .ok_or_else(|| format!("one of {}", words.join(", ")))
+
+    if words.iter().any(|word| word.eq_ignore_ascii_case(value)) {
+        Ok(())
+    } else {
+        Err(format!("one of {}", words.join(", ")))
+    }
 }
 
 #[cfg(test)]

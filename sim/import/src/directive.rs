@@ -24,7 +24,7 @@ impl ConfigDirective {
         ConfigDirective {
             place: place.clone(),
             name: name.to_ascii_lowercase(),
-            arguments: arguments.iter().map(|it| (*it).to_owned()).collect(),
+            arguments: arguments.iter().map(|word| (*word).to_owned()).collect(),
         }
     }
 
@@ -40,7 +40,11 @@ impl ConfigDirective {
 
     /// Returns an error that names the directive. The server reads no comment after a value.
     pub fn error(&self, expected: &str) -> String {
-        let has_comment = self.arguments.iter().skip(1).any(|it| it.starts_with('#'));
+        let has_comment = self
+            .arguments
+            .iter()
+            .skip(1)
+            .any(|word| word.starts_with('#'));
         let hint = if has_comment && self.name != "user" {
             "; a comment needs a line of its own"
         } else {

@@ -35,7 +35,9 @@ impl NetworkSettings {
 
     /// Returns the directive `name`, unless its value is empty.
     pub fn get(&self, name: &str) -> Option<&ConfigDirective> {
-        self.0.get(name).filter(|it| !it.value().is_empty())
+        self.0
+            .get(name)
+            .filter(|directive| !directive.value().is_empty())
     }
 
     /// Returns whether `name`, which is off by default, is on. `None` stands for a placeholder.
@@ -57,15 +59,16 @@ impl NetworkSettings {
             ("port", 6379)
         };
         self.get(name)
-            .map_or(Some(default), |it| it.value().parse().ok())
+            .map_or(Some(default), |directive| directive.value().parse().ok())
     }
 
     /// Returns whether a server listens on `port`, or a placeholder leaves that open.
     pub fn may_listen_on(&self, port: &str) -> bool {
         let matches = |port| {
-            [false, true]
-                .into_iter()
-                .any(|is_tls| self.port(is_tls).is_none_or(|it| u64::from(it) == port))
+            [false, true].into_iter().any(|is_tls| {
+                self.port(is_tls)
+                    .is_none_or(|listening| u64::from(listening) == port)
+            })
         };
         port.parse::<u64>().ok().is_none_or(matches)
     }
@@ -78,18 +81,20 @@ impl NetworkSettings {
         let covers = |entry: &str| {
             let entry = host_of(entry.trim_start_matches('-'));
             ["*", "::*"].contains(&entry)
-                || entry.parse::<IpAddr>().is_ok_and(|it| it.is_unspecified())
+                || entry
+                    .parse::<IpAddr>()
+                    .is_ok_and(|address| address.is_unspecified())
                 || find_placeholder(entry).or(find_placeholder(host)).is_some()
                 || is_loopback(entry) == uses_loopback
         };
         self.get("bind")
-            .is_none_or(|it| it.value().split_whitespace().any(covers))
+            .is_none_or(|directive| directive.value().split_whitespace().any(covers))
     }
 
     /// Returns the directive `name` if it has only loopback addresses.
     pub fn only_loopback(&self, name: &str) -> Option<&ConfigDirective> {
         self.get(name)
-            .filter(|it| it.value().split_whitespace().all(is_loopback))
+            .filter(|directive| directive.value().split_whitespace().all(is_loopback))
     }
 }
 
@@ -97,7 +102,9 @@ impl NetworkSettings {
 pub fn is_loopback(host: &str) -> bool {
     let host = host.trim_start_matches('-');
     host.eq_ignore_ascii_case("localhost")
-        || host.parse::<IpAddr>().is_ok_and(|it| it.is_loopback())
+        || host
+            .parse::<IpAddr>()
+            .is_ok_and(|address| address.is_loopback())
 }
 
 /// Returns whether `host` is neither an IP address nor a placeholder.
@@ -107,7 +114,7 @@ pub fn is_host_name(host: &str) -> bool {
 
 /// Returns whether `text` is a placeholder or a port to which a client can connect.
 pub fn may_be_port(text: &str) -> bool {
-    text.parse::<u16>().is_ok_and(|it| it > 0) || find_placeholder(text).is_some()
+    text.parse::<u16>().is_ok_and(|port| port > 0) || find_placeholder(text).is_some()
 }
 
 /// Returns the cluster domain in `host`, which is empty if the search list supplies it. Returns `None`
@@ -115,25 +122,35 @@ pub fn may_be_port(text: &str) -> bool {
 pub fn cluster_domain(pod: &ContainerFacts, host: &str) -> Option<String> {
     let mut labels = host.split_terminator('.');
     let first = labels.next()?;
-    let is_same = |(named, own): (&str, &str)| named.eq_ignore_ascii_case(own);
-    let has_service = pod.aliases.iter().any(|it| it.eq_ignore_ascii_case(first))
-        || first.eq_ignore_ascii_case(&pod.host)
-            && labels
-                .next()
-                .zip(pod.subdomain.as_deref())
-                .is_some_and(is_same);
-    let fits = has_service
-        && labels
+    let is_same = |(label, expected): (&str, &str)| label.eq_ignore_ascii_case(expected);
+
+    // The name begins with `SERVICE` or `POD.SERVICE`.
+    let is_service = pod
+        .aliases
+        .iter()
+        .any(|alias| alias.eq_ignore_ascii_case(first));
+    if !is_service {
+        let has_subdomain = labels
             .next()
-            .zip(pod.namespace.as_deref())
-            .is_none_or(is_same)
-        && labels
-            .next()
-            .is_none_or(|it| it.eq_ignore_ascii_case("svc"));
+            .zip(pod.subdomain.as_deref())
+            .is_some_and(is_same);
+        if !first.eq_ignore_ascii_case(&pod.host) || !has_subdomain {
+            return None;
+        }
+    }
+
+    // It may go on with `NAMESPACE.svc.DOMAIN`, or with the beginning of that.
+    let fits_namespace = labels
+        .next()
+        .zip(pod.namespace.as_deref())
+        .is_none_or(is_same);
+    let fits_svc = labels
+        .next()
+        .is_none_or(|label| label.eq_ignore_ascii_case("svc"));
     let domain = labels.join(".").to_ascii_lowercase();
     // A final dot turns the search list off.
     let is_incomplete = host.ends_with('.') && domain.is_empty();
-    (fits && !is_incomplete).then_some(domain)
+    (fits_namespace && fits_svc && !is_incomplete).then_some(domain)
 }
 
 /// Returns whether DNS may lead from `host` to `pod`, whichever domain the cluster has.

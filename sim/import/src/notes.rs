@@ -157,9 +157,10 @@ impl ImportNotes {
             .ignored
             .iter()
             .find(|pattern| matches_glob(name, pattern));
-        self.assumptions.extend(
-            pattern.map(|pattern| format!("{pattern} cannot affect a failover (--ignore).")),
-        );
+        if let Some(pattern) = pattern {
+            self.assumptions
+                .push(format!("{pattern} cannot affect a failover (--ignore)."));
+        }
         pattern.is_some()
     }
 
@@ -180,22 +181,25 @@ impl ImportNotes {
             "the {kind} {name} is not simulated. If it {condition}, pass --ignore {}.{hint}",
             shell_word(&name)
         );
-        if self.is_ignored(&name)
-            || !self
-                .reported
-                .insert((text.clone(), self.settings_of.clone()))
-        {
+
+        if self.is_ignored(&name) || !self.mark_reported(&text) {
             return;
         }
+
+        let text = format!("{place}: {text}");
         if matches!(kind, UnreadKind::Service | UnreadKind::Object) {
-            self.bystanders.push((name, format!("{place}: {text}")));
+            self.bystanders.push((name, text));
+        } else if kind == UnreadKind::Field {
+            self.unknown_within(UnknownScope::of_field(&name), text);
         } else {
-            let scope = (kind == UnreadKind::Field).then(|| UnknownScope::of_field(&name));
-            self.unknown_within(
-                scope.unwrap_or(UnknownScope::All),
-                format!("{place}: {text}"),
-            );
+            self.unknown(text);
         }
+    }
+
+    /// Remembers the `message` of an unknown, which lacks its place. Returns whether it is new.
+    fn mark_reported(&mut self, message: &str) -> bool {
+        self.reported
+            .insert((message.to_owned(), self.settings_of.clone()))
     }
 
     /// Turns the unread services and objects into unknowns. Those of a whole namespace make one.
@@ -203,7 +207,10 @@ impl ImportNotes {
         const MAX_NAMED: usize = 8;
         let (names, texts): (Vec<_>, Vec<_>) = self.bystanders.drain(..).unzip();
         if names.len() <= MAX_NAMED {
-            return texts.into_iter().for_each(|text| self.unknown(text));
+            for text in texts {
+                self.unknown(text);
+            }
+            return;
         }
         self.unknown(format!(
             "{} other services and objects, such as {}, are not simulated (--ignore 'NAME*').",
@@ -295,14 +302,26 @@ impl ImportNotes {
 
     /// Notes an unknown that a run with the deployment's own scripts answers. Of those that differ
     /// only in their place, the first is kept.
+    pub fn unknown_in_script_at(
+        &mut self,
+        script: &'static str,
+        place: &InputPlace,
+        message: String,
+    ) {
+        if self.mark_reported(&message) {
+            self.push_script_unknown(script, format!("{place}: {message}"));
+        }
+    }
+
+    /// Like [`Self::unknown_in_script_at`], for a text that has no place or begins with it.
     pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
         let message = text.split_once(": ").map_or(&*text, |(_, message)| message);
-        if !self
-            .reported
-            .insert((message.to_owned(), self.settings_of.clone()))
-        {
-            return;
+        if self.mark_reported(message) {
+            self.push_script_unknown(script, text);
         }
+    }
+
+    fn push_script_unknown(&mut self, script: &'static str, text: String) {
         self.unknowns.push(ImportUnknown {
             text,
             script: Some(script),
@@ -342,7 +361,7 @@ impl ImportNotes {
 
     /// Returns the report's entry for `file`, which gets `format` if it is new.
     pub fn input(&mut self, file: &str, format: InitInputFormat) -> &mut InitInputFileEntry {
-        let index = self.inputs.iter().position(|it| it.file == file);
+        let index = self.inputs.iter().position(|input| input.file == file);
         let index = index.unwrap_or_else(|| {
             self.inputs.push(InitInputFileEntry {
                 file: file.to_owned(),
@@ -365,7 +384,7 @@ impl ImportNotes {
             "loadmodule" | "sentinel client-reconfig-script" | "sentinel notification-script"
         );
         if treatment == SettingTreatment::Unknown
-            || treatment == SettingTreatment::Unsupported && runs_code
+            || (treatment == SettingTreatment::Unsupported && runs_code)
         {
             self.unread(
                 UnreadKind::Directive,
@@ -399,8 +418,8 @@ impl ImportNotes {
             let settings = input
                 .settings
                 .drain(..)
-                .unique_by(|it| (it.line, it.name.clone()));
-            input.settings = settings.sorted_by_key(|it| it.line).collect();
+                .unique_by(|setting| (setting.line, setting.name.clone()));
+            input.settings = settings.sorted_by_key(|setting| setting.line).collect();
         }
     }
 }

@@ -4,7 +4,7 @@ pub use rebound_trial::site::RestartPolicy;
 
 use crate::directive::ConfigDirective;
 use crate::options::HostPlacement;
-use crate::source::InputPlace;
+use crate::source::{InputLine, InputPlace};
 
 /// The directives with which a process starts, with included files in their places.
 #[derive(Clone, Default)]
@@ -81,7 +81,7 @@ pub struct ContainerFacts {
     /// Whether that is because of a script, so that no configuration file settles it.
     pub has_script_doubt: bool,
     /// The unknown to report unless another input supplies the configuration file.
-    pub missing_file: Option<String>,
+    pub missing_file: Option<InputLine>,
 }
 
 /// The way in which the pods of a workload are replaced.
@@ -99,10 +99,12 @@ pub enum UpdateStrategy {
 impl ContainerFacts {
     /// Returns whether `address`, which may have a domain and a port, names this container alone.
     pub fn has_address(&self, address: &str) -> bool {
-        let aliases = self.aliases.iter().filter(|_| !self.is_pod);
+        // The aliases of a pod are Services, which can lead to other pods too.
+        let aliases = if self.is_pod { &[] } else { &self.aliases[..] };
         let mut rests = aliases
+            .iter()
             .chain([&self.host])
-            .filter_map(|it| address.strip_prefix(it));
+            .filter_map(|name| address.strip_prefix(name));
         rests.any(|rest| rest.is_empty() || rest.starts_with(['.', ':']))
     }
 
@@ -182,7 +184,9 @@ impl ProcessConfig {
     pub fn of_file(place: &InputPlace, directives: Vec<ConfigDirective>) -> ProcessConfig {
         ProcessConfig {
             place: place.clone(),
-            is_sentinel: directives.iter().any(|it| it.name == "sentinel"),
+            is_sentinel: directives
+                .iter()
+                .any(|directive| directive.name == "sentinel"),
             directives,
             ..ProcessConfig::default()
         }
@@ -190,6 +194,6 @@ impl ProcessConfig {
 
     /// Returns whether a directive sets `name`.
     pub fn sets(&self, name: &str) -> bool {
-        self.directives.iter().any(|it| it.is(name))
+        self.directives.iter().any(|directive| directive.is(name))
     }
 }

@@ -145,14 +145,15 @@ pub fn find_by_path<'t>(
             .path
             .iter()
             .rev()
-            .zip(path.rsplit(['/', '\\']).filter(|it| !it.is_empty()));
+            .zip(path.rsplit(['/', '\\']).filter(|part| !part.is_empty()));
         parts
-            .take_while(|(own, pattern)| matches_glob(&own.to_string_lossy(), pattern))
+            .take_while(|(part, pattern)| matches_glob(&part.to_string_lossy(), pattern))
             .count()
     };
+
     let mut found = texts
         .into_iter()
-        .filter(|it| shared_parts(it) > 0)
+        .filter(|text| shared_parts(text) > 0)
         .max_set_by_key(shared_parts);
     if !path.contains('*') {
         found.truncate(1);
@@ -165,8 +166,10 @@ pub fn find_by_path<'t>(
 pub fn matches_glob(text: &str, pattern: &str) -> bool {
     let mut parts = pattern.split('*');
     let (Some(first), Some(last)) = (parts.next(), parts.next_back()) else {
+        // The pattern has no `*`.
         return text == pattern;
     };
+
     let middle = text
         .strip_prefix(first)
         .and_then(|rest| rest.strip_suffix(last));

@@ -40,6 +40,8 @@ pub(super) fn capture(
     Ok((outputs.map(decode), end?))
 }
 
+/// Appends the child's standard output and error to `outputs`, until both end, a limit is reached,
+/// or the child has exited and its pipes stay silent.
 fn read_pipes(
     child: &mut Child,
     outputs: &mut [Vec<u8>; 2],
@@ -47,13 +49,20 @@ fn read_pipes(
 ) -> io::Result<OutputEnd> {
     let stdout = child.stdout.take().map(OwnedFd::from);
     let mut pipes = [stdout, child.stderr.take().map(OwnedFd::from)];
-    let (mut buffer, mut lines, mut last_read) = (vec![0; 1 << 16], 0, Instant::now());
+    let mut buffer = vec![0; 1 << 16];
+    let mut lines = 0;
+    let mut last_read = Instant::now();
+
     while pipes.iter().any(Option::is_some) {
         // Both are sampled before the pipes, so no delay of this thread can lose output.
-        let (exit, now) = (child.try_wait()?, Instant::now());
+        let exit = child.try_wait()?;
+        let now = Instant::now();
+
         if let Some((stream, pipe)) = find_readable(&pipes, now < deadline)? {
             let length = retry_on_intr(|| read(pipe, &mut buffer[..]))?;
-            pipes[stream].take_if(|_| length == 0);
+            if length == 0 {
+                pipes[stream] = None;
+            }
             let chunk = &buffer[..length];
             outputs[stream].extend(chunk);
             lines += chunk.iter().filter(|byte| **byte == b'\n').count();
@@ -62,29 +71,45 @@ fn read_pipes(
                 *outputs = Default::default();
                 return Ok(OutputEnd::TooLong);
             }
-        } else if exit.is_some_and(|status| {
+            continue;
+        }
+
+        // The pipes can outlive the child if it has passed them to another process.
+        if let Some(status) = exit {
+            let stdout_has_ended = pipes[0].is_none();
             let awaits_reply = status.success() && outputs[0].is_empty();
-            pipes[0].is_none() || (!awaits_reply && now >= deadline.min(last_read + LINGER))
-        }) {
-            break;
-        } else if now >= deadline {
+            if stdout_has_ended || (!awaits_reply && now >= deadline.min(last_read + LINGER)) {
+                break;
+            }
+        }
+        if now >= deadline {
             return Ok(OutputEnd::TimedOut);
         }
     }
+
     // A process closes its pipes shortly before its status is known.
     while child.try_wait()?.is_none() && Instant::now() < deadline.min(last_read + LINGER) {
         std::thread::sleep(Duration::from_millis(1));
     }
-    let failure = child.try_wait()?.filter(|status| !status.success());
-    Ok(failure.map_or(OutputEnd::Complete, |_| OutputEnd::Failed))
+    let has_failed = child.try_wait()?.is_some_and(|status| !status.success());
+    Ok(if has_failed {
+        OutputEnd::Failed
+    } else {
+        OutputEnd::Complete
+    })
 }
 
 /// Returns a pipe that has data or has ended, with its index.
 fn find_readable(pipes: &[Option<OwnedFd>], waits: bool) -> io::Result<Option<(usize, &OwnedFd)>> {
     let open = (0..pipes.len()).filter_map(|index| Some((index, pipes[index].as_ref()?)));
-    let mut polled = Vec::from_iter(open.clone().map(|(_, fd)| PollFd::new(fd, PollFlags::IN)));
+    let mut polled: Vec<PollFd<'_>> = open
+        .clone()
+        .map(|(_, fd)| PollFd::new(fd, PollFlags::IN))
+        .collect();
     let tv_nsec = if waits { 50_000_000 } else { 0 };
     retry_on_intr(|| poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec })))?;
-    let ready = open.zip(polled).find(|(_, it)| !it.revents().is_empty());
+    let ready = open
+        .zip(polled)
+        .find(|(_, polled)| !polled.revents().is_empty());
     Ok(ready.map(|(pipe, _)| pipe))
 }

@@ -61,9 +61,11 @@ impl CliCommand {
     fn for_url(text: &str) -> Result<CliCommand, CollectError> {
         let (urls, service) = url::parse(text)?;
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let is_installed = |name: &&str| split_paths(&path).any(|it| it.join(name).is_file());
+        let is_installed =
+            |name: &&str| split_paths(&path).any(|directory| directory.join(name).is_file());
         let program = ["valkey-cli", "redis-cli"].into_iter().find(is_installed);
         let program = program.ok_or(CollectError::NoCli)?;
+
         let words = |url: &String| vec![program.to_owned(), "-u".to_owned(), url.clone()];
         Ok(CliCommand {
             words: words(&urls[0]),
@@ -108,30 +110,39 @@ impl CliCommand {
             .map_err(|error| CollectError::Start(self.summarize(&self.words[0]), error.kind()))?;
         // `ssh -tt` and `docker exec -t` merge the two streams.
         let reply = output.lines().filter(|line| !is_notice(line)).join("\n");
-        let has_failed = end == OutputEnd::Failed && request[0] != "SUBSCRIBE";
+
+        let is_subscription = request[0] == "SUBSCRIBE";
+        let has_failed = end == OutputEnd::Failed && !is_subscription;
+
         if end == OutputEnd::TooLong {
-            Err(CollectError::TooLong)
-        } else if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
-            let error = error.trim_start_matches("(error) ").trim_end_matches('.');
-            Err(CollectError::Refused(self.summarize(error)))
-        } else if end == OutputEnd::TimedOut && request[0] != "SUBSCRIBE" {
-            Err(CollectError::Timeout(timeout.as_secs()))
-        } else if reply.trim().is_empty() || has_failed {
-            let is_complaint = |line: &&str| !is_notice(line) && !line.trim().is_empty();
-            let complaint = complaints.lines().find(is_complaint);
-            let complaint = complaint.or(complaints.lines().last().filter(|_| has_failed));
-            let silent = if has_failed {
-                CollectError::Failed
-            } else {
-                CollectError::NoOutput
-            };
-            let summary = complaint.map(|line| self.summarize(line.trim_end_matches('.')));
-            Err(summary.map_or(silent, CollectError::Refused))
-        } else if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
-            Err(CollectError::ExpandedPattern)
-        } else {
-            Ok(reply)
+            return Err(CollectError::TooLong);
         }
+        if let Some(error) = reply.lines().find(|line| is_error_reply(line)) {
+            let error = error.trim_start_matches("(error) ").trim_end_matches('.');
+            return Err(CollectError::Refused(self.summarize(error)));
+        }
+        if end == OutputEnd::TimedOut && !is_subscription {
+            return Err(CollectError::Timeout(timeout.as_secs()));
+        }
+
+        // Without a reply, standard error may say why. After a failure, even a notice will do.
+        if reply.trim().is_empty() || has_failed {
+            let is_complaint = |line: &&str| !is_notice(line) && !line.trim().is_empty();
+            let mut complaint = complaints.lines().find(is_complaint);
+            if complaint.is_none() && has_failed {
+                complaint = complaints.lines().last();
+            }
+            return Err(match complaint {
+                Some(line) => CollectError::Refused(self.summarize(line.trim_end_matches('.'))),
+                None if has_failed => CollectError::Failed,
+                None => CollectError::NoOutput,
+            });
+        }
+
+        if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
+            return Err(CollectError::ExpandedPattern);
+        }
+        Ok(reply)
     }
 
     fn command(&self, address: Option<&InstanceAddress>, request: &[&str]) -> Command {
@@ -143,13 +154,18 @@ impl CliCommand {
         {
             words.drain(socket..socket + 2);
         }
+
         let target = address.map(|address| ["-h", &address.host, "-p", &address.port]);
         let added = target.iter().flatten().chain(&["--no-raw"]).chain(request);
-        let mut added = Vec::from_iter(added.map(ToString::to_string));
+        let mut added: Vec<String> = added.map(ToString::to_string).collect();
         // Each `ssh` joins its arguments for a remote shell, which would expand the `*` of `CONFIG GET`.
         for _ in 0..count_ssh_hops(&words) {
-            added = Vec::from_iter(added.iter().map(|word| shell_words::quote(word).into()));
+            added = added
+                .iter()
+                .map(|word| shell_words::quote(word).into())
+                .collect();
         }
+
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]).args(added);
         command
@@ -165,17 +181,22 @@ impl CliCommand {
         for (_, value) in assigned.chain(joined).filter(|(_, value)| value.len() > 3) {
             mask.add(value.trim_start_matches("-a"));
         }
+
         // After a typing error, any argument of `valkey-cli` without a known meaning may be a password.
-        let own = words.iter().skip_while(|word| !is_cli(word));
-        for (option, word) in own.tuple_windows() {
+        let cli_words = words.iter().skip_while(|word| !is_cli(word));
+        for (option, word) in cli_words.tuple_windows() {
             let is_number = is_listed(option, "-p -n -t -r -i") && word.parse::<u16>().is_ok();
-            let is_option = word.starts_with("--")
-                && word.bytes().all(|it| it == b'-' || it.is_ascii_lowercase())
-                || (word.starts_with('-') && word.len() == 2);
+            let is_long_option = word.starts_with("--")
+                && word
+                    .bytes()
+                    .all(|byte| byte == b'-' || byte.is_ascii_lowercase());
+            let is_short_option = word.starts_with('-') && word.len() == 2;
+            let is_option = is_long_option || is_short_option;
             if !is_number && !is_option && !is_listed(option, HARMLESS_OPTIONS) {
                 mask.add(word);
             }
         }
+
         truncate(&escape(mask.apply(&truncate(line, 2_000)).trim()), 200)
     }
 }
@@ -183,8 +204,10 @@ impl CliCommand {
 /// Counts each `ssh` on the way to `valkey-cli`. Another statement of a script may open a tunnel.
 fn count_ssh_hops(words: &[String]) -> usize {
     let hops = words.iter().map(|word| {
-        let statement = word.split([';', '&', '\n']).rfind(|it| it.contains("-cli"));
-        match statement.and_then(|it| shell_words::split(it).ok()) {
+        let statement = word
+            .split([';', '&', '\n'])
+            .rfind(|statement| statement.contains("-cli"));
+        match statement.and_then(|statement| shell_words::split(statement).ok()) {
             Some(inner) if inner.len() > 1 => count_ssh_hops(&inner),
             Some(_) | None => is_listed(word, "ssh */ssh").into(),
         }

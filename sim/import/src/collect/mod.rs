@@ -237,33 +237,35 @@ pub fn collect(
         service: service.map(str::to_owned).or(named_by_url),
         ..Collector::default()
     };
+
     for cli in commands {
         announce("the server of your command");
         let mut instance = AskedInstance::new(cli, None);
         let mut info = instance.info();
         for fallback in &cli.fallbacks {
-            info = info.or_else(|_| {
-                instance = AskedInstance::new(fallback, None);
-                instance.info()
-            });
+            if info.is_ok() {
+                break;
+            }
+            instance = AskedInstance::new(fallback, None);
+            info = instance.info();
         }
         collector.add(instance, &info?);
     }
+
+    // Each visit may add the servers that it learns of to the queue.
     while let Some(address) = collector.queue.pop_front() {
         collector.visit(&address, commands, announce);
     }
+
     let mut text = String::new();
     for instance in &collector.instances {
         let prompt = instance
             .name
             .as_ref()
             .map_or("server".to_owned(), InstanceAddress::to_string);
-        text.extend(
-            instance
-                .replies
-                .iter()
-                .map(|(request, reply)| format!("{prompt}> {request}\n{reply}\n")),
-        );
+        for (request, reply) in &instance.replies {
+            text += &format!("{prompt}> {request}\n{reply}\n");
+        }
     }
     Ok(text)
 }
@@ -325,41 +327,39 @@ impl<'c> Collector<'c> {
         self.instances.push(instance);
     }
 
+    /// Asks a server for its settings and clients, and learns the addresses of the other members of
+    /// its deployment.
     fn read_server(&mut self, instance: &mut AskedInstance<'_>, info: &InfoOutput) {
         // A failure is among the replies, where it becomes an unknown.
         let _ = instance.ask(&["CONFIG", "GET", "*"], |text| {
-            Some((
-                redact::settings(
-                    parse_pairs(text).filter(|pairs| !pairs.is_empty())?,
-                    &mut self.passwords,
-                ),
-                (),
-            ))
+            let settings = parse_pairs(text).filter(|pairs| !pairs.is_empty())?;
+            Some((redact::settings(settings, &mut self.passwords), ()))
         });
+
         let began = Instant::now();
         let clients = instance.ask(&["CLIENT", "LIST"], |text| {
             ClientList::parse(&InputPlace::default().with_lines(text))
                 .map(|list| (list.to_string(), list))
         });
+
         if info.is_cluster() {
             return self.read_cluster(instance);
+        }
+
+        if let Some((host, port)) = info.get("master_host").zip(info.get("master_port")) {
+            instance.learn("INFO", host, port);
         }
         let replicas = info
             .list("slave")
             .filter_map(|entry| member(entry, "ip").zip(member(entry, "port")));
-        for (host, port) in info
-            .get("master_host")
-            .zip(info.get("master_port"))
-            .into_iter()
-            .chain(replicas)
-        {
+        for (host, port) in replicas {
             instance.learn("INFO", host, port);
         }
+
+        // Listen for Sentinels at most once, and not if the list of clients shows none.
         let has_sentinels = clients.ok().map(|list| list.has_sentinels);
-        if has_sentinels != Some(false)
-            && !self.has_topology
-            && !std::mem::replace(&mut self.has_subscribed, true)
-        {
+        if has_sentinels != Some(false) && !self.has_topology && !self.has_subscribed {
+            self.has_subscribed = true;
             // The command itself may take seconds to start.
             match self.find_sentinels(instance, HELLO_PERIOD + 2 * began.elapsed()) {
                 Ok(0) if has_sentinels.is_some() => {
@@ -382,9 +382,12 @@ impl<'c> Collector<'c> {
             &["SUBSCRIBE", "__sentinel__:hello"],
             time,
         )?;
+
         let mut count = 0;
-        for text in BTreeSet::from_iter(messages.split(['"', '\n'])) {
-            if let [host, port, _, _, service, _, _, _] = Vec::from_iter(text.split(','))[..] {
+        let distinct: BTreeSet<&str> = messages.split(['"', '\n']).collect();
+        for text in distinct {
+            let fields: Vec<&str> = text.split(',').collect();
+            if let [host, port, _, _, service, _, _, _] = fields[..] {
                 self.service.get_or_insert(service.to_owned());
                 instance.learn("SUBSCRIBE", host, port);
                 count += 1;
@@ -421,6 +424,8 @@ impl<'c> Collector<'c> {
         }
     }
 
+    /// Asks a Sentinel about the service, which is its first one if none is known yet. Only the
+    /// first Sentinel that monitors the service is asked for the replicas and the other Sentinels.
     fn read_sentinel(&mut self, instance: &mut AskedInstance<'_>) {
         let mut entries = match &self.service {
             Some(name) if is_plain_word(name) => instance.sentinel(&["MASTER", name]),
@@ -429,23 +434,22 @@ impl<'c> Collector<'c> {
         entries.retain(|entry| {
             self.service.get_or_insert(entry.get("name").to_owned()) == entry.get("name")
         });
-        let Some(name) = self
-            .service
-            .as_ref()
-            .filter(|_| !entries.is_empty() && !self.has_topology)
-        else {
+
+        if entries.is_empty() || self.has_topology {
+            return;
+        }
+        let Some(name) = &self.service else {
             return;
         };
         self.has_topology = true;
         if is_plain_word(name) {
-            entries.extend(
-                ["REPLICAS", "SENTINELS"]
-                    .into_iter()
-                    .flat_map(|list| instance.sentinel(&[list, name])),
-            );
+            for list in ["REPLICAS", "SENTINELS"] {
+                entries.extend(instance.sentinel(&[list, name]));
+            }
         } else {
             instance.fail("SENTINEL", &CollectError::UnsafeWord);
         }
+
         for entry in entries {
             instance.learn("SENTINEL", entry.get("ip"), entry.get("port"));
         }

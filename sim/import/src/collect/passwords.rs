@@ -48,10 +48,15 @@ impl PasswordMask {
                 mask.add(&pair[1]);
             }
         }
+
         // A command line can have thousands of plain paths.
-        let may_embed = |it: &&String| it.starts_with('-') || it.contains([':', '=', '@', ' ']);
+        let may_embed =
+            |word: &&String| word.starts_with('-') || word.contains([':', '=', '@', ' ']);
         for word in words.iter().filter(may_embed) {
-            for found in embedded.iter().flat_map(|it| it.captures_iter(word)) {
+            for found in embedded
+                .iter()
+                .flat_map(|pattern| pattern.captures_iter(word))
+            {
                 mask.add(&found[1]);
             }
             if let Ok(inner @ [_, _, ..]) = shell_words::split(word).as_deref() {
@@ -73,17 +78,22 @@ impl PasswordMask {
 
     /// Replaces each password by `***`, unless it merely occurs within a longer word.
     pub fn apply(&self, text: &str) -> String {
-        let (mut masked, mut done) = (String::new(), 0);
+        let mut masked = String::new();
+        let mut done = 0;
         for ((start, _), password) in text.char_indices().cartesian_product(&self.0) {
             let (before, rest) = text.split_at(start);
             let pairs = rest.bytes().zip(password.bytes());
             let length = rest.floor_char_boundary(pairs.take_while(|(a, b)| a == b).count());
-            let joins = |it: char| it.is_alphanumeric() || (it == '-' && !is_distinct(password));
+
+            let joins =
+                |next: char| next.is_alphanumeric() || (next == '-' && !is_distinct(password));
             let follows_option = is_listed(before, "*-a *--pass *--password");
             let is_word = length == password.len().max(1)
                 && (follows_option || !before.ends_with(joins))
                 && !rest[length..].starts_with(joins);
+
             if is_word || length >= MIN_PREFIX {
+                // A match that overlaps the previous one only extends it.
                 if start >= done {
                     masked.extend([&text[done..start], "***"]);
                 }

@@ -47,15 +47,19 @@ pub fn pairs(pairs: &[ConfigDirective]) -> String {
 /// Returns the settings that matter. Equal `passwords` get equal replacements on all servers.
 pub fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>) -> String {
     settings.retain_mut(|setting| {
-        let (name, value) = (setting_name(&setting.name), setting.value());
+        let name = setting_name(&setting.name);
+        let value = setting.value();
         if is_listed(&name, "requirepass primaryauth") && !value.is_empty() {
-            let index = passwords
-                .iter()
-                .position(|known| *known == value)
-                .unwrap_or(passwords.len());
-            passwords.resize(passwords.len().max(index + 1), value);
+            let index = match passwords.iter().position(|known| *known == value) {
+                Some(index) => index,
+                None => {
+                    passwords.push(value);
+                    passwords.len() - 1
+                }
+            };
             setting.arguments = vec![format!("{MASK}{}", index + 1)];
         }
+
         if catalog::is_modelled(&name)
             || is_access_setting(&name)
             || TOPOLOGY.contains(&&*name)
@@ -63,6 +67,7 @@ pub fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>)
         {
             return true;
         }
+
         let (treatment, _) = catalog::classify(&name, &setting.value());
         if treatment == SettingTreatment::Unknown {
             // The setting of a module can be a password too.
@@ -70,7 +75,8 @@ pub fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>)
         }
         treatment != SettingTreatment::Irrelevant
     });
+
     // A server lists its settings in the order of a hash table.
-    settings.sort_by(|one, other| one.name.cmp(&other.name));
+    settings.sort_by(|left, right| left.name.cmp(&right.name));
     pairs(&settings)
 }

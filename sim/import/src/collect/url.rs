@@ -32,6 +32,7 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
     let parts = layout.captures(rest).ok_or(CollectError::MalformedUrl)?;
     let [login, hosts, path, query, fragment] =
         [1, 2, 3, 4, 5].map(|index| parts.get(index).map_or("", |part| part.as_str()));
+
     let login = match login.strip_prefix(':') {
         // The `@` is part of a password in the query.
         _ if login.contains("password=") => return Err(CollectError::MalformedUrl),
@@ -40,10 +41,14 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
         None if login.is_empty() => String::new(),
         None => format!("{login}@"),
     };
+
     let for_host = |host| {
         let host = if hosts.is_empty() { "127.0.0.1" } else { host };
         let default_port = match address.captures(host)?.get(1) {
-            Some(port) => port.as_str().parse::<u16>().ok().and(Some(""))?,
+            Some(port) => {
+                port.as_str().parse::<u16>().ok()?;
+                ""
+            }
             None if is_sentinel => ":26379",
             None => "",
         };
@@ -52,12 +57,17 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
     };
     let urls: Option<_> = hosts.split(',').map(for_host).collect();
     let urls = urls.ok_or(CollectError::MalformedUrl)?;
+
+    if !is_sentinel {
+        return Ok((urls, None));
+    }
+    // The service may be in the query, the fragment or the path, where a number is a database.
     let service = query
         .split('&')
         .filter_map(|pair| pair.strip_prefix("sentinelMasterId="))
         .chain([fragment])
         .chain(path.split('/').filter(|part| part.parse::<u32>().is_err()))
-        .find(|name| is_sentinel && !name.is_empty());
+        .find(|name| !name.is_empty());
     Ok((urls, service.map(str::to_owned)))
 }
 

@@ -19,7 +19,10 @@ const ACL_KEYWORDS: &str = "on off nopass resetpass reset allkeys resetkeys allc
 /// Replaces the new names of commands, which serve as passwords, with `renamed-1` and so on.
 pub fn mask_command_names(processes: &mut [ProcessConfig]) {
     let mut names: Vec<String> = Vec::new();
-    for directive in processes.iter_mut().flat_map(|it| &mut it.directives) {
+    for directive in processes
+        .iter_mut()
+        .flat_map(|process| &mut process.directives)
+    {
         let (old, new) = match (&*directive.name, &mut directive.arguments[..]) {
             ("rename-command", [old, new]) => (old, new),
             ("sentinel", [word, _, old, new]) if word.eq_ignore_ascii_case("rename-command") => {
@@ -27,15 +30,20 @@ pub fn mask_command_names(processes: &mut [ProcessConfig]) {
             }
             _ => continue,
         };
+
         let is_new_name = |name: &str| name.eq_ignore_ascii_case(new);
         let is_public = ["", "SLAVEOF", "REPLICAOF", old]
             .into_iter()
             .any(is_new_name);
-        if !is_public && !names.iter().any(|it| is_new_name(it)) {
+        if !is_public && !names.iter().any(|known| is_new_name(known)) {
             names.push(new.clone());
         }
+
         for name in [old, new] {
-            if let Some(index) = names.iter().position(|it| it.eq_ignore_ascii_case(name)) {
+            if let Some(index) = names
+                .iter()
+                .position(|known| known.eq_ignore_ascii_case(name))
+            {
                 *name = format!("renamed-{}", index + 1);
             }
         }
@@ -57,6 +65,7 @@ pub fn import(
         .join(" ");
     // Every version knows the old names.
     let key = name.replace("primary", "master");
+
     match (name, &arguments[..]) {
         ("user", [_, rules @ ..]) => {
             if let Some(index) = rules.iter().position(|rule| !is_acl_rule(rule)) {
@@ -80,7 +89,9 @@ pub fn import(
                 directive.error("expected a command and its new name, or \"\" to disable it")
             );
         }
-        (_, [value]) if value.is_empty() => drop(server_config.remove(&key)),
+        (_, [value]) if value.is_empty() => {
+            server_config.remove(&key);
+        }
         (_, [value]) => {
             if is_placeholder(value) {
                 notes.assume(format!(
@@ -108,14 +119,14 @@ fn is_acl_rule(rule: &str) -> bool {
         || inner.starts_with("db=")
         || ACL_KEYWORDS
             .split(' ')
-            .any(|it| it.eq_ignore_ascii_case(inner))
+            .any(|keyword| keyword.eq_ignore_ascii_case(inner))
 }
 
 /// Adds a line to the list `key`, in place of an earlier one for the same user or command.
 pub fn add_line(server_config: &mut Map<String, Value>, key: &str, line: &str) {
     let subject = |line: &str| line.split(' ').take(key.split(' ').count()).join(" ");
     if let Value::Array(lines) = server_config.entry(key).or_insert(json!([])) {
-        lines.retain(|it| it.as_str().map(subject) != Some(subject(line)));
+        lines.retain(|earlier| earlier.as_str().map(subject) != Some(subject(line)));
         lines.push(line.into());
     }
 }

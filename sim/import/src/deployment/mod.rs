@@ -77,9 +77,14 @@ impl ImportedDeployment {
             ..ImportedDeployment::default()
         };
         passwords::match_unknown(&mut inputs.processes, notes);
-        for process in inputs.processes.iter().filter(|it| !it.is_sentinel) {
+        for process in inputs
+            .processes
+            .iter()
+            .filter(|process| !process.is_sentinel)
+        {
             deployment.add_server(ImportedSettings::read(process, notes), notes);
         }
+
         deployment.service = MonitoredPrimary::collect(&inputs, options, notes);
         deployment.observed_primary = inputs.observed_primary(&deployment.service.name);
         deployment.has_server_file = inputs.has_server_file();
@@ -94,6 +99,7 @@ impl ImportedDeployment {
                 .observed
                 .push(ImportedSettings::read(&process, notes));
         }
+
         deployment.pods = inputs.pods;
         deployment.client_lists = inputs.client_lists;
         deployment.proxy = inputs.proxy;
@@ -144,8 +150,8 @@ impl ImportedDeployment {
         let shows = |settings: &ImportedSettings| settings.config.contains_key(&setting_name(name));
         if is_sentinel_setting(name) {
             let mut sentinels = self.service.sentinels.iter();
-            return (!sentinels.any(|it| it.has_file || shows(&it.settings)))
-                .then_some("sentinel.conf");
+            let is_read = sentinels.any(|sentinel| sentinel.has_file || shows(&sentinel.settings));
+            return (!is_read).then_some("sentinel.conf");
         }
         let is_read = self.has_server_file || self.servers().chain(&self.observed).any(shows);
         (is_modelled(name) && !is_read).then_some(self.settings_input())
@@ -161,7 +167,7 @@ impl ImportedDeployment {
 
     /// Returns whether a reply shows a replica that is connected.
     pub fn shows_replication(&self) -> bool {
-        let mut replicas = self.server_infos.iter().flat_map(|it| it.list("slave"));
+        let mut replicas = self.server_infos.iter().flat_map(|info| info.list("slave"));
         replicas.next().is_some() || !self.service.replica_settings.is_empty()
     }
 
@@ -188,7 +194,7 @@ impl ImportedDeployment {
         let is_cluster = !self.cluster_nodes.is_empty()
             || self.servers().any(ImportedSettings::is_cluster)
             || self.server_infos.iter().any(InfoOutput::is_cluster);
-        let shown = match (is_cluster, self.has_sentinels) {
+        let shown_mode = match (is_cluster, self.has_sentinels) {
             (true, true) if options.mode.is_some() && !self.containers.is_empty() => None,
             (true, true) => {
                 let fix = if self.containers.is_empty() {
@@ -204,17 +210,21 @@ impl ImportedDeployment {
             (false, true) => Some(DeploymentMode::Sentinel),
             (false, false) => None,
         };
-        if let (Some(shown), Some(asked)) = (shown, options.mode)
-            && shown != asked
+
+        if let (Some(shown_mode), Some(asked)) = (shown_mode, options.mode)
+            && shown_mode != asked
         {
             return Err(format!(
-                "--mode {asked}: the files describe a {shown} deployment: remove the option"
+                "--mode {asked}: the files describe a {shown_mode} deployment: remove the option"
             ));
         }
+
+        // A standalone client says nothing about the mode.
         let client = options.client.as_deref().and_then(preset);
-        let of_client = (client.map(DeploymentMode::of_preset))
+        let client_mode = client
+            .map(DeploymentMode::of_preset)
             .filter(|mode| *mode != DeploymentMode::Standalone);
-        if let Some(mode) = shown.or(options.mode).or(of_client) {
+        if let Some(mode) = shown_mode.or(options.mode).or(client_mode) {
             return match self.platform {
                 Some(platform) if mode == DeploymentMode::Sentinel => Err(format!(
                     "--client: {} has no Sentinels: expected a client of one endpoint or a cluster",
@@ -223,6 +233,7 @@ impl ImportedDeployment {
                 Some(_) | None => Ok(mode),
             };
         }
+
         if self.platform.is_some() {
             notes.assume("The service has one endpoint, and is no cluster (--mode).");
             return Ok(DeploymentMode::Standalone);

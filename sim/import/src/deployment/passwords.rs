@@ -50,64 +50,101 @@ pub fn collect(processes: &[ProcessConfig]) -> Vec<String> {
 
 /// Makes a password match if only a placeholder, on either side, keeps it from matching.
 pub fn match_unknown(processes: &mut [ProcessConfig], notes: &mut ImportNotes) {
-    let is_open = |password: &str| is_placeholder(password) || is_unknown(password);
+    adopt_known_requirepass(processes);
+    treat_open_hashes_as_plain(processes);
+    match_sent_passwords(processes, notes);
+}
+
+/// Returns whether the files do not show the value of `password`.
+fn is_open(password: &str) -> bool {
+    is_placeholder(password) || is_unknown(password)
+}
+
+/// Returns whether the settings of `process` are a guess.
+fn is_uncertain(process: &ProcessConfig) -> bool {
+    process
+        .container
+        .as_ref()
+        .is_some_and(|facts| facts.is_uncertain)
+}
+
+/// Replaces an unknown `requirepass` among guessed settings with the last one of a peer whose
+/// settings are known. Servers are peers of servers, and Sentinels of Sentinels.
+fn adopt_known_requirepass(processes: &mut [ProcessConfig]) {
     for is_sentinel in [false, true] {
         let peers = processes
             .iter_mut()
-            .filter(|it| it.is_sentinel == is_sentinel);
-        let (guessed, known): (Vec<_>, Vec<_>) =
-            peers.partition(|it| it.container.iter().any(|facts| facts.is_uncertain));
-        let known = known
+            .filter(|process| process.is_sentinel == is_sentinel);
+        let (guessed, known): (Vec<_>, Vec<_>) = peers.partition(|process| is_uncertain(process));
+        let known_password = known
             .iter()
-            .flat_map(|it| &it.directives)
-            .rfind(|it| it.is("requirepass"));
-        for own in guessed.into_iter().flat_map(|it| &mut it.directives) {
-            if let Some(known) = known.filter(|_| own.is("requirepass") && is_unknown(&own.value()))
-            {
-                own.arguments.clone_from(&known.arguments);
+            .flat_map(|process| &process.directives)
+            .rfind(|directive| directive.is("requirepass"));
+        let Some(known_password) = known_password else {
+            continue;
+        };
+
+        for directive in guessed
+            .into_iter()
+            .flat_map(|process| &mut process.directives)
+        {
+            if directive.is("requirepass") && is_unknown(&directive.value()) {
+                directive.arguments.clone_from(&known_password.arguments);
             }
         }
     }
+}
+
+/// Turns each ACL rule `#HASH` whose hash is not known into `>HASH`, which a password can match.
+fn treat_open_hashes_as_plain(processes: &mut [ProcessConfig]) {
     let users = processes
         .iter_mut()
         .flat_map(|process| &mut process.directives)
         .filter(|directive| directive.name == "user");
-    for rule in users
-        .flat_map(|user| &mut user.arguments)
-        .filter(|rule| rule.strip_prefix('#').is_some_and(is_open))
-    {
-        rule.replace_range(..1, ">");
+    for rule in users.flat_map(|user| &mut user.arguments) {
+        if rule.strip_prefix('#').is_some_and(is_open) {
+            rule.replace_range(..1, ">");
+        }
     }
-    let [plain, hashes] = ['>', '#'].map(|sign| {
-        Vec::from_iter(
-            processes
-                .iter()
-                .flat_map(|process| &process.directives)
-                .flat_map(|directive| accepted(directive, sign)),
-        )
-    });
+}
+
+/// Replaces each sent password that no process accepts with an accepted one, if the value of either
+/// is not known.
+fn match_sent_passwords(processes: &mut [ProcessConfig], notes: &mut ImportNotes) {
+    let all_accepted = |sign| -> Vec<String> {
+        let directives = processes.iter().flat_map(|process| &process.directives);
+        directives
+            .flat_map(|directive| accepted(directive, sign))
+            .collect()
+    };
+    let plain = all_accepted('>');
+    let hashes = all_accepted('#');
+
     for process in processes {
+        let is_guessed = is_uncertain(process);
         for directive in &mut process.directives {
-            let Some(own) = sent(directive)
-                .filter(|own| !plain.contains(own) && !hashes.contains(&sha256(own)))
+            let Some(password) = sent(directive) else {
+                continue;
+            };
+            if plain.contains(password) || hashes.contains(&sha256(password)) {
+                continue;
+            }
+            let Some(replacement) = plain
+                .iter()
+                .find(|other| is_open(password) || is_open(other))
             else {
                 continue;
             };
-            let Some(other) = plain.iter().find(|other| is_open(own) || is_open(other)) else {
-                continue;
-            };
-            if !process
-                .container
-                .as_ref()
-                .is_some_and(|facts| facts.is_uncertain)
-            {
+
+            // Another unknown already reports settings that are a guess.
+            if !is_guessed {
                 notes.unknown(directive.error(
                     "this password or the one that it must match is not in the files. The drill \
                      assumes that they are equal. Pass the files with their values.",
                 ));
             }
             directive.arguments.pop();
-            directive.arguments.push(other.clone());
+            directive.arguments.push(replacement.clone());
         }
     }
 }

@@ -96,7 +96,8 @@ impl ImportedSentinel {
         self.settings.config.get("quorum")?.as_u64()
     }
 
-    /// `sentinelHandleConfiguration` (8.0.1, sentinel.c:1812)
+    /// Applies one `sentinel` line, unless it is about another monitored primary than `service`
+    /// (`sentinelHandleConfiguration`, 8.0.1, sentinel.c:1812).
     fn apply(
         &mut self,
         line: &ConfigDirective,
@@ -108,6 +109,8 @@ impl ImportedSentinel {
             [word, arguments @ ..] if is_name(word) && !arguments.is_empty() => (word, arguments),
             _ => return Err(line.error("expected a subcommand and its arguments")),
         };
+
+        // Except for a global setting, the first argument names a monitored primary.
         let word = setting_name(written);
         let subject = (!GLOBAL.contains(&&*word)).then(|| &*arguments[0]);
         let directive = ConfigDirective {
@@ -115,12 +118,14 @@ impl ImportedSentinel {
             name: format!("sentinel {}", written.to_ascii_lowercase()),
             arguments: arguments[usize::from(subject.is_some())..].to_vec(),
         };
+
         let name = format!("sentinel {word}");
         let is_simulated = is_sentinel_setting(&word)
             || matches!(&*word, "monitor" | "known-replica" | "known-sentinel");
         let is_known = is_simulated
             || is_access_setting(&name)
             || catalog::classify(&name, "").0 != SettingTreatment::Unknown;
+
         let treatment = match subject {
             _ if !is_known => (SettingTreatment::Unknown, None),
             Some(other) if !monitored.is_empty() && !monitored.contains(other) => {
@@ -142,14 +147,12 @@ impl ImportedSentinel {
                     &mut self.settings.server_config,
                     notes,
                 )?;
-                (
-                    if word == "auth-pass" {
-                        SettingTreatment::Simulated
-                    } else {
-                        SettingTreatment::RealServers
-                    },
-                    None,
-                )
+                let treatment = if word == "auth-pass" {
+                    SettingTreatment::Simulated
+                } else {
+                    SettingTreatment::RealServers
+                };
+                (treatment, None)
             }
             _ => self.settings.set_unmodelled(name, &directive)?,
         };
@@ -157,6 +160,7 @@ impl ImportedSentinel {
         Ok(())
     }
 
+    /// Stores the simulated setting `word`. The arguments of `directive` lack the primary's name.
     fn set(
         &mut self,
         word: String,
@@ -168,6 +172,7 @@ impl ImportedSentinel {
             let number = text.parse::<u64>().ok().filter(|number| *number >= least);
             number.ok_or_else(|| directive.error(&format!("expected a number, at least {least}")))
         };
+
         match (&*word, &directive.arguments[..]) {
             ("monitor", [host, port, quorum]) => {
                 self.primary = Some((host.clone(), port.clone()));
@@ -184,13 +189,20 @@ impl ImportedSentinel {
             }
             // A manifest lists the Sentinels itself.
             ("known-sentinel", _) if self.settings.container.is_some() => {}
-            ("known-replica", [host, port]) => self.replicas.extend(node_name(host, port)),
+            ("known-replica", [host, port]) => {
+                if let Some(name) = node_name(host, port) {
+                    self.replicas.push(name);
+                }
+            }
             ("known-replica", _) => {
                 return Err(directive.error("expected a name, a host and a port"));
             }
-            ("known-sentinel", _) => drop(self.peers.insert(directive.value())),
+            ("known-sentinel", _) => {
+                self.peers.insert(directive.value());
+            }
             (_, [value]) => {
-                let least = u64::from(!word.contains("reboot") && word != "parallel-syncs");
+                let may_be_zero = word.contains("reboot") || word == "parallel-syncs";
+                let least = if may_be_zero { 0 } else { 1 };
                 self.settings
                     .config
                     .insert(word, number(value, least)?.into());

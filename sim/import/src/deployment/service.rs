@@ -42,7 +42,12 @@ impl MonitoredPrimary {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> MonitoredPrimary {
-        let files = join_fragments(inputs.processes.iter().filter(|it| it.is_sentinel));
+        let files = join_fragments(
+            inputs
+                .processes
+                .iter()
+                .filter(|process| process.is_sentinel),
+        );
         let name = choose_service(&files, inputs, options, notes);
         let Some(name) = notes.accept(name) else {
             return MonitoredPrimary::default();
@@ -51,24 +56,27 @@ impl MonitoredPrimary {
             name,
             ..MonitoredPrimary::default()
         };
-        service.add_files(
-            &files,
-            inputs
-                .sentinel_replies
-                .iter()
-                .any(SentinelReplyEntry::is_primary),
-            notes,
-        );
+
+        let has_reply = inputs
+            .sentinel_replies
+            .iter()
+            .any(SentinelReplyEntry::is_primary);
+        service.add_files(&files, has_reply, notes);
         service.add_replies(&inputs.sentinel_replies, notes);
-        service.address = service
+        if let Some(address) = service
             .sentinels
             .iter()
-            .find_map(|it| it.primary.clone())
-            .or(service.address);
-        inputs.infos.iter().for_each(|info| service.add_info(info));
+            .find_map(|sentinel| sentinel.primary.clone())
+        {
+            service.address = Some(address);
+        }
+        for info in &inputs.infos {
+            service.add_info(info);
+        }
         service
     }
 
+    /// Adds a Sentinel for each of `files`, except those that monitor only other primaries.
     fn add_files(&mut self, files: &[ProcessConfig], has_reply: bool, notes: &mut ImportNotes) {
         let name = quoted(&self.name);
         for file in files {
@@ -76,7 +84,7 @@ impl MonitoredPrimary {
             let origin = file
                 .container
                 .as_ref()
-                .map_or(&*file.place.file, |it| &it.workload);
+                .map_or(&*file.place.file, |facts| &facts.workload);
             if services(file).next().is_none() {
                 let text = format!(
                     "{origin} has no `sentinel monitor` line. The drill assumes that a script or \
@@ -84,9 +92,8 @@ impl MonitoredPrimary {
                 );
                 match &file.container {
                     _ if has_reply => {}
-
                     Some(facts) if facts.is_uncertain => notes.assume(text),
-                    Some(_) => notes.unknown_in_script("start", format!("{}: {text}", file.place)),
+                    Some(_) => notes.unknown_in_script_at("start", &file.place, text),
                     None => notes.warn(text),
                 }
             } else if !services(file).contains(&&*self.name) {
@@ -96,48 +103,113 @@ impl MonitoredPrimary {
                 ));
                 continue;
             }
-            self.sentinel_count = self
-                .sentinel_count
-                .max((!sentinel.peers.is_empty()).then(|| sentinel.peers.len() + 1));
+
+            if !sentinel.peers.is_empty() {
+                self.sentinel_count = self.sentinel_count.max(Some(sentinel.peers.len() + 1));
+            }
             self.replicas.extend(sentinel.replicas.clone());
-            // A file does not list its own Sentinel among the peers.
-            let value = |name: &str| sentinel.settings.network.get(name).map(|it| it.value());
-            let port = value("sentinel announce-port").or(value("port"));
-            let port = port.filter(|it| it != "0").or(value("tls-port"));
-            let hosts = value("sentinel announce-ip").or(value("bind"));
-            for host in hosts.iter().flat_map(|it| it.split(' ')) {
-                let address = node_name(host, port.as_deref().unwrap_or("26379"));
-                self.sentinel_addresses.extend(address);
-            }
-            for peer in &sentinel.peers {
-                if let [host, port, ..] = peer.split(' ').collect_vec()[..] {
-                    self.sentinel_addresses.extend(node_name(host, port));
-                }
-            }
+            self.add_sentinel_addresses(&sentinel);
             self.sentinels.push(sentinel);
         }
-        if files.iter().any(|it| it.container.is_some()) || self.sentinels.len() < files.len() {
+
+        let has_containers = files.iter().any(|file| file.container.is_some());
+        if has_containers || self.sentinels.len() < files.len() {
             self.sentinel_count = self.sentinel_count.max(Some(self.sentinels.len()));
         }
     }
 
+    /// Adds the addresses of `sentinel` and of its peers.
+    fn add_sentinel_addresses(&mut self, sentinel: &ImportedSentinel) {
+        // A file does not list its own Sentinel among the peers.
+        let value = |name: &str| {
+            sentinel
+                .settings
+                .network
+                .get(name)
+                .map(ConfigDirective::value)
+        };
+        let port = value("sentinel announce-port").or(value("port"));
+        let port = port.filter(|port| port != "0").or(value("tls-port"));
+        let hosts = value("sentinel announce-ip").or(value("bind"));
+        for host in hosts.iter().flat_map(|hosts| hosts.split(' ')) {
+            if let Some(address) = node_name(host, port.as_deref().unwrap_or("26379")) {
+                self.sentinel_addresses.push(address);
+            }
+        }
+
+        for peer in &sentinel.peers {
+            if let [host, port, ..] = peer.split(' ').collect_vec()[..]
+                && let Some(address) = node_name(host, port)
+            {
+                self.sentinel_addresses.push(address);
+            }
+        }
+    }
+
+    /// Adds the replies of Sentinels about primaries, replicas and other Sentinels.
     fn add_replies(&mut self, entries: &[SentinelReplyEntry], notes: &mut ImportNotes) {
-        let (declared, mut observed_count) = (self.sentinels.len(), None);
-        let (ours, others): (Vec<_>, Vec<_>) = entries
+        let (primaries, other_primaries): (Vec<_>, Vec<_>) = entries
             .iter()
-            .filter(|it| it.is_primary())
-            .partition(|it| it.get("name") == self.name);
-        for (index, entry) in ours.into_iter().enumerate() {
-            let sender = entry.place().server.as_deref();
-            self.sentinel_addresses.extend(sender.map(str::to_owned));
+            .filter(|entry| entry.is_primary())
+            .partition(|entry| entry.get("name") == self.name);
+        self.add_primary_entries(&primaries, notes);
+
+        let mut peers = Vec::new();
+        for entry in entries.iter().filter(|entry| !entry.is_primary()) {
+            let is_of_other_service = other_primaries.iter().any(|primary| {
+                primary.get("ip") == entry.get("primary-host")
+                    && primary.get("port") == entry.get("primary-port")
+            });
+            // Sentinel neither promotes nor asks an instance to which it has no link.
+            let is_unsettled = entry.has_flag("disconnected") && !entry.has_flag("s_down");
+            if is_unsettled && !is_of_other_service {
+                let host = entry.get("ip");
+                notes.unknown(format!("A Sentinel has no link to {host}. Ask again."));
+            }
+
+            if entry.is_sentinel() {
+                peers.push(entry);
+                if let Some(address) = node_name(entry.get("ip"), entry.get("port")) {
+                    self.sentinel_addresses.retain(|known| *known != address);
+                    if !entry.has_flag("s_down") {
+                        self.sentinel_addresses.push(address);
+                    }
+                }
+            } else if !entry.is_replica() {
+                notes.error(
+                    entry.place(),
+                    "the reply ends before its flags: pass all of it",
+                );
+            } else if !is_of_other_service {
+                self.add_replica(entry, notes);
+            }
+        }
+
+        // Each reply lists all Sentinels but its sender, so two replies overlap.
+        for reply in peers.chunk_by(|entry, next| entry.place().file == next.place().file) {
+            let listed = reply.iter().unique_by(|peer| peer.get("name"));
+            self.sentinel_count = self.sentinel_count.or(Some(listed.clone().count() + 1));
+            let down = listed.filter(|peer| peer.has_flag("s_down")).count();
+            self.sentinels_down = self.sentinels_down.max(down);
+        }
+    }
+
+    /// Adds what Sentinels have replied about this primary. The entries override the files, in
+    /// their order, and any further entry adds a Sentinel.
+    fn add_primary_entries(&mut self, entries: &[&SentinelReplyEntry], notes: &mut ImportNotes) {
+        let declared = self.sentinels.len();
+        let mut observed_count = None;
+        for (index, entry) in entries.iter().enumerate() {
+            if let Some(sender) = &entry.place().server {
+                self.sentinel_addresses.push(sender.to_string());
+            }
             let peers = entry.get("num-other-sentinels").parse::<u16>().ok();
             observed_count = observed_count.max(peers.map(|count| usize::from(count) + 1));
             self.sentinel_count = observed_count.or(self.sentinel_count);
-            self.replica_count = entry
-                .get("num-replicas")
-                .parse()
-                .ok()
-                .or(self.replica_count);
+            if let Ok(count) = entry.get("num-replicas").parse() {
+                self.replica_count = Some(count);
+            }
+
             if entry.has_flag("s_down") || entry.has_flag("disconnected") {
                 notes.problem(
                     "The Sentinel cannot reach the primary. If the primary runs, check its \
@@ -145,6 +217,10 @@ impl MonitoredPrimary {
                 );
             }
             check_settled(entry, notes);
+
+            let lacks_sentinels = self
+                .sentinel_count
+                .is_none_or(|count| self.sentinels.len() < count);
             if entry.field("quorum").is_none() {
                 notes.error(
                     entry.place(),
@@ -153,78 +229,45 @@ impl MonitoredPrimary {
             } else if index < declared {
                 let observed = ImportedSentinel::read(&entry.to_config(), &self.name, notes);
                 // The first reply also stands for the Sentinels without one.
-                for sentinel in
-                    &mut self.sentinels[index..if index == 0 { declared } else { index + 1 }]
-                {
-                    sentinel
-                        .settings
-                        .config
-                        .extend(observed.settings.config.clone());
+                let end = if index == 0 { declared } else { index + 1 };
+                for sentinel in &mut self.sentinels[index..end] {
+                    let settings = &mut sentinel.settings;
+                    settings.config.extend(observed.settings.config.clone());
                     // A Sentinel that reaches the primary can log in, whatever its file seems to say.
-                    sentinel.shows_credentials &= sentinel
-                        .settings
-                        .server_config
-                        .contains_key("sentinel auth-user");
+                    sentinel.shows_credentials &=
+                        settings.server_config.contains_key("sentinel auth-user");
                 }
-            } else if self
-                .sentinel_count
-                .is_none_or(|count| self.sentinels.len() < count)
-            {
-                let mut observed = ImportedSentinel::read(&entry.to_config(), &self.name, notes);
-                // The first file stands for the settings that no reply shows.
-                if let Some(first) = self.sentinels.first().filter(|it| it.has_file) {
-                    let own = &mut observed.settings;
-                    own.config = first
-                        .settings
-                        .config
-                        .clone()
-                        .into_iter()
-                        .chain(own.config.clone())
-                        .collect();
-                    own.server_config.clone_from(&first.settings.server_config);
-                    (observed.has_file, observed.shows_credentials) =
-                        (true, first.shows_credentials);
-                }
-                self.sentinels.push(observed);
+            } else if lacks_sentinels {
+                self.add_observed_sentinel(entry, notes);
             }
         }
-        self.sentinels
-            .truncate(observed_count.unwrap_or(usize::MAX));
-        let mut peers = Vec::new();
-        for entry in entries.iter().filter(|it| !it.is_primary()) {
-            let is_its_primary = |it: &&SentinelReplyEntry| {
-                it.get("ip") == entry.get("primary-host")
-                    && it.get("port") == entry.get("primary-port")
-            };
-            // Sentinel neither promotes nor asks an instance to which it has no link.
-            let is_unsettled = entry.has_flag("disconnected") && !entry.has_flag("s_down");
-            if is_unsettled && !others.iter().any(is_its_primary) {
-                let host = entry.get("ip");
-                notes.unknown(format!("A Sentinel has no link to {host}. Ask again."));
-            }
-            if entry.is_sentinel() {
-                peers.push(entry);
-                let address = node_name(entry.get("ip"), entry.get("port"));
-                let known = &mut self.sentinel_addresses;
-                known.retain(|it| Some(it) != address.as_ref());
-                known.extend(address.filter(|_| !entry.has_flag("s_down")));
-            } else if !entry.is_replica() {
-                notes.error(
-                    entry.place(),
-                    "the reply ends before its flags: pass all of it",
-                );
-            } else if !others.iter().any(is_its_primary) {
-                self.add_replica(entry, notes);
-            }
+
+        if let Some(count) = observed_count {
+            self.sentinels.truncate(count);
         }
-        // Each reply lists all Sentinels but its sender, so two replies overlap.
-        for reply in peers.chunk_by(|one, next| one.place().file == next.place().file) {
-            let reply = reply.iter().unique_by(|it| it.get("name"));
-            self.sentinel_count = self.sentinel_count.or(Some(reply.clone().count() + 1));
-            self.sentinels_down = self
-                .sentinels_down
-                .max(reply.filter(|it| it.has_flag("s_down")).count());
+    }
+
+    /// Adds a Sentinel of which there is a reply, but no file.
+    fn add_observed_sentinel(&mut self, entry: &SentinelReplyEntry, notes: &mut ImportNotes) {
+        let mut observed = ImportedSentinel::read(&entry.to_config(), &self.name, notes);
+
+        // The first file stands for the settings that no reply shows.
+        if let Some(first) = self.sentinels.first()
+            && first.has_file
+        {
+            let settings = &mut observed.settings;
+            let from_file = first.settings.config.clone();
+            settings.config = from_file
+                .into_iter()
+                .chain(settings.config.clone())
+                .collect();
+            settings
+                .server_config
+                .clone_from(&first.settings.server_config);
+            observed.has_file = true;
+            observed.shows_credentials = first.shows_credentials;
         }
+        self.sentinels.push(observed);
     }
 
     fn add_replica(&mut self, entry: &SentinelReplyEntry, notes: &mut ImportNotes) {
@@ -236,10 +279,11 @@ impl MonitoredPrimary {
                 "The replica {name} is down or does not replicate, so Sentinel may not promote it. \
                  Repair it, or remove it with SENTINEL RESET."
             ));
-            self.replicas.retain(|it| *it != name);
+            self.replicas.retain(|replica| *replica != name);
             self.replica_count = Some(self.replicas.len());
             return;
         }
+
         self.address = Some((
             entry.get("primary-host").to_owned(),
             entry.get("primary-port").to_owned(),
@@ -259,20 +303,22 @@ impl MonitoredPrimary {
     fn add_info(&mut self, info: &InfoOutput) {
         let Some(entry) = info
             .list("master")
-            .find(|it| member(it, "name") == Some(&self.name))
+            .find(|entry| member(entry, "name") == Some(&self.name))
         else {
             return;
         };
+
         self.sentinel_addresses
             .extend(info.server().map(str::to_owned));
-        let address = member(entry, "address").and_then(|it| it.rsplit_once(':'));
+        let address = member(entry, "address").and_then(|address| address.rsplit_once(':'));
         self.address = self
             .address
             .take()
             .or(address.map(|(host, port)| (host.to_owned(), port.to_owned())));
+
         let number = |name| {
             member(entry, name)
-                .and_then(|it| it.parse::<u16>().ok())
+                .and_then(|text| text.parse::<u16>().ok())
                 .map(usize::from)
         };
         self.replica_count = self.replica_count.or(number("slaves"));
@@ -282,23 +328,27 @@ impl MonitoredPrimary {
 
 /// Adds each file without `sentinel monitor` to those that have it.
 fn join_fragments<'p>(files: impl Iterator<Item = &'p ProcessConfig>) -> Vec<ProcessConfig> {
-    let (mut whole, mut earlier) = (Vec::<ProcessConfig>::new(), None::<ProcessConfig>);
+    let mut whole: Vec<ProcessConfig> = Vec::new();
+    // The fragments so far, joined into one.
+    let mut fragments: Option<ProcessConfig> = None;
     for file in files {
-        if file.container.is_some() || services(file).next().is_some() {
+        let is_whole = file.container.is_some() || services(file).next().is_some();
+        if is_whole {
             let mut file = file.clone();
-            file.directives
-                .splice(..0, earlier.iter().flat_map(|it| it.directives.clone()));
+            if let Some(fragments) = &fragments {
+                file.directives.splice(..0, fragments.directives.clone());
+            }
             whole.push(file);
         } else {
-            whole
-                .iter_mut()
-                .chain(&mut earlier)
-                .for_each(|it| it.directives.extend(file.directives.clone()));
-            earlier.get_or_insert_with(|| file.clone());
+            for earlier in whole.iter_mut().chain(&mut fragments) {
+                earlier.directives.extend(file.directives.clone());
+            }
+            fragments.get_or_insert_with(|| file.clone());
         }
     }
+
     if whole.is_empty() {
-        Vec::from_iter(earlier)
+        fragments.into_iter().collect()
     } else {
         whole
     }
@@ -318,23 +368,28 @@ fn choose_service(
         .filter(|entry| entry.is_primary())
         .map(|entry| entry.get("name"))
         .collect_vec();
-    names
-        .retain(|name| observed.is_empty() || observed.contains(name) || options.service.is_some());
+    // Replies overrule the files, unless the user has named a service.
+    if !observed.is_empty() && options.service.is_none() {
+        names.retain(|name| observed.contains(name));
+    }
     names.extend(observed);
     names.extend(
         inputs
             .infos
             .iter()
-            .flat_map(|it| it.list("master"))
-            .filter_map(|it| member(it, "name")),
+            .flat_map(|info| info.list("master"))
+            .filter_map(|entry| member(entry, "name")),
     );
+
+    // Without `sentinel monitor`, the other settings may still name the primary.
     if names.is_empty() {
         names.extend(
             files
                 .iter()
-                .flat_map(|it| services_with(it, is_sentinel_setting)),
+                .flat_map(|file| services_with(file, is_sentinel_setting)),
         );
     }
+
     let names: Vec<&str> = names.into_iter().unique().collect();
     match (options.service.as_deref(), names.first()) {
         (Some(wanted), Some(_)) if !names.contains(&wanted) => {
@@ -349,7 +404,7 @@ fn choose_service(
                     "The drill is for {}, and leaves out the other monitored primaries: {}. Choose \
                      each with --service.",
                     quoted(first),
-                    names[1..].iter().map(|it| quoted(it)).join(", ")
+                    names[1..].iter().map(|name| quoted(name)).join(", ")
                 ));
             }
             Ok((*first).to_owned())

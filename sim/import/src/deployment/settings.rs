@@ -152,13 +152,14 @@ impl ImportedSettings {
             .network
             .get("tls-port")
             .map(ConfigDirective::value)
-            .filter(|it| it != "0");
+            .filter(|port| port != "0");
         node_name(
             self.topology_setting("replica-announce-ip")?,
             port.or(tls_port.as_deref()).unwrap_or("6379"),
         )
     }
 
+    /// Stores one directive of a server. Returns its treatment, and why it is unsupported, if so.
     fn apply(
         &mut self,
         directive: &ConfigDirective,
@@ -166,6 +167,7 @@ impl ImportedSettings {
     ) -> Result<(SettingTreatment, Option<&'static str>), String> {
         let name = setting_name(&directive.name);
         let value = directive.value();
+
         if TOPOLOGY.contains(&&*name) {
             self.set_topology(name, directive)?;
             if self.container.is_none() {
@@ -173,6 +175,7 @@ impl ImportedSettings {
             }
             return Ok((SettingTreatment::Simulated, None));
         }
+
         if is_access_setting(&name) {
             access::import((&name, None), directive, &mut self.server_config, notes)?;
             let treatment = match &*name {
@@ -182,11 +185,13 @@ impl ImportedSettings {
             };
             return Ok((treatment, None));
         }
+
         if catalog::is_modelled(&name) {
             check_arity(&name, directive)?;
             directive.check_rendered(&value)?;
             return Ok((self.set_modelled(name, directive)?, None));
         }
+
         if name == "sentinel" {
             return Err(directive.error("a server refuses this line: start it with --sentinel"));
         }
@@ -210,7 +215,7 @@ impl ImportedSettings {
             check_arity(&name, directive)?;
             directive.check_rendered(&value)?;
             catalog::check_value(&name, &value)
-                .map_err(|it| directive.error(&format!("expected {it}")))?;
+                .map_err(|expected| directive.error(&format!("expected {expected}")))?;
             self.server_config.insert(name, value.into());
         } else {
             self.server_config.remove(&name);
@@ -238,6 +243,8 @@ impl ImportedSettings {
         Ok(())
     }
 
+    /// Stores a setting that the model has. A valid value beyond the model's limits is kept for
+    /// real servers instead.
     fn set_modelled(
         &mut self,
         name: String,
@@ -245,7 +252,8 @@ impl ImportedSettings {
     ) -> Result<SettingTreatment, String> {
         let text = directive.value();
         check_server_syntax(&name, &text)
-            .map_err(|it| directive.error(&format!("expected {it}")))?;
+            .map_err(|expected| directive.error(&format!("expected {expected}")))?;
+
         let earlier = self.config.get(&name).and_then(Value::as_str);
         let value: Value = match (&*name, earlier) {
             // The server clamps it (`loadServerConfigFromString`, 8.0.1, config.c:413).
@@ -256,6 +264,7 @@ impl ImportedSettings {
             }
             _ => text.as_str().into(),
         };
+
         // The newest behaviour accepts every value, and the whole scenario is validated later.
         let config = json!({&name: value});
         let scenario = json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
@@ -264,7 +273,10 @@ impl ImportedSettings {
             self.config.insert(name, value);
             return Ok(SettingTreatment::Simulated);
         };
-        let parameter = Parameter::ALL.iter().find(|it| it.name() == name);
+
+        let parameter = Parameter::ALL
+            .iter()
+            .find(|parameter| parameter.name() == name);
         match parameter.map(|parameter| ConfigSetting::read(*parameter, &text)) {
             // The value is valid, but beyond the limits of the model.
             Some(Ok(_)) => {
@@ -280,27 +292,36 @@ impl ImportedSettings {
 
 /// Refuses the spellings that a scenario accepts and a server does not, such as `30s` and `true`.
 fn check_server_syntax(name: &str, text: &str) -> Result<(), String> {
-    let parameter = Parameter::ALL.iter().find(|it| it.name() == name);
-    let accepts = |text| parameter.is_some_and(|it| ConfigSetting::read(*it, text).is_ok());
+    let parameter = Parameter::ALL
+        .iter()
+        .find(|parameter| parameter.name() == name);
+    let accepts =
+        |text| parameter.is_some_and(|parameter| ConfigSetting::read(*parameter, text).is_ok());
+
     let (fits, expected) = if name == "repl-backlog-size" {
         (
-            parse_bytes(text).is_some_and(|it| it > 0),
+            parse_bytes(text).is_some_and(|size| size > 0),
             "at least one byte, such as 16384 or 1mb",
         )
     } else if accepts("100") {
         (
-            text.parse::<u64>().is_ok_and(|it| it.to_string() == text),
+            text.parse::<u64>()
+                .is_ok_and(|number| number.to_string() == text),
             "a number without a unit, a sign or leading zeros",
         )
     } else {
         (
             !["true", "false"]
                 .iter()
-                .any(|it| it.eq_ignore_ascii_case(text)),
+                .any(|word| word.eq_ignore_ascii_case(text)),
             "yes or no",
         )
     };
-    fits.then_some(()).ok_or_else(|| expected.to_owned())
+    if fits {
+        Ok(())
+    } else {
+        Err(expected.to_owned())
+    }
 }
 
 /// Requires one argument, unless the setting is a `MULTI_ARG_CONFIG` (8.0.1, config.c).

@@ -30,13 +30,45 @@ pub fn is_error_reply(line: &str) -> bool {
 
 /// Splits `lines` where their syntax changes, and where a field of `INFO` repeats.
 pub fn split_lines(lines: &[InputLine]) -> Vec<&[InputLine]> {
+    let kinds = classify_lines(lines);
+
+    let mut parts = Vec::new();
+    let mut start = 0;
+    // The `INFO` fields or node IDs in the current part. A repeated one begins another reply.
+    let mut names = BTreeSet::new();
+    for (index, line) in lines.iter().enumerate() {
+        let name = match kinds[index] {
+            LineKind::Info => InfoOutput::field(line)
+                .map(|(name, _)| name)
+                .filter(|name| *name != "module"),
+            LineKind::Node => line.text.get(..40),
+            LineKind::Client | LineKind::Error | LineKind::Other => None,
+        };
+        if kinds[index] != kinds[start] || name.is_some_and(|name| names.contains(name)) {
+            parts.push(&lines[start..index]);
+            start = index;
+            names.clear();
+        }
+        if let Some(name) = name {
+            names.insert(name);
+        }
+    }
+    parts.push(&lines[start..]);
+    parts
+}
+
+/// Returns the kind of reply that each line belongs to. A line that shows none continues the reply
+/// of the previous line.
+fn classify_lines(lines: &[InputLine]) -> Vec<LineKind> {
     let mut kinds = Vec::new();
     let may_be_info = |line: &InputLine| !line.has_content() || InfoOutput::field(line).is_some();
-    for run in lines.chunk_by(|one, next| may_be_info(one) == may_be_info(next)) {
+    for run in lines.chunk_by(|line, next| may_be_info(line) == may_be_info(next)) {
         // A value of another reply, such as `db:6379`, can look like one field.
-        let is_info = may_be_info(&run[0])
-            && (run.len() > 3 && run.iter().filter_map(InfoOutput::field).count() > 1
-                || InfoOutput::parse(run).is_some());
+        let has_several_fields =
+            || run.len() > 3 && run.iter().filter_map(InfoOutput::field).count() > 1;
+        let is_info =
+            may_be_info(&run[0]) && (has_several_fields() || InfoOutput::parse(run).is_some());
+
         for line in run {
             let previous = kinds.last().copied().unwrap_or(LineKind::Other);
             let is_value = lines[..kinds.len()]
@@ -61,37 +93,20 @@ pub fn split_lines(lines: &[InputLine]) -> Vec<&[InputLine]> {
             });
         }
     }
-    let (mut parts, mut start, mut names) = (Vec::new(), 0, BTreeSet::new());
-    for (index, line) in lines.iter().enumerate() {
-        let name = match kinds[index] {
-            LineKind::Info => InfoOutput::field(line)
-                .map(|(name, _)| name)
-                .filter(|name| *name != "module"),
-            LineKind::Node => line.text.get(..40),
-            LineKind::Client | LineKind::Error | LineKind::Other => None,
-        };
-        if kinds[index] != kinds[start] || name.is_some_and(|name| names.contains(name)) {
-            parts.push(&lines[std::mem::replace(&mut start, index)..index]);
-            names.clear();
-        }
-        names.extend(name);
-    }
-    parts.push(&lines[start..]);
-    parts
+    kinds
 }
 
 /// Splits names and values into replies to `CONFIG GET`, and instances of a Sentinel's replies.
 pub fn split_pairs(pairs: Vec<ConfigDirective>) -> Vec<Vec<ConfigDirective>> {
-    let (mut parts, mut names) = (Vec::<Vec<ConfigDirective>>::new(), BTreeSet::new());
+    let mut parts: Vec<Vec<ConfigDirective>> = Vec::new();
+    let mut names = BTreeSet::new();
     for pair in pairs {
         let leaves_instance = names.contains("name")
             && is_known(&pair.name)
             && !is_listed(&pair.name, "port *-priority replica-announced");
-        if parts.is_empty()
-            || pair.name == "name"
-            || leaves_instance
-            || pair.name != "user" && names.contains(&pair.name)
-        {
+        let begins_instance = pair.name == "name";
+        let is_repeated = pair.name != "user" && names.contains(&pair.name);
+        if parts.is_empty() || begins_instance || leaves_instance || is_repeated {
             parts.push(Vec::new());
             names.clear();
         }

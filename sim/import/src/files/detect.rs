@@ -45,6 +45,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
     if let Some(proxy) = ImportedProxy::parse(lines, notes) {
         return Ok(InitInputContent::Proxy(proxy));
     }
+
     let manifest = resembles_yaml(lines).then(|| Manifest::parse(lines));
     let parameters = match &manifest {
         Some(Ok(manifest)) => elasticache::from_manifest(manifest),
@@ -52,13 +53,19 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
     };
     if let Some(parameters) = parameters {
         // RDS prints its parameter groups in the same way.
-        let known = parameters.iter().filter(|it| is_known(&it.name)).count();
+        let known = parameters
+            .iter()
+            .filter(|parameter| is_known(&parameter.name))
+            .count();
         if 2 * known < parameters.len() {
             return Err(format!(
                 "{file} has the parameters of another engine: expected Valkey or Redis"
             ));
         }
-        if let Some(malformed) = parameters.iter().find(|it| !is_name(&it.name)) {
+        if let Some(malformed) = parameters
+            .iter()
+            .find(|parameter| !is_name(&parameter.name))
+        {
             return Err(format!(
                 "{}: expected the name of a parameter",
                 malformed.place
@@ -66,6 +73,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
         }
         return Ok(InitInputContent::ParameterGroup(parameters));
     }
+
     if let Some(nodes) = cluster_nodes::parse(lines, notes) {
         return Ok(InitInputContent::ClusterNodes(nodes));
     }
@@ -75,6 +83,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
     if let Some(info) = InfoOutput::parse(lines) {
         return Ok(InitInputContent::Info(info));
     }
+
     if let Some(manifest) = manifest {
         return Err(explain_other_yaml(file, &manifest?));
     }
@@ -97,47 +106,55 @@ pub fn is_deployment_file(text: &str) -> bool {
 /// Returns whether the first line that is not a template's starts a YAML or JSON document.
 pub fn resembles_yaml(lines: &[InputLine]) -> bool {
     let is_literal = |line: &&InputLine| {
-        line.has_content()
-            && !["{{", "{%", "{#"]
-                .iter()
-                .any(|it| line.text.trim_start().starts_with(it))
+        let text = line.text.trim_start();
+        let is_template = ["{{", "{%", "{#"]
+            .iter()
+            .any(|opener| text.starts_with(opener));
+        line.has_content() && !is_template
     };
-    let word = lines
+    let first_word = lines
         .iter()
         .find(is_literal)
-        .and_then(|it| it.text.split_whitespace().next());
-    word.is_some_and(|it| {
-        it.ends_with(':') || it.starts_with(['{', '[']) || matches!(it, "-" | "---")
-    }) || lines
-        .iter()
-        .any(|line| line.text.starts_with("apiVersion:"))
+        .and_then(|line| line.text.split_whitespace().next());
+    let starts_document = first_word.is_some_and(|word| {
+        word.ends_with(':') || word.starts_with(['{', '[']) || matches!(word, "-" | "---")
+    });
+    starts_document
+        || lines
+            .iter()
+            .any(|line| line.text.starts_with("apiVersion:"))
 }
 
 /// Returns whether at least half of the lines are settings. Other programs also have a `port`.
 pub fn resembles_config_file(lines: &[InputLine]) -> bool {
-    let (mut settings, mut others) = (0, 0);
-    for line in lines.iter().filter(|it| it.has_content()) {
+    let mut settings = 0;
+    let mut others = 0;
+    for line in lines.iter().filter(|line| line.has_content()) {
         let text = line.text.trim();
         let (name, value) = text.split_once([' ', '\t']).unwrap_or((text, ""));
         // INI files, nginx and HAProxy.
         let is_foreign = value.trim_start().starts_with("= ")
-            || value.ends_with([';', '{']) && !name.ends_with("pass");
+            || (value.ends_with([';', '{']) && !name.ends_with("pass"));
         if matches!(name, "frontend" | "backend" | "listen" | "defaults") {
             return false;
         }
+
         let is_of_module = is_name(name) && name.contains('.');
-        let is_template = find_placeholder(text).is_some_and(|it| it.start == 0);
+        let is_template = find_placeholder(text).is_some_and(|placeholder| placeholder.start == 0);
         if !is_foreign && (is_known(name) || name.eq_ignore_ascii_case("sentinel")) {
             settings += 1;
-        } else if is_foreign || !is_of_module && !is_template {
+        } else if is_foreign || !(is_of_module || is_template) {
             others += 1;
         }
     }
     settings >= others.max(1)
 }
 
+/// Returns the error for YAML or JSON that describes no deployment, with what to pass instead.
 fn explain_other_yaml(file: &str, manifest: &Manifest) -> String {
-    let has = |key| manifest.documents.iter().any(|it| it.has(key));
+    const AWS_KEYS: &str =
+        "Parameters CacheParameterGroups ReplicationGroups CacheClusters Resources";
+    let has = |key| manifest.documents.iter().any(|document| document.has(key));
     let values = if file == "standard input" {
         "values.yaml"
     } else {
@@ -147,18 +164,10 @@ fn explain_other_yaml(file: &str, manifest: &Manifest) -> String {
         "`helm template RELEASE CHART -f {} | rebound init -`",
         shell_path(values)
     );
+
     if has("name") && (has("nodes") || has("timeline")) {
         format!("{file} is already a scenario: pass it to `rebound run`")
-    } else if [
-        "Parameters",
-        "CacheParameterGroups",
-        "ReplicationGroups",
-        "CacheClusters",
-        "Resources",
-    ]
-    .into_iter()
-    .any(has)
-    {
+    } else if AWS_KEYS.split_whitespace().any(has) {
         format!(
             "{file} has no parameter with a value: pass the output of `aws elasticache \
              describe-cache-parameters --cache-parameter-group-name NAME`"

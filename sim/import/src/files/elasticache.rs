@@ -16,10 +16,17 @@ pub fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>> {
     let pages = manifest
         .documents
         .iter()
-        .flat_map(|it| it.items().iter().chain([it]));
-    let lists = pages.flat_map(|it| [it, &it["Parameters"], &it["EngineDefaults"]["Parameters"]]);
+        .flat_map(|document| document.items().iter().chain([document]));
+    let lists = pages.flat_map(|page| {
+        [
+            page,
+            &page["Parameters"],
+            &page["EngineDefaults"]["Parameters"],
+        ]
+    });
     let parameters = lists.flat_map(|list| list.items()).filter_map(|entry| {
-        let (name, value) = (&entry["ParameterName"], entry["ParameterValue"].text());
+        let name = &entry["ParameterName"];
+        let value = entry["ParameterValue"].text();
         Some(ConfigDirective::new(
             manifest.place(name),
             name.text()?.trim(),
@@ -46,10 +53,17 @@ pub fn from_columns(lines: &[InputLine], errors: &mut Vec<String>) -> Option<Vec
         let header = cells
             .windows(2)
             .rev()
-            .position(|it| it == ["ParameterName", "ParameterValue"]);
+            .position(|pair| pair == ["ParameterName", "ParameterValue"]);
+
         match cells[..] {
             _ if header.is_some() => name_column = header,
-            ["PARAMETERS", .., name, value, source] if is_name(name) && SOURCES.contains(&source) && !matches!(name, "True" | "False") => parameters.push(parameter(name, value)),
+            ["PARAMETERS", .., name, value, source]
+                if is_name(name)
+                    && SOURCES.contains(&source)
+                    && !matches!(name, "True" | "False") =>
+            {
+                parameters.push(parameter(name, value))
+            }
             // If no parameter of a page has a value, the page lacks that column.
             ["PARAMETERS", .., "True" | "False", _version, name, "system"] if is_name(name) => {}
             _ if text.split_whitespace().next() == Some("PARAMETERS") => errors.push(format!(
@@ -61,9 +75,10 @@ pub fn from_columns(lines: &[InputLine], errors: &mut Vec<String>) -> Option<Vec
             ["ParameterName", name] => parameters.push(parameter(name, "")),
             ["ParameterValue", value] => parameters.last_mut()?.arguments = vec![value.to_owned()],
             _ if text.starts_with('|') && !text.contains("+--") => {
-                let pair = name_column.and_then(|column| cells.windows(2).nth_back(column));
-                parameters.extend(pair.map(|pair| parameter(pair[0], pair[1])));
-                name_column = name_column.filter(|_| pair.is_some());
+                match name_column.and_then(|column| cells.windows(2).nth_back(column)) {
+                    Some(pair) => parameters.push(parameter(pair[0], pair[1])),
+                    None => name_column = None,
+                }
             }
             _ => {}
         }
@@ -73,7 +88,10 @@ pub fn from_columns(lines: &[InputLine], errors: &mut Vec<String>) -> Option<Vec
 
 /// Rewrites the parameters that the service spells differently from `valkey.conf`.
 fn translate(mut parameters: Vec<ConfigDirective>) -> Option<Vec<ConfigDirective>> {
-    parameters.retain(|it| !["", "None"].contains(&&*it.value()));
+    parameters.retain(|parameter| !["", "None"].contains(&&*parameter.value()));
+
+    // The service has a parameter for each part of `client-output-buffer-limit`. A part that is not
+    // listed keeps the default below.
     let mut directives = Vec::new();
     for (class, mut limits) in [
         ("normal", ["0", "0", "0"]),
@@ -86,14 +104,20 @@ fn translate(mut parameters: Vec<ConfigDirective>) -> Option<Vec<ConfigDirective
             .zip(["hard-limit", "soft-limit", "soft-seconds"])
         {
             let name = format!("{BUFFER_LIMIT}-{class}-{part}");
-            if let Some(parameter) = parameters.iter().find(|it| it.is(&name)) {
-                (*limit, place) = (&parameter.arguments[0], Some(&parameter.place));
+            if let Some(parameter) = parameters.iter().find(|parameter| parameter.is(&name)) {
+                *limit = &parameter.arguments[0];
+                place = Some(&parameter.place);
             }
         }
-        directives.extend(
-            place.map(|it| ConfigDirective::new(it, BUFFER_LIMIT, &[class, &limits.join(" ")])),
-        );
+        if let Some(place) = place {
+            directives.push(ConfigDirective::new(
+                place,
+                BUFFER_LIMIT,
+                &[class, &limits.join(" ")],
+            ));
+        }
     }
+
     for parameter in parameters {
         if parameter.name == "rename-commands" {
             for (old, new) in parameter.value().split_whitespace().tuples() {

@@ -16,13 +16,20 @@ pub fn expand(
     notes: &mut ImportNotes,
 ) -> Vec<ConfigDirective> {
     let mut pending: Vec<_> = directives.into_iter().rev().collect();
-    let (mut expanded, mut included) = (Vec::new(), 0);
+    let mut expanded = Vec::new();
+    let mut included = 0;
     while let Some(directive) = pending.pop() {
         let names_file = matches!(&*directive.name, "include" | "aclfile");
-        let Some(lines) = names_file.then(|| read(&directive.value())).flatten() else {
+        let lines = if names_file {
+            read(&directive.value())
+        } else {
+            None
+        };
+        let Some(lines) = lines else {
             expanded.push(directive);
             continue;
         };
+
         included += 1;
         if included > MAX_INCLUDES {
             let message =
@@ -30,12 +37,10 @@ pub fn expand(
             notes.errors.push(directive.error(&message));
             break;
         }
+
         notes.record(&directive, (SettingTreatment::Simulated, None));
-        pending.extend(
-            directive::parse(&lines, &mut notes.errors)
-                .into_iter()
-                .rev(),
-        );
+        let directives = directive::parse(&lines, &mut notes.errors);
+        pending.extend(directives.into_iter().rev());
     }
     expanded
 }

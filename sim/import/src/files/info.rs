@@ -40,9 +40,11 @@ impl InfoOutput {
             Some(ConfigDirective::new(&line.place, name, &[value]))
         });
         let info = InfoOutput(fields.collect());
-        let is_info = LANDMARKS.iter().any(|name| info.get(name).is_some())
-            && 2 * info.0.len() >= lines.iter().filter(|it| it.has_content()).count();
-        is_info.then_some(info)
+
+        let has_landmark = LANDMARKS.iter().any(|name| info.get(name).is_some());
+        let content_lines = lines.iter().filter(|line| line.has_content()).count();
+        let is_mostly_fields = 2 * info.0.len() >= content_lines;
+        (has_landmark && is_mostly_fields).then_some(info)
     }
 
     /// Returns the name and the value in a line that has the form of a field.
@@ -72,7 +74,10 @@ impl InfoOutput {
             let index = field.name.strip_prefix(prefix);
             index.is_some_and(|index| index.parse::<u32>().is_ok())
         };
-        self.0.iter().filter(is_entry).map(|it| &*it.arguments[0])
+        self.0
+            .iter()
+            .filter(is_entry)
+            .map(|field| &*field.arguments[0])
     }
 
     fn mode(&self) -> Option<&str> {

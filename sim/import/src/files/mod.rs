@@ -63,6 +63,8 @@ impl InitInputs {
             .find_map(|text| terminal::prompted_platform(&text.lines));
         let (manifests, mut texts, refusals) = separate_manifests(given, notes);
         texts.extend(containers::embedded_files(&manifests));
+
+        // The containers come first, because they use up the texts that they mount.
         let ServerPods {
             pods,
             proxy,
@@ -80,11 +82,13 @@ impl InitInputs {
                 .or_else(|| manifests.iter().find_map(Manifest::cluster_replicas)),
             ..InitInputs::default()
         };
+
+        // Parse the other texts, and drop those that turn out to be included by another.
         let mut files = Vec::new();
-        for text in texts.iter().filter(|it| !it.is_used.get()) {
+        for text in texts.iter().filter(|text| !text.is_used.get()) {
             let read = if text.is_embedded {
                 inputs.proxy = inputs.proxy.or(ImportedProxy::parse(&text.lines, notes));
-                Vec::from_iter(inputs.read_embedded(text, notes))
+                inputs.read_embedded(text, notes).into_iter().collect()
             } else {
                 inputs.add(text, notes)
             };
@@ -95,11 +99,13 @@ impl InitInputs {
         }
         let has_embedded_file = files.iter().any(|(text, _)| text.is_embedded);
         files.retain(|(text, _)| !text.is_used.get());
+
         if inputs.processes.is_empty() && !has_embedded_file && inputs.infos.is_empty() {
             notes
                 .errors
                 .extend(manifests.iter().map(Manifest::explain_no_server));
         }
+
         let mut files = join_replies(files.into_iter().map(|(_, file)| file));
         let replies = files.extract_if(.., |file| file.is_reply).collect();
         for is_sentinel in [false, true] {
@@ -107,6 +113,8 @@ impl InitInputs {
         }
         inputs.processes.extend(files);
         inputs.apply_observations(replies, notes);
+
+        // A refused request is an error only if there is no other input.
         if manifests.is_empty() && texts.is_empty() {
             for refusal in refusals {
                 notes.errors.push(format!("{}: {EXPECTED}", refusal.text));
@@ -137,21 +145,24 @@ impl InitInputs {
         if !is_file || key.ends_with(".sh") || !detect::resembles_config_file(&text.lines) {
             return None;
         }
+
         let mut errors = Vec::new();
         let file = ProcessConfig::of_file(
             &text.lines[0].place,
             directive::parse(&text.lines, &mut errors),
         );
-        let of_kind = self
+
+        let peers = self
             .processes
             .iter()
-            .filter(|it| it.is_sentinel == file.is_sentinel);
-        if of_kind
-            .flat_map(|it| &it.container)
+            .filter(|process| process.is_sentinel == file.is_sentinel);
+        if peers
+            .flat_map(|process| &process.container)
             .any(|facts| facts.config_file.is_some() && facts.missing_file.is_none())
         {
             return None;
         }
+
         if !self.processes.is_empty() {
             notes.unknown_in_script(
                 "start",
@@ -176,10 +187,12 @@ impl InitInputs {
                 ..ProcessConfig::of_file(place, directives)
             })
         };
+
         let content = detect::parse(&text.lines, notes);
         let Some(content) = notes.accept(content) else {
             return Vec::new();
         };
+
         let (format, process) = match content {
             InitInputContent::ConfigFile(directives) => (
                 InitInputFormat::ValkeyConf,
@@ -189,19 +202,16 @@ impl InitInputs {
                 let (instances, settings): (Vec<_>, Vec<_>) = concatenation::split_pairs(pairs)
                     .into_iter()
                     .partition(|part| reply::is_from_sentinel(part));
-                self.sentinel_replies.extend(
-                    instances
-                        .iter()
-                        .flat_map(|fields| SentinelReplyEntry::split(fields)),
-                );
-                notes.input(
-                    &place.file,
-                    if settings.is_empty() {
-                        InitInputFormat::SentinelReply
-                    } else {
-                        InitInputFormat::ConfigGet
-                    },
-                );
+                for fields in &instances {
+                    self.sentinel_replies
+                        .extend(SentinelReplyEntry::split(fields));
+                }
+                let format = if settings.is_empty() {
+                    InitInputFormat::SentinelReply
+                } else {
+                    InitInputFormat::ConfigGet
+                };
+                notes.input(&place.file, format);
                 return settings.into_iter().filter_map(reply).collect();
             }
             InitInputContent::ParameterGroup(directives) => {
@@ -232,8 +242,9 @@ impl InitInputs {
                 (InitInputFormat::Info, None)
             }
         };
+
         notes.input(&place.file, format);
-        Vec::from_iter(process)
+        process.into_iter().collect()
     }
 
     /// Puts the `files` that no container names before the containers' own settings.
@@ -243,40 +254,41 @@ impl InitInputs {
         files: &mut Vec<ProcessConfig>,
         notes: &mut ImportNotes,
     ) {
-        let is_of_kind = |it: &ProcessConfig| it.is_sentinel == is_sentinel;
+        let is_of_kind = |process: &ProcessConfig| process.is_sentinel == is_sentinel;
         let containers: Vec<_> = self
             .processes
             .iter_mut()
-            .filter(|it| is_of_kind(it))
+            .filter(|process| is_of_kind(process))
             .collect();
         if containers.is_empty() {
             return;
         }
-        let files: Vec<_> = files.extract_if(.., |it| is_of_kind(it)).collect();
+
+        let files: Vec<_> = files.extract_if(.., |file| is_of_kind(file)).collect();
         let is_one_each = files.len() == containers.len();
         for (index, process) in containers.into_iter().enumerate() {
             let Some(facts) = &mut process.container else {
                 continue;
             };
-            if let Some(text) = facts.missing_file.clone().filter(|_| files.is_empty()) {
+            if files.is_empty()
+                && let Some(InputLine { place, text }) = &facts.missing_file
+            {
                 notes.about_settings([is_sentinel], |notes| {
-                    notes.unknown_in_script("start", text)
+                    notes.unknown_in_script_at("start", place, text.clone())
                 });
             }
+
             // The user has supplied the settings that an image hides.
             facts.is_uncertain &=
                 files.is_empty() || facts.missing_file.is_none() || facts.has_script_doubt;
-            let own = if is_one_each {
-                &files[index..=index]
+
+            // With as many files as containers, each has its own. Otherwise all have all files.
+            let (name, its_files) = if is_one_each {
+                (&facts.host, &files[index..=index])
             } else {
-                &files
+                (&facts.workload, &files[..])
             };
-            for file in own.iter().rev() {
-                let name = if is_one_each {
-                    &facts.host
-                } else {
-                    &facts.workload
-                };
+            for file in its_files.iter().rev() {
                 notes.assume(format!("{name} has the settings of {}.", file.place.file));
                 process.directives.splice(..0, file.directives.clone());
             }
@@ -289,12 +301,14 @@ fn separate_manifests(
     given: Vec<InputText>,
     notes: &mut ImportNotes,
 ) -> (Vec<Manifest>, Vec<InputText>, Vec<InputLine>) {
-    let (mut manifests, mut texts, mut refusals) = (Vec::new(), Vec::new(), Vec::new());
+    let mut manifests = Vec::new();
+    let mut texts = Vec::new();
+    let mut refusals = Vec::new();
     for InputText { path, lines, .. } in given {
         let file = source::display_name(&path);
         let outputs = terminal::split_outputs(&lines);
         if outputs.is_empty() {
-            let is_blank = lines.iter().all(|it| it.text.trim().is_empty());
+            let is_blank = lines.iter().all(|line| line.text.trim().is_empty());
             let problem = if is_blank {
                 "is empty"
             } else {
@@ -302,20 +316,15 @@ fn separate_manifests(
             };
             notes.errors.push(format!("{file} {problem}: {EXPECTED}"));
         }
+
         for lines in outputs {
             if is_error_reply(&lines[0].text) {
-                let error = truncate(
-                    lines[0]
-                        .text
-                        .trim_start_matches("(error) ")
-                        .trim_end_matches([' ', '.', ':']),
-                    300,
-                );
-                refusals.push(
-                    lines[0]
-                        .place
-                        .with_text(format!("{file} lacks a reply ({error})")),
-                );
+                let InputLine { place, text } = &lines[0];
+                let error = text
+                    .trim_start_matches("(error) ")
+                    .trim_end_matches([' ', '.', ':']);
+                let error = truncate(error, 300);
+                refusals.push(place.with_text(format!("{file} lacks a reply ({error})")));
             } else if detect::resembles_yaml(&lines)
                 && let Ok(manifest) = Manifest::parse(&lines)
                 && let Some(format) = manifest.format()
@@ -335,9 +344,9 @@ fn separate_manifests(
     (manifests, texts, refusals)
 }
 
-/// Inserts the `texts` that `file` includes. `own` is the text of `file`.
+/// Inserts the `texts` that `file` includes. `source` is the text of `file`.
 fn expand_includes(
-    own: &InputText,
+    source: &InputText,
     file: &mut ProcessConfig,
     texts: &[InputText],
     notes: &mut ImportNotes,
@@ -352,47 +361,54 @@ fn expand_includes(
                 ProcessConfig::of_file(&file.place, directive::parse(&text.lines, &mut Vec::new()));
             other.is_sentinel != is_sentinel || other.sets("include") || other.sets("replicaof")
         };
+
         let others = texts
             .iter()
-            .filter(|it| it.path != own.path && !(path.contains('*') && is_whole(it)));
+            .filter(|text| text.path != source.path && !(path.contains('*') && is_whole(text)));
         let mut found = find_by_path(others, path);
         // Files that include each other are an error, which the expansion reports.
-        if found.is_empty() && own.is_used.get() {
-            found = find_by_path([own], path);
+        if found.is_empty() && source.is_used.get() {
+            found = find_by_path([source], path);
         }
-        found
-            .iter()
-            .for_each(|it| it.is_used.update(|used| used || uses_up));
-        (!found.is_empty()).then(|| found.iter().flat_map(|it| it.lines.clone()).collect())
+        if found.is_empty() {
+            return None;
+        }
+
+        if uses_up {
+            for text in &found {
+                text.is_used.set(true);
+            }
+        }
+        Some(found.iter().flat_map(|text| text.lines.clone()).collect())
     };
     file.directives = include::expand(std::mem::take(&mut file.directives), &mut read, notes);
+
     // All `sentinel` lines may be in an included file that is missing.
-    let includes_sentinel = |it: &ConfigDirective| {
-        it.is("include")
-            && it
-                .value()
-                .rsplit('/')
-                .take(1)
-                .any(|name| name.contains("sentinel"))
+    let includes_sentinel = |directive: &ConfigDirective| {
+        let path = directive.value();
+        let name = path.rsplit('/').next().unwrap_or_default();
+        directive.is("include") && name.contains("sentinel")
     };
     file.is_sentinel = file.sets("sentinel") || file.directives.iter().any(includes_sentinel);
 }
 
 /// Joins consecutive replies of one session, unless they repeat a setting.
 fn join_replies(files: impl Iterator<Item = ProcessConfig>) -> Vec<ProcessConfig> {
+    let continues = |last: &ProcessConfig, next: &ProcessConfig| {
+        let is_same_session =
+            last.place.file == next.place.file && last.place.server == next.place.server;
+        let is_repeated =
+            |new: &ConfigDirective| last.directives.iter().any(|old| old.name == new.name);
+        last.is_reply
+            && next.is_reply
+            && is_same_session
+            && !next.directives.iter().any(is_repeated)
+    };
+
     let mut joined: Vec<ProcessConfig> = Vec::new();
     for file in files {
         match joined.last_mut() {
-            Some(last)
-                if last.is_reply
-                    && file.is_reply
-                    && last.place.file == file.place.file
-                    && last.place.server == file.place.server
-                    && !file
-                        .directives
-                        .iter()
-                        .any(|new| last.directives.iter().any(|it| it.name == new.name)) =>
-            {
+            Some(last) if continues(last, &file) => {
                 last.directives.extend(file.directives);
             }
             Some(_) | None => joined.push(file),

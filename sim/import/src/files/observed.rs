@@ -52,8 +52,12 @@ impl InitInputs {
         self.restore_passwords(&mut replies);
         // A reply never shows the users, wherever the server keeps them. The drill states that.
         for reply in &mut replies {
-            reply.directives.retain(|it| !it.is("aclfile"));
+            reply
+                .directives
+                .retain(|directive| !directive.is("aclfile"));
         }
+
+        // Replies that show the settings of a kind of process settle every doubt about them.
         let knows_servers = ESSENTIAL
             .iter()
             .all(|name| replies.iter().any(|reply| reply.sets(name)));
@@ -79,22 +83,23 @@ impl InitInputs {
             process
                 .directives
                 .retain(|directive| !directive.is("include"));
-            if let Some(facts) = process
-                .container
-                .as_mut()
-                .filter(|facts| facts.is_uncertain)
+            if let Some(facts) = &mut process.container
+                && facts.is_uncertain
             {
-                (facts.is_uncertain, facts.second_start) = (false, SecondStart::Unknown);
+                facts.is_uncertain = false;
+                facts.second_start = SecondStart::Unknown;
             }
         }
-        let containers = Vec::from_iter(
-            self.processes
-                .iter_mut()
-                .filter(|process| !process.is_sentinel && process.container.is_some()),
-        );
+
+        let containers: Vec<_> = self
+            .processes
+            .iter_mut()
+            .filter(|process| !process.is_sentinel && process.container.is_some())
+            .collect();
         if !containers.is_empty() {
             return override_containers(containers, &replies, notes);
         }
+
         // The first file of a node is its own, whereas the last of the shared files wins.
         let of_nodes = replies.extract_if(.., |reply| {
             reply.is_replica() || reply.value("cluster-enabled").as_deref() == Some("yes")
@@ -108,32 +113,34 @@ impl InitInputs {
         let failed = self
             .cluster_nodes
             .iter()
-            .filter(|it| it.has_flag("fail") && it.slots.is_empty());
+            .filter(|node| node.has_flag("fail") && node.slots.is_empty());
         let down = self
             .sentinel_replies
             .iter()
-            .filter(|it| it.has_flag("s_down") && !it.is_primary());
-        let mut left_out = (failed.filter_map(|it| node_name(&it.ip, &it.port.to_string())))
-            .chain(down.filter_map(|it| node_name(it.get("ip"), it.get("port"))));
+            .filter(|node| node.has_flag("s_down") && !node.is_primary());
+        let mut left_out = (failed.filter_map(|node| node_name(&node.ip, &node.port.to_string())))
+            .chain(down.filter_map(|entry| node_name(entry.get("ip"), entry.get("port"))));
+
         let lacks_settings = text.to_ascii_lowercase().contains("(config get");
         // A renamed command also stops Sentinels, so the files must account for it.
         let command = if lacks_settings { "config" } else { "client" };
-        let mut directives = self.processes.iter().flat_map(|it| &it.directives);
-        let is_explained = text.contains("NOPERM")
-            || directives.any(|it| {
-                it.is("rename-command")
-                    && it
-                        .arguments
-                        .iter()
-                        .take(1)
-                        .any(|old| old.eq_ignore_ascii_case(command))
-            });
+        let renames_command = |directive: &ConfigDirective| {
+            let old_name = directive.arguments.first();
+            directive.is("rename-command")
+                && old_name.is_some_and(|name| name.eq_ignore_ascii_case(command))
+        };
+        let mut directives = self
+            .processes
+            .iter()
+            .flat_map(|process| &process.directives);
+        let is_explained = text.contains("NOPERM") || directives.any(renames_command);
+        let is_dispensable =
+            (lacks_settings && self.has_server_file()) || text.contains("(CLIENT LIST");
+
         let result = format!("{text}, so the drill has defaults, or the values of other inputs.");
         if let Some(name) = left_out.find(|name| Some(&**name) == server) {
             notes.assume(format!("{name} is down, and stays down in the drill."));
-        } else if is_explained
-            && (lacks_settings && self.has_server_file() || text.contains("(CLIENT LIST"))
-        {
+        } else if is_explained && is_dispensable {
             notes.assume(result);
         } else if lacks_settings {
             notes.unknown(format!(
@@ -150,26 +157,36 @@ impl InitInputs {
 
     /// Returns whether a file or a manifest has a server's settings, so that the others are defaults.
     pub fn has_server_file(&self) -> bool {
-        let servers = || self.processes.iter().filter(|it| !it.is_sentinel);
+        let servers = || self.processes.iter().filter(|process| !process.is_sentinel);
         // Files that lack a setting which a reply shows are only a part of the configuration.
-        let is_missing = |(name, field, [in_info, in_config]): (&str, &str, [&str; 2])| {
-            let infos = self.infos.iter().filter(|it| !it.is_sentinel());
-            let is_set = infos.filter_map(|it| it.get(field)).any(|it| it != in_info)
-                || servers()
-                    .filter_map(|it| it.value(name))
-                    .any(|it| it != in_config);
-            is_set && !servers().any(|it| !it.is_reply && it.sets(name))
-        };
+        let is_missing =
+            |(name, field, [info_default, config_default]): (&str, &str, [&str; 2])| {
+                let infos = self.infos.iter().filter(|info| !info.is_sentinel());
+                let is_set = infos
+                    .filter_map(|info| info.get(field))
+                    .any(|value| value != info_default)
+                    || servers()
+                        .filter_map(|server| server.value(name))
+                        .any(|value| value != config_default);
+                is_set && !servers().any(|server| !server.is_reply && server.sets(name))
+            };
+
         let shown = [
             ("appendonly", "aof_enabled", ["0", "no"]),
             ("cluster-enabled", "cluster_enabled", ["0", "no"]),
             ("port", "tcp_port", ["6379"; 2]),
         ];
+
         let is_whole = !shown.into_iter().any(is_missing);
         servers().any(|process| match &process.container {
             Some(facts) => !facts.is_uncertain,
             None => {
-                is_whole && !process.is_reply && process.directives.iter().any(|it| !it.is("user"))
+                is_whole
+                    && !process.is_reply
+                    && process
+                        .directives
+                        .iter()
+                        .any(|directive| !directive.is("user"))
             }
         })
     }
@@ -179,26 +196,27 @@ impl InitInputs {
         let entries = self
             .sentinel_replies
             .iter()
-            .filter(|it| it.get("name") == service);
+            .filter(|entry| entry.get("name") == service);
         let listed = self
             .infos
             .iter()
             .flat_map(|info| info.list("master"))
-            .filter(|it| member(it, "name") == Some(service));
+            .filter(|entry| member(entry, "name") == Some(service));
         let primaries = self
             .infos
             .iter()
-            .filter(|it| it.get("role") == Some("master"));
-        (entries.map(|it| it.get("ip")))
-            .chain(listed.filter_map(|it| member(it, "address")))
-            .chain(primaries.filter_map(|it| it.server()))
-            .chain(self.infos.iter().filter_map(|it| it.get("master_host")))
+            .filter(|info| info.get("role") == Some("master"));
+        (entries.map(|entry| entry.get("ip")))
+            .chain(listed.filter_map(|entry| member(entry, "address")))
+            .chain(primaries.filter_map(|info| info.server()))
+            .chain(self.infos.iter().filter_map(|info| info.get("master_host")))
             .map(str::to_owned)
             .collect()
     }
 
     /// Replaces each masked password with a declared one of its setting, which other files must match.
     fn restore_passwords(&self, replies: &mut [ProcessConfig]) {
+        // Different masks stand for different passwords, so each gets one that is still unused.
         let mut restored = BTreeMap::<String, String>::new();
         for name in ["requirepass", "primaryauth"] {
             for mask in replies
@@ -218,6 +236,7 @@ impl InitInputs {
                 }
             }
         }
+
         for directive in replies
             .iter_mut()
             .flat_map(|reply| &mut reply.directives)
@@ -240,48 +259,61 @@ fn override_containers(
         replies.iter().partition(|reply| reply.sets("replicaof"));
     let declares_roles = containers.iter().any(|process| process.is_replica());
     let mut uses = vec![0; of_nodes.len()];
+
     for (position, process) in containers.into_iter().enumerate() {
         let is_replica = if declares_roles {
             process.is_replica()
         } else {
             position > 0
         };
-        let own = (0..of_nodes.len()).min_by_key(|&index| {
+
+        // The best reply came from this container, is the least used, and has its role.
+        let best = (0..of_nodes.len()).min_by_key(|&index| {
             (
                 !process.gave(of_nodes[index]),
                 uses[index],
                 of_nodes[index].is_replica() != is_replica,
             )
         });
-        for reply in shared.iter().chain(
-            own.inspect(|index| uses[*index] += 1)
-                .map(|index| &of_nodes[index]),
-        ) {
+        let mut applicable = shared.clone();
+        if let Some(index) = best {
+            uses[index] += 1;
+            applicable.push(of_nodes[index]);
+        }
+
+        for reply in applicable {
             // The reply of a server in another role only fills the gaps.
             let is_of_other = reply.sets("replicaof")
                 && declares_roles
                 && reply.is_replica() != is_replica
                 && !process.gave(reply);
-            let declared = Vec::from_iter(
-                process
-                    .directives
-                    .iter()
-                    .map(|directive| setting_name(&directive.name)),
-            );
-            for observed in &reply.directives {
-                let name = setting_name(&observed.name);
-                if !(is_listed(&name, IDENTITY) || is_of_other && declared.contains(&name)) {
-                    process
-                        .directives
-                        .retain(|directive| name == "user" || !directive.is(&name));
-                    process.directives.push(observed.clone());
-                }
-            }
+            override_settings(process, reply, is_of_other);
+
             process.is_reply = true;
             notes.assume(format!(
                 "The containers keep the settings of {} when they restart.",
                 reply.place.file
             ));
+        }
+    }
+}
+
+/// Replaces the settings of `process` with those of `reply`, except any that identify a server.
+/// With `only_fills_gaps`, it also keeps those that it declares. Users are added, never replaced.
+fn override_settings(process: &mut ProcessConfig, reply: &ProcessConfig, only_fills_gaps: bool) {
+    let declared: Vec<String> = process
+        .directives
+        .iter()
+        .map(|directive| setting_name(&directive.name))
+        .collect();
+    for observed in &reply.directives {
+        let name = setting_name(&observed.name);
+        let is_kept = is_listed(&name, IDENTITY) || (only_fills_gaps && declared.contains(&name));
+        if !is_kept {
+            process
+                .directives
+                .retain(|directive| name == "user" || !directive.is(&name));
+            process.directives.push(observed.clone());
         }
     }
 }

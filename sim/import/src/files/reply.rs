@@ -18,6 +18,9 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
             .split_once(' ')
             .is_some_and(|(name, _)| is_known(name))
     };
+
+    // The first line shows the form: numbered, JSON or CSV, an item on each line, or else a pair on
+    // each line.
     let mut errors = Vec::new();
     let items = if strip_index(first).is_some() {
         numbered_items(lines, &mut errors)
@@ -26,30 +29,33 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
         let value = serde_json::from_str(&format!("[{}]", join_lines(lines))).ok()?;
         json_items(&value)?
             .into_iter()
-            .map(|it| lines[0].place.with_text(it))
+            .map(|item| lines[0].place.with_text(item))
             .collect()
     } else if is_name(first) && !lines.iter().step_by(2).any(has_name_and_value) {
         lines
             .iter()
-            .map(|it| it.place.with_text(it.text.trim()))
+            .map(|line| line.place.with_text(line.text.trim()))
             .collect()
     } else {
         return raw_map(lines);
     };
+
     let pairs = if items.first()?.text.starts_with("user ") {
         directive::parse(&items, &mut errors)
     } else {
         pair_items(&items, &mut errors)
     };
-    let known = pairs.iter().filter(|it| is_known(&it.name)).count();
-    ((0..pairs.len())
-        .find(|index| pairs[*index].name == "name")
-        .is_some_and(|start| is_from_sentinel(&pairs[start..]))
-        || 2 * known >= pairs.len().max(1))
-    .then(|| {
-        notes.errors.extend(errors);
-        pairs
-    })
+
+    // The errors count only if the text is a reply at all.
+    let first_instance = pairs.iter().position(|pair| pair.name == "name");
+    let has_instances = first_instance.is_some_and(|start| is_from_sentinel(&pairs[start..]));
+    let known = pairs.iter().filter(|pair| is_known(&pair.name)).count();
+    let is_mostly_settings = 2 * known >= pairs.len().max(1);
+    if !has_instances && !is_mostly_settings {
+        return None;
+    }
+    notes.errors.extend(errors);
+    Some(pairs)
 }
 
 /// Returns the pairs in the whole output of one command, unless it is malformed.
@@ -57,19 +63,23 @@ pub fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
     let mut notes = ImportNotes::default();
     let mut lines = InputPlace::default().with_lines(output);
     // A terminal merges standard error, with any banner or warning, into a numbered reply.
-    let is_item = |it: &InputLine| strip_index(&it.text).is_some() || it.text.starts_with("(empty");
+    let is_item =
+        |line: &InputLine| strip_index(&line.text).is_some() || line.text.starts_with("(empty");
     if lines.iter().any(is_item) {
         lines.retain(is_item);
     }
-    match super::terminal::trim(&lines) {
-        Some(lines) => parse(&lines, &mut notes).filter(|_| notes.errors.is_empty()),
-        None => Some(Vec::new()),
-    }
+
+    let Some(lines) = super::terminal::trim(&lines) else {
+        return Some(Vec::new());
+    };
+    let pairs = parse(&lines, &mut notes)?;
+    notes.errors.is_empty().then_some(pairs)
 }
 
 /// Returns whether the pairs describe instances (`addReplySentinelValkeyInstance`, sentinel.c).
 pub fn is_from_sentinel(pairs: &[ConfigDirective]) -> bool {
-    pairs.first().is_some_and(|it| it.name == "name") && pairs.iter().any(|it| it.name == "ip")
+    pairs.first().is_some_and(|pair| pair.name == "name")
+        && pairs.iter().any(|pair| pair.name == "ip")
 }
 
 /// Returns the text after a prefix such as `12) ` or `3# `.
@@ -81,12 +91,12 @@ fn strip_index(line: &str) -> Option<&str> {
 /// Parses the forms of a terminal: `1) "text"` for RESP2, and `1# "name" => "value"` for RESP3.
 fn numbered_items(lines: &[InputLine], errors: &mut Vec<String>) -> Vec<InputLine> {
     let mut items = Vec::new();
-    for line in lines.iter().filter(|it| it.has_content()) {
-        let rest = std::iter::successors(strip_index(&line.text), |it| strip_index(it)).last();
+    for line in lines.iter().filter(|line| line.has_content()) {
+        let rest = std::iter::successors(strip_index(&line.text), |text| strip_index(text)).last();
         match rest.and_then(split_config_line).as_deref() {
             Some([item]) => items.push(line.place.with_text(item)),
             Some([name, arrow, value]) if arrow == "=>" => {
-                items.extend([name, value].map(|it| line.place.with_text(it)))
+                items.extend([name, value].map(|text| line.place.with_text(text)))
             }
             Some(_) | None => errors.push(format!(
                 r#"{}: expected a line of a complete reply, such as 1) "hz" or 1# "hz" => "10""#,
@@ -101,8 +111,8 @@ fn numbered_items(lines: &[InputLine], errors: &mut Vec<String>) -> Vec<InputLin
 fn pair_items(items: &[InputLine], errors: &mut Vec<String>) -> Vec<ConfigDirective> {
     let mut pairs = Vec::new();
     let mut items = items.iter();
-    while let Some(name) = items.find(|it| !it.text.is_empty()) {
-        let value = items.next().map_or("", |it| &it.text);
+    while let Some(name) = items.find(|item| !item.text.is_empty()) {
+        let value = items.next().map_or("", |item| &item.text);
         // After a lost line, a password could be reported as the name of a setting.
         let is_shifted = matches!(value, "requirepass" | "masterauth" | "primaryauth");
         if !is_name(&name.text) || is_shifted {
@@ -144,8 +154,8 @@ fn raw_map(lines: &[InputLine]) -> Option<Vec<ConfigDirective>> {
         let (name, value) = text.split_once(' ').unwrap_or((text, ""));
         is_name(name).then(|| ConfigDirective::new(&line.place, name, &[value]))
     };
-    let lines = lines.iter().filter(|it| !it.text.trim().is_empty());
+    let lines = lines.iter().filter(|line| !line.text.trim().is_empty());
     let pairs: Vec<ConfigDirective> = lines.map(pair).collect::<Option<_>>()?;
-    let is_empty = |it: &&ConfigDirective| is_known(&it.name) && it.value().is_empty();
+    let is_empty = |pair: &&ConfigDirective| is_known(&pair.name) && pair.value().is_empty();
     (is_from_sentinel(&pairs) || pairs.iter().filter(is_empty).count() >= 2).then_some(pairs)
 }

@@ -53,7 +53,7 @@ impl SentinelReplyEntry {
 
     /// Returns the `sentinel.conf` that gives a primary these fields.
     pub fn to_config(&self) -> ProcessConfig {
-        let [name, ip, port, quorum] = ["name", "ip", "port", "quorum"].map(|it| self.get(it));
+        let [name, ip, port, quorum] = ["name", "ip", "port", "quorum"].map(|key| self.get(key));
         let monitor = ConfigDirective::new(
             self.place(),
             "sentinel",
@@ -63,8 +63,13 @@ impl SentinelReplyEntry {
             .0
             .iter()
             .filter(|field| is_sentinel_setting(&field.name) || field.name.ends_with("-script"));
-        let settings = settings
-            .map(|it| ConfigDirective::new(&it.place, "sentinel", &[&it.name, name, &it.value()]));
+        let settings = settings.map(|field| {
+            ConfigDirective::new(
+                &field.place,
+                "sentinel",
+                &[&field.name, name, &field.value()],
+            )
+        });
         let directives = [monitor].into_iter().chain(settings).collect();
         ProcessConfig {
             is_reply: true,

@@ -36,8 +36,11 @@ const PROGRAMS: [&str; 9] = [
 /// Returns the output of each command in a pasted session. An ordinary file is one such output.
 pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
     let margin = margin_of(lines);
+
     let mut outputs = Vec::new();
-    let (mut start, mut server) = (0, None);
+    let mut start = 0;
+    // The server that the last prompt names.
+    let mut server = None;
     for (index, line) in lines.iter().enumerate() {
         // A pipe has each value of `CONFIG GET` on its own line, and a password can be anything.
         let is_value = (1..lines.len() - 1).contains(&index)
@@ -47,19 +50,20 @@ pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
         let is_outermost = index == 0 || indentation(line) <= margin;
         // A selection often begins after the first prompt.
         let program = line.text.trim().split_once(' ').map(|(first, _)| first);
-        let is_command = index == 0 && program.is_some_and(|it| PROGRAMS.contains(&it));
+        let is_command = index == 0 && program.is_some_and(|program| PROGRAMS.contains(&program));
+
         if is_outermost && (is_command || is_prompt(line.text.trim())) && !is_value {
-            outputs.push((
-                std::mem::replace(&mut server, server_of(&line.text)),
-                &lines[start.min(index)..index],
-            ));
+            outputs.push((server, &lines[start.min(index)..index]));
+            server = server_of(&line.text);
+            // The output begins after the lines that continue the command.
             let continued = lines[index..]
                 .iter()
-                .take_while(|it| it.text.ends_with('\\'));
+                .take_while(|line| line.text.ends_with('\\'));
             start = (index + 1 + continued.take(20).count()).min(lines.len());
         }
     }
     outputs.push((server, &lines[start..]));
+
     // Inside their containers, all servers have the same loopback address.
     let are_distinct = !outputs.iter().flat_map(|(server, _)| server).all_equal();
     let mut replies = Vec::new();
@@ -67,8 +71,10 @@ pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
         let Some(mut lines) = trim(output) else {
             continue;
         };
-        for line in lines.iter_mut().filter(|_| are_distinct) {
-            line.place.server.clone_from(&server);
+        if are_distinct {
+            for line in &mut lines {
+                line.place.server.clone_from(&server);
+            }
         }
         if resembles_yaml(&lines) {
             replies.push(lines);
@@ -100,7 +106,7 @@ fn indentation(line: &InputLine) -> usize {
 fn margin_of(lines: &[InputLine]) -> usize {
     lines
         .iter()
-        .filter(|it| it.has_content())
+        .filter(|line| line.has_content())
         .map(indentation)
         .min()
         .unwrap_or(0)
@@ -108,9 +114,11 @@ fn margin_of(lines: &[InputLine]) -> usize {
 
 /// Returns whether a line is a remark of a tool, and no part of a reply.
 pub fn is_notice(line: &str) -> bool {
-    NOTICES.iter().any(|it| line.starts_with(it))
+    NOTICES.iter().any(|notice| line.starts_with(notice))
 }
 
+/// Removes the common indentation, and the lines before and after the output. Returns `None` if
+/// there is no output.
 pub fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
     let is_output = |line: &InputLine| {
         let text = line.text.trim();
@@ -119,10 +127,12 @@ pub fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
     let first = lines.iter().position(is_output)?;
     let mut last = lines.iter().rposition(is_output)?;
     // The last value of `CONFIG GET` may look like a comment.
-    if is_known(lines[last].text.trim()) && lines.get(last + 1).is_some_and(|it| !it.has_content())
+    if is_known(lines[last].text.trim())
+        && lines.get(last + 1).is_some_and(|next| !next.has_content())
     {
         last += 1;
     }
+
     let lines = &lines[first..=last];
     let margin = margin_of(lines);
     let dedent = |line: &InputLine| {
@@ -132,13 +142,17 @@ pub fn trim(lines: &[InputLine]) -> Option<Vec<InputLine>> {
     Some(lines.iter().map(dedent).collect())
 }
 
+/// Returns whether a line begins with the prompt of a shell or of `valkey-cli`.
 fn is_prompt(text: &str) -> bool {
     const SIGNS: [char; 6] = ['$', '#', '%', '>', '❯', '➜'];
     if text.starts_with("(error)") {
         return false;
     }
+
     // A virtual environment puts its name in front.
-    let after_name = text.strip_prefix('(').and_then(|it| it.split_once(") "));
+    let after_name = text
+        .strip_prefix('(')
+        .and_then(|rest| rest.split_once(") "));
     let text = after_name.map_or(text, |(_, rest)| rest);
     let words: Vec<&str> = text.split_whitespace().take(4).collect();
     let Some(end) = words.iter().position(|word| word.ends_with(SIGNS)) else {
@@ -148,6 +162,7 @@ fn is_prompt(text: &str) -> bool {
     if first.starts_with(['#', '{', '<', '"']) || first.ends_with(':') {
         return false;
     }
+
     if end == 0 {
         // `1#` starts an entry of a RESP3 map, and `INFO` has percentages.
         let is_percentage = first.ends_with('%') && first.contains(':') && !first.contains('@');
@@ -157,6 +172,6 @@ fn is_prompt(text: &str) -> bool {
     // Containers whose user is not in /etc/passwd have the last of these prompts.
     is_location
         || first == "PS"
-        || first.contains(':') && words[end].ends_with('$')
+        || (first.contains(':') && words[end].ends_with('$'))
         || text.starts_with("I have no name!")
 }

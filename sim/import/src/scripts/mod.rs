@@ -35,9 +35,11 @@ pub fn export(
         .iter()
         .map(|pod| pod.export(&pods, &mut files))
         .collect();
+
     let secrets = pods.iter().flat_map(|pod| &pod.spec.secrets);
     PasswordPlaceholders::new(deployment.passwords.iter().chain(secrets))
         .mask_all(&mut specs, &mut files);
+
     let plan = scenario::adapt(&drill.plan, &pods)?;
     let list = ScriptPodList {
         schema: ScriptPodList::SCHEMA.to_owned(),
@@ -45,6 +47,8 @@ pub fn export(
     };
     files.insert(PODS_FILE.into(), format!("{:#}\n", json!(list)));
     addresses::translate(drill, files.values_mut());
+
+    // An unknown value appears as `‹NAME›`, with which no script can run.
     if let Some((name, _)) = files
         .values()
         .find_map(|text| text.split_once('‹')?.1.split_once('›'))

@@ -42,7 +42,7 @@ fn names_password(name: &str) -> bool {
 
 /// Returns the part of `word` that is a literal password, given the words `before` it in its line.
 fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
-    let back = |count| {
+    let previous = |count| {
         before
             .iter()
             .nth_back(count)
@@ -57,20 +57,29 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
         "tls-key-file-pass",
         "tls-client-key-file-pass",
     ]
-    .contains(&back(0).trim_start_matches('-'))
-        || back(1) == "auth-pass"
-        || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*back(0)));
+    .contains(&previous(0).trim_start_matches('-'))
+        || previous(1) == "auth-pass"
+        || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*previous(0)));
+
     let password = if follows_keyword {
         word
     } else if let Some(rest) = word.strip_prefix('>') {
-        Some(rest).filter(|rest| has("user") && !rest.starts_with(['/', '&']))?
+        // In an ACL rule this adds a password. Elsewhere it is a shell's redirection.
+        if !has("user") || rest.starts_with(['/', '&']) {
+            return None;
+        }
+        rest
     } else if let Some((_, address)) = word.split_once("://") {
-        address.rsplit_once('@')?.0.split_once(':')?.1
+        let (login, _) = address.rsplit_once('@')?;
+        login.split_once(':')?.1
     } else {
-        word.split_once('=')
-            .filter(|(name, _)| names_password(name))?
-            .1
+        let (name, value) = word.split_once('=')?;
+        if !names_password(name) {
+            return None;
+        }
+        value
     };
+
     let is_syntax = password.starts_with(['$', '`', '%', '>', '<', '|', '.'])
         || ["", "with", "yes", "no", "true", "false"].contains(&password);
     (!is_syntax).then(|| password.trim_end_matches([';', ')']))
@@ -198,9 +207,10 @@ impl PasswordPlaceholders {
         pods: &mut [ScriptPod],
         files: &mut BTreeMap<PathBuf, String>,
     ) {
-        files
-            .values_mut()
-            .for_each(|text| self.mask_value("", text));
+        for text in files.values_mut() {
+            self.mask_value("", text);
+        }
+
         let mut texts = files.values_mut().collect_vec();
         for container in pods.iter_mut().flat_map(|pod| &mut pod.containers) {
             for words in [
@@ -211,12 +221,12 @@ impl PasswordPlaceholders {
                 *words = self.mask_words(words);
                 texts.extend(words);
             }
-            container
-                .variables
-                .iter_mut()
-                .for_each(|(name, value)| self.mask_value(name, value));
+            for (name, value) in &mut container.variables {
+                self.mask_value(name, value);
+            }
             texts.extend(container.variables.values_mut());
         }
+
         for text in &mut texts {
             **text = self.mask_text(text);
             self.mask_hashes(text);
@@ -228,6 +238,8 @@ impl PasswordPlaceholders {
                 );
             }
         }
+
+        // The longest comes first, because one password may contain another.
         let distinct = self
             .0
             .clone()

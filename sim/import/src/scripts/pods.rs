@@ -60,7 +60,8 @@ impl<'d> DrillPod<'d> {
         all: &[DrillPod<'_>],
         files: &mut BTreeMap<PathBuf, String>,
     ) -> ScriptPod {
-        let (spec, facts) = (self.spec, &self.members[0].1);
+        let spec = self.spec;
+        let facts = &self.members[0].1;
         let earlier = all
             .iter()
             .map(|other| other.spec)
@@ -68,6 +69,7 @@ impl<'d> DrillPod<'d> {
         let predecessor = earlier
             .filter(|other| spec.facts.starts_in_order && other.facts.workload == facts.workload)
             .last();
+
         ScriptPod {
             name: spec.host_name.clone(),
             dns_name: spec.dns_name.clone(),
@@ -88,6 +90,7 @@ impl<'d> DrillPod<'d> {
         }
     }
 
+    /// Describes a container of the pod, and adds the files of its mounts and image to `files`.
     fn export_container(
         &self,
         container: &ContainerSpec,
@@ -101,6 +104,7 @@ impl<'d> DrillPod<'d> {
             .exported()
             .map(|(name, value)| (name, text(&value)))
             .collect();
+
         let mut command = words(&container.command());
         if image.is_bitnami {
             // The Dockerfiles set this variable, and the entry points fail without it.
@@ -112,11 +116,12 @@ impl<'d> DrillPod<'d> {
                 );
             }
         } else if command.is_empty()
-            || container.has_default_program() && !image.resembles_official()
+            || (container.has_default_program() && !image.resembles_official())
         {
             // A run names this file as missing, until the user supplies it.
             command.insert(0, format!("/{}-entrypoint", image.name));
         }
+
         let mut mounts = container
             .mounts
             .iter()
@@ -124,18 +129,20 @@ impl<'d> DrillPod<'d> {
             .map(|mount| self.export_mount(mount, files))
             .collect_vec();
         mounts.extend(self.export_image_files(container, files));
+
+        let member = self
+            .members
+            .iter()
+            .find(|(_, facts)| facts.container == container.name);
+        let role = match member {
+            Some((name, _)) => ScriptContainerRole::Server(name.clone()),
+            None if container.is_init => ScriptContainerRole::Init,
+            None => ScriptContainerRole::Sidecar,
+        };
         ScriptContainer {
             name: container.name.clone(),
             image: image.reference.clone(),
-            role: match self
-                .members
-                .iter()
-                .find(|(_, facts)| facts.container == container.name)
-            {
-                Some((name, _)) => ScriptContainerRole::Server(name.clone()),
-                None if container.is_init => ScriptContainerRole::Init,
-                None => ScriptContainerRole::Sidecar,
-            },
+            role,
             command,
             post_start: words(&container.post_start),
             pre_stop: words(&container.pre_stop),
@@ -164,6 +171,7 @@ impl<'d> DrillPod<'d> {
         )
     }
 
+    /// Describes a mount, and adds the files of its volume to `files`.
     fn export_mount(
         &self,
         mount: &ContainerMount,
@@ -171,8 +179,8 @@ impl<'d> DrillPod<'d> {
     ) -> ScriptMount {
         let mut has_files = false;
         for (source, entry) in &self.spec.volumes {
-            if let (Some(_), ContainerEntry::File(text)) =
-                (path_below(source, &mount.source), entry)
+            if let ContainerEntry::File(text) = entry
+                && path_below(source, &mount.source).is_some()
             {
                 add_file(
                     files,
@@ -183,6 +191,7 @@ impl<'d> DrillPod<'d> {
                 has_files = true;
             }
         }
+
         let path = self.volume_path(&mount.source);
         ScriptMount {
             path: mount.target.clone(),
@@ -219,8 +228,10 @@ impl<'d> DrillPod<'d> {
     ) -> Vec<ScriptMount> {
         let mut mounts = Vec::new();
         for (path, entry) in &container.image_files {
-            let (Some(relative), ContainerEntry::File(text)) = (path.strip_prefix('/'), entry)
-            else {
+            let Some(relative) = path.strip_prefix('/') else {
+                continue;
+            };
+            let ContainerEntry::File(text) = entry else {
                 continue;
             };
             if !add_file(files, IMAGE_DIRECTORY, relative, text.concat()) {

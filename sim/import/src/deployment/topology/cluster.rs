@@ -22,15 +22,19 @@ pub fn nodes(
     replicas: Option<usize>,
     notes: &mut ImportNotes,
 ) -> Result<Vec<ImportedNode>, String> {
-    let mut members: Vec<_> = deployment.servers().filter(|it| it.is_cluster()).collect();
+    let mut members: Vec<_> = deployment
+        .servers()
+        .filter(|server| server.is_cluster())
+        .collect();
     if members.is_empty() {
         members.extend(deployment.servers());
     }
+
     let entries = &deployment.cluster_nodes;
-    let is_complete = !deployment.containers.is_empty() || members.len() >= 2 * ASSUMED_SHARDS;
-    if let Some(creation) = deployment.cluster_creation.as_ref().filter(|creation| {
-        entries.is_empty() && creation.nodes.is_some_and(|nodes| nodes != members.len())
-    }) {
+    if entries.is_empty()
+        && let Some(creation) = &deployment.cluster_creation
+        && creation.nodes.is_some_and(|nodes| nodes != members.len())
+    {
         notes.unknown(format!(
             "{}: this command does not name the {} that the drill has. Pass the output of \
              CLUSTER NODES as well.",
@@ -38,20 +42,25 @@ pub fn nodes(
             count(members.len() as u64, "node")
         ));
     }
-    let shards = match (entries.is_empty(), replicas) {
-        (true, _) if is_complete => {
-            created_shards(&members, replicas.or(deployment.cluster_replicas), notes)
+
+    // `CLUSTER NODES` shows the shards. Without it, the files may describe every node.
+    let is_complete = !deployment.containers.is_empty() || members.len() >= 2 * ASSUMED_SHARDS;
+    let shards = if !entries.is_empty() {
+        if replicas.is_some() {
+            return Err("--replicas: CLUSTER NODES lists the replicas: remove the option".into());
         }
-        (true, _) => assign_files(
+        assign_files(listed_shards(entries, notes), &members, notes)
+    } else if is_complete {
+        created_shards(&members, replicas.or(deployment.cluster_replicas), notes)
+    } else {
+        assign_files(
             assumed_shards(replicas.unwrap_or(1), notes),
             &members,
             notes,
-        ),
-        (false, None) => assign_files(listed_shards(entries, notes), &members, notes),
-        (false, Some(_)) => {
-            return Err("--replicas: CLUSTER NODES lists the replicas: remove the option".into());
-        }
+        )
     };
+
+    // Keep the shards that fit in a scenario.
     let total = shards.len();
     let mut nodes = Vec::new();
     let mut kept = 0;
@@ -74,8 +83,12 @@ pub fn nodes(
              than in your cluster."
         ));
     }
+
+    // If no node lists slots, the scenario divides them evenly.
     if kept < total || assigned_slots(&nodes) == 0 {
-        nodes.iter_mut().for_each(|node| node.slots = None);
+        for node in &mut nodes {
+            node.slots = None;
+        }
     }
     Ok(nodes)
 }
@@ -87,21 +100,23 @@ fn created_shards(
     notes: &mut ImportNotes,
 ) -> Vec<Vec<ImportedNode>> {
     let mut members = members.to_vec();
-    members.compact_sort_by_key(|it| it.is_replica());
-    let primaries = members.partition_point(|it| !it.is_replica());
-    let per_shard = replicas.unwrap_or(usize::from(members.len() >= 2 * ASSUMED_SHARDS)) + 1;
+    members.compact_sort_by_key(|member| member.is_replica());
+    let primaries = members.partition_point(|member| !member.is_replica());
     let shards = if primaries < members.len() && replicas.is_none() {
         primaries
     } else {
-        members.len() / per_shard
-    }
-    .max(1);
+        let default_replicas = usize::from(members.len() >= 2 * ASSUMED_SHARDS);
+        members.len() / (replicas.unwrap_or(default_replicas) + 1)
+    };
+    let shards = shards.max(1);
+
     notes.assume(format!(
         "The cluster has {} in {}, with the primaries first (--replicas). Pass the output of \
          CLUSTER NODES for yours.",
         count(members.len() as u64, "node"),
         count(shards as u64, "shard")
     ));
+
     let name = |index: usize| container_name(&members, index);
     let node = |index| ImportedNode {
         name: name(index),
@@ -124,8 +139,10 @@ fn assign_files(
         let from_flags = std::mem::replace(&mut node.settings, file.clone());
         node.settings.config.extend(from_flags.config);
     };
+
     let mut free: Vec<&mut ImportedNode> = shards.iter_mut().flatten().collect();
     for file in files {
+        // The best match has the name of the reply's server, then the port, then the role.
         let mismatch = |index: &usize| {
             let node = &free[*index];
             (
@@ -145,16 +162,17 @@ fn assign_files(
         }
         apply(free.remove(index), file);
     }
-    if let Some(first) = files
-        .iter()
-        .min_by_key(|it| it.is_replica())
-        .filter(|_| !free.is_empty())
+
+    if !free.is_empty()
+        && let Some(first) = files.iter().min_by_key(|file| file.is_replica())
     {
         notes.assume(format!(
             "Nodes without a file of their own have the settings of {}.",
             first.place.file
         ));
-        free.into_iter().for_each(|node| apply(node, first));
+        for node in free {
+            apply(node, first);
+        }
     }
     shards
 }
@@ -190,17 +208,22 @@ fn assumed_shards(replicas: usize, notes: &mut ImportNotes) -> Vec<Vec<ImportedN
 /// Returns the shards in the order of their slots.
 fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<Vec<ImportedNode>> {
     let is_member = |entry: &&ClusterNodesEntry| {
-        let is_gone = ["fail", "handshake", "noaddr"].map(|flag| entry.has_flag(flag));
-        !entry.slots.is_empty() || !is_gone.contains(&true)
+        let is_gone = ["fail", "handshake", "noaddr"]
+            .iter()
+            .any(|flag| entry.has_flag(flag));
+        !entry.slots.is_empty() || !is_gone
     };
     let members: Vec<&ClusterNodesEntry> = entries.iter().filter(is_member).collect();
+
     let name = |entry: &ClusterNodesEntry| {
         // Pods swap addresses, so a stale entry can have that of another node.
         let sharing = members
             .iter()
-            .filter(|it| it.port == entry.port && it.ip == entry.ip);
-        let name = node_name(&entry.ip, &entry.port.to_string()).filter(|_| sharing.count() == 1);
-        name.unwrap_or_else(|| format!("node-{}", entry.id))
+            .filter(|other| other.port == entry.port && other.ip == entry.ip);
+        match node_name(&entry.ip, &entry.port.to_string()) {
+            Some(name) if sharing.count() == 1 => name,
+            Some(_) | None => format!("node-{}", entry.id),
+        }
     };
     let node = |entry: &ClusterNodesEntry, primary: Option<&ClusterNodesEntry>| {
         let mut settings = ImportedSettings::default();
@@ -214,27 +237,30 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
             settings,
         }
     };
+
     let mut primaries = members.clone();
     primaries.retain(|entry| entry.primary.is_none());
     primaries.compact_sort_by_key(|entry| entry.slots.first().map_or(HASH_SLOTS, |range| range.0));
     let shard = |primary: &ClusterNodesEntry| {
         let replicas = members
             .iter()
-            .filter(|it| it.primary.as_ref() == Some(&primary.id));
+            .filter(|member| member.primary.as_ref() == Some(&primary.id));
         let replicas = replicas.map(|replica| node(replica, Some(primary)));
         [node(primary, None)].into_iter().chain(replicas).collect()
     };
     let shards: Vec<Vec<ImportedNode>> = primaries.into_iter().map(shard).collect();
+
     // A failed member still owns slots, so its failover has not happened.
     for suspect in members
         .iter()
-        .filter(|it| it.has_flag("fail?") || it.has_flag("fail"))
+        .filter(|member| member.has_flag("fail?") || member.has_flag("fail"))
     {
         notes.unknown(format!(
             "{} may be down, but runs in the drill. Ask again once it is up or replaced.",
             name(suspect)
         ));
     }
+
     let omitted = entries
         .len()
         .saturating_sub(shards.iter().map(Vec::len).sum());
@@ -244,7 +270,7 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
             count(omitted as u64, "node")
         ));
     }
-    if members.iter().any(|it| it.is_migrating) {
+    if members.iter().any(|member| member.is_migrating) {
         let text = "The cluster starts healthy: every slot's owner is up, and no slot is \
             migrating.";
         notes.assume(text);

@@ -28,15 +28,20 @@ const MAX_LAG: u64 = 10;
 /// no data and only its own clients, so it would not reach them.
 fn exhausted_limits(info: &InfoOutput) -> Vec<&'static str> {
     let number = |name: &str| info.number(name).unwrap_or(0);
-    let limit = |name: &str| info.number(name).filter(|it| *it > 0);
+    let limit = |name: &str| info.number(name).filter(|limit| *limit > 0);
+
     // The usage of a full server varies around the limit with its clients' buffers, so 99% is full.
     let memory = number("used_memory").saturating_sub(number("mem_not_counted_for_evict"));
     // A `volatile-*` policy evicts only keys with a TTL, and acts like `noeviction` without any.
     let policy = info.get("maxmemory_policy").unwrap_or_default();
-    let mut expiring = info.list("db").filter_map(|it| member(it, "expires"));
+    let mut expiring = info
+        .list("db")
+        .filter_map(|database| member(database, "expires"));
     let can_evict = policy.starts_with("allkeys-")
-        || policy.starts_with("volatile-") && expiring.any(|it| it != "0");
-    let lacks_memory = !can_evict && limit("maxmemory").is_some_and(|it| memory >= it - it / 100);
+        || (policy.starts_with("volatile-") && expiring.any(|count| count != "0"));
+    let is_full = limit("maxmemory").is_some_and(|limit| memory >= limit - limit / 100);
+    let lacks_memory = is_full && !can_evict;
+
     // Replicas and the cluster bus count towards `maxclients`, but not as `connected_clients`.
     let counts = [
         "connected_clients",
@@ -45,7 +50,8 @@ fn exhausted_limits(info: &InfoOutput) -> Vec<&'static str> {
     ]
     .map(number);
     let connections = counts.into_iter().fold(0, u64::saturating_add);
-    let lacks_slots = limit("maxclients").is_some_and(|it| connections >= it);
+    let lacks_slots = limit("maxclients").is_some_and(|limit| connections >= limit);
+
     let limits = [
         lacks_memory.then_some("maxmemory"),
         lacks_slots.then_some("maxclients"),
@@ -53,10 +59,49 @@ fn exhausted_limits(info: &InfoOutput) -> Vec<&'static str> {
     limits.into_iter().flatten().collect()
 }
 
+/// Returns each field of `info` that shows a fault, with its value. Of a Sentinel's primaries, only
+/// `service` counts.
+fn shown_faults<'i>(info: &'i InfoOutput, service: &str) -> Vec<(&'static str, &'i str)> {
+    let mut faults = FAULTS.to_vec();
+    faults.retain(|(field, value)| info.get(field) == Some(*value));
+
+    // Only a server that is shutting down, and has paused writes for that, has this field.
+    let shutdown = "shutdown_in_milliseconds";
+    if let Some(remaining) = info.get(shutdown) {
+        faults.push((shutdown, remaining));
+    }
+
+    for replica in info.list("slave") {
+        if let Some(state) = member(replica, "state")
+            && state != "online"
+        {
+            faults.push(("state", state));
+        }
+        if let Some(lag) = member(replica, "lag")
+            && lag.parse::<u64>().is_ok_and(|seconds| seconds > MAX_LAG)
+        {
+            faults.push(("lag", lag));
+        }
+    }
+
+    for primary in info.list("master") {
+        if member(primary, "name") == Some(service)
+            && let Some(status) = member(primary, "status")
+            && status != "ok"
+        {
+            faults.push(("status", status));
+        }
+    }
+    faults
+}
+
 /// Notes an unknown for each fault that `INFO` shows, because a drill starts with healthy processes.
 pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
-    let (servers, sentinels) = (&deployment.server_infos, &deployment.sentinel_infos);
-    for info in servers.iter().chain(sentinels) {
+    for info in deployment
+        .server_infos
+        .iter()
+        .chain(&deployment.sentinel_infos)
+    {
         for limit in exhausted_limits(info) {
             if !notes.is_ignored(limit) {
                 notes.unknown(format!(
@@ -66,22 +111,8 @@ pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
                 ));
             }
         }
-        let mut faults = FAULTS.to_vec();
-        faults.retain(|it| info.get(it.0) == Some(it.1));
-        // Only a server that is shutting down, and has paused writes for that, has this field.
-        let shutdown = "shutdown_in_milliseconds";
-        faults.extend(info.get(shutdown).map(|it| (shutdown, it)));
-        for replica in info.list("slave") {
-            let is_long = |lag: &&str| lag.parse::<u64>().is_ok_and(|it| it > MAX_LAG);
-            let state = member(replica, "state").filter(|it| *it != "online");
-            faults.extend(state.map(|it| ("state", it)));
-            faults.extend(member(replica, "lag").filter(is_long).map(|it| ("lag", it)));
-        }
-        let services = info.list("master");
-        let own = services.filter(|it| member(it, "name") == Some(&deployment.service.name));
-        let statuses = own.filter_map(|it| member(it, "status"));
-        faults.extend(statuses.filter(|it| *it != "ok").map(|it| ("status", it)));
-        for (field, value) in faults {
+
+        for (field, value) in shown_faults(info, &deployment.service.name) {
             if !notes.is_ignored(field) {
                 notes.unknown(format!(
                     "The INFO of {} shows {field} {value}, but a drill starts healthy and in sync. \
@@ -101,14 +132,27 @@ pub fn check_priorities(
     notes: &mut ImportNotes,
 ) {
     const NAME: &str = "replica-priority";
-    let is_zero =
-        |it: &ImportedSettings| it.config.get(NAME).is_some_and(|it| *it == 0 || *it == "0");
-    let linked = inputs.server_infos.iter().filter(|it| !is_unlinked(it));
-    let own = linked.filter(|it| it.get("slave_priority") == Some("0"));
+    let is_zero = |settings: &ImportedSettings| {
+        settings
+            .config
+            .get(NAME)
+            .is_some_and(|value| *value == 0 || *value == "0")
+    };
+
+    // Count the replicas with priority 0 in their own `INFO`, in Sentinel's list, and in the drill.
+    let linked = inputs.server_infos.iter().filter(|info| !is_unlinked(info));
+    let in_info = linked
+        .filter(|info| info.get("slave_priority") == Some("0"))
+        .count();
     let listed = inputs.service.replica_settings.iter();
-    let listed = listed.filter(|it| is_zero(&it.1)).map(|it| &it.0).unique();
-    let applied = nodes.iter().filter(|it| is_zero(&it.settings)).count();
-    if applied < own.count().max(listed.count()) && !notes.is_ignored(NAME) {
+    let listed = listed
+        .filter(|(_, settings)| is_zero(settings))
+        .map(|(name, _)| name)
+        .unique()
+        .count();
+    let applied = nodes.iter().filter(|node| is_zero(&node.settings)).count();
+
+    if applied < in_info.max(listed) && !notes.is_ignored(NAME) {
         notes.unknown(format!(
             "A reply shows {NAME} 0, but the drill may promote that replica. Add the setting to \
              its file, or pass --ignore {NAME}."
@@ -133,41 +177,52 @@ pub fn check(
              addresses and any tunnel, or ask again once replication works."
         ));
     };
+
     let info_of = |name: &str| infos.iter().find(|info| info.server() == Some(name));
     let history_of = |name: &str| info_of(name)?.get("master_replid");
     // A manifest has the roles from before any failover.
     for node in nodes
         .iter()
-        .filter(|it| is_cluster || it.settings.container.is_none())
+        .filter(|node| is_cluster || node.settings.container.is_none())
     {
-        let (name, Some(info)) = (&node.name, info_of(&node.name)) else {
+        let name = &node.name;
+        let Some(info) = info_of(name) else {
             continue;
         };
-        let differs = |primary| {
+        let has_other_history = |primary| {
             history_of(name)
                 .zip(history_of(primary))
-                .is_some_and(|(own, other)| own != other)
+                .is_some_and(|(history, other)| history != other)
         };
         match (node.replica_of.as_deref(), info.get("role")) {
             (None, Some("slave")) => {
                 report(format!("the primary {name} says that it is a replica"))
             }
             (Some(primary), role)
-                if role == Some("master") || is_unlinked(info) || differs(primary) =>
+                if role == Some("master") || is_unlinked(info) || has_other_history(primary) =>
             {
                 return report(format!("{name} does not replicate {primary}"));
             }
             _ => {}
         }
     }
-    let linked = infos.iter().filter(|it| !is_cluster && !is_unlinked(it));
-    let primaries = linked.clone().filter(|it| it.get("role") == Some("master"));
+
+    // Outside a cluster, all servers share one primary and its replication ID.
+    let linked = infos
+        .iter()
+        .filter(|info| !is_cluster && !is_unlinked(info));
+    let primaries = linked
+        .clone()
+        .filter(|info| info.get("role") == Some("master"));
     let mut names = primaries.filter_map(InfoOutput::server).unique();
     if names.clone().count() > 1 {
         report(format!("{} are primaries", names.join(" and ")));
     } else if nodes[0].settings.container.is_some() && infos.iter().any(is_unlinked) {
         report("a replica has no link to its primary".to_owned());
-    } else if !linked.filter_map(|it| it.get("master_replid")).all_equal() {
+    } else if !linked
+        .filter_map(|info| info.get("master_replid"))
+        .all_equal()
+    {
         report("the servers have different replication IDs".to_owned());
     }
 }

@@ -15,15 +15,17 @@ use crate::template::{UNKNOWN_OUTPUT, find_placeholder, host_of, is_unknown};
 
 /// Returns the name of the server at `index`: that of its container, if that is valid and unique.
 pub fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
-    let host = |server: &ImportedSettings| server.container.as_ref().map(|it| it.host.clone());
-    let own = host(servers[index]).filter(|own| {
-        !servers[..index]
+    let host =
+        |server: &ImportedSettings| server.container.as_ref().map(|facts| facts.host.clone());
+    let is_unique = |name: &String| {
+        servers[..index]
             .iter()
-            .any(|it| host(it).as_ref() == Some(own))
-    });
+            .all(|earlier| host(earlier).as_ref() != Some(name))
+    };
     // The clients are called `app`.
-    own.filter(|it| it != "app")
-        .and_then(|it| node_name(&it, "0"))
+    host(servers[index])
+        .filter(|name| is_unique(name) && name != "app")
+        .and_then(|name| node_name(&name, "0"))
         .unwrap_or_else(|| format!("server-{index}"))
 }
 
@@ -32,10 +34,11 @@ pub fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize,
     let label = host.split('.').next().unwrap_or(host);
     let is_meant =
         |name: &String| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(label);
-    let mut containers = servers.iter().flat_map(|it| &it.container);
-    if let Some(index) = containers.clone().position(|it| is_meant(&it.host)) {
+    let mut containers = servers.iter().flat_map(|server| &server.container);
+    if let Some(index) = containers.clone().position(|facts| is_meant(&facts.host)) {
         return Some((index, false));
     }
+
     // Compose and Swarm put the project's name before that of the service.
     let is_prefixed = |service: &str| {
         [
@@ -44,53 +47,58 @@ pub fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize,
             format!("-{service}-1"),
         ]
         .iter()
-        .any(|it| host.ends_with(it))
+        .any(|suffix| host.ends_with(suffix))
     };
     containers
         .clone()
-        .find_position(|it| is_meant(&it.workload) || it.aliases.iter().any(is_meant))
-        .or_else(|| containers.find_position(|it| !it.is_pod && is_prefixed(&it.workload)))
-        .map(|(index, it)| (index, it.is_pod))
+        .find_position(|facts| is_meant(&facts.workload) || facts.aliases.iter().any(is_meant))
+        .or_else(|| containers.find_position(|facts| !facts.is_pod && is_prefixed(&facts.workload)))
+        .map(|(index, facts)| (index, facts.is_pod))
 }
 
 /// Returns whether only a container or a Service of the manifests could have the address `host`.
 fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
-    let sentinels = deployment.service.sentinels.iter().map(|it| &it.settings);
+    let sentinels = deployment
+        .service
+        .sentinels
+        .iter()
+        .map(|sentinel| &sentinel.settings);
     let containers = deployment
         .servers()
         .chain(sentinels)
-        .flat_map(|it| &it.container)
+        .flat_map(|settings| &settings.container)
         .collect_vec();
-    if containers
-        .iter()
-        .any(|it| it.shared_network.is_some() || it.extra_hosts.iter().any(|name| name == host))
-    {
+
+    if containers.iter().any(|facts| {
+        facts.shared_network.is_some() || facts.extra_hosts.iter().any(|name| name == host)
+    }) {
         return false;
     }
+
     match host.rsplit_once('.') {
         None => is_host_name(host),
-        Some(_) if is_host_name(host) => host.split('.').any(|it| it == "svc"),
+        Some(_) if is_host_name(host) => host.split('.').any(|label| label == "svc"),
         // The first address of a subnet is the gateway, which has the published ports.
         Some((subnet, last)) => {
-            last != "1"
-                && deployment.servers().flat_map(|it| &it.container).all(|it| {
-                    it.aliases
-                        .iter()
-                        .any(|alias| alias.rsplit_once('.').is_some_and(|own| own.0 == subnet))
-                })
+            let is_in_subnet = |alias: &String| {
+                alias
+                    .rsplit_once('.')
+                    .is_some_and(|(start, _)| start == subnet)
+            };
+            let mut servers = deployment.servers().flat_map(|server| &server.container);
+            last != "1" && servers.all(|facts| facts.aliases.iter().any(is_in_subnet))
         }
     }
 }
 
 /// Notes the reason why `host` may not lead to the server at `index`, whose name it resembles.
 fn check_name(servers: &[&ImportedSettings], index: usize, host: &str, notes: &mut ImportNotes) {
-    let Some(facts) = servers[index]
-        .container
-        .as_ref()
-        .filter(|_| is_host_name(host))
-    else {
+    let Some(facts) = &servers[index].container else {
         return;
     };
+    if !is_host_name(host) {
+        return;
+    }
 
     // `init` answers a script's `hostname -f` with the default domain, so that one proves nothing.
     if !host.ends_with(&format!(".svc.{DEFAULT_DOMAIN}")) {
@@ -127,8 +135,12 @@ fn resolve_address(
     notes: &mut ImportNotes,
 ) -> Option<usize> {
     const FIX: &str = "Check replicaof and `sentinel monitor`";
-    let mut links = sender.container.iter().flat_map(|it| &it.links);
-    let host = links.find(|it| it.1 == host).map_or(host, |it| &it.0);
+    // An alias of `links` stands for its service.
+    let mut links = sender.container.iter().flat_map(|facts| &facts.links);
+    let host = links
+        .find(|(_, alias)| alias == host)
+        .map_or(host, |(service, _)| service);
+
     let listens = |server: &&ImportedSettings| server.network.may_listen_on(port);
     let by_name = find_by_name(servers, host_of(host)).map(|(first, is_forwarded)| {
         check_name(servers, first, host, notes);
@@ -145,6 +157,7 @@ fn resolve_address(
             .find(|index| machine(*index) == machine(first));
         (listener.unwrap_or(first), is_forwarded)
     });
+
     let host = host_of(host);
     if is_unknown(host) && !host.contains(UNKNOWN_OUTPUT) {
         notes.unknown(format!(
@@ -155,11 +168,14 @@ fn resolve_address(
             host.to_ascii_uppercase()
         ));
     }
+
     let by_port = servers.iter().positions(listens).exactly_one().ok();
-    match (
-        node_name(host, port).filter(|_| find_placeholder(host).is_none()),
-        by_name,
-    ) {
+    let name = if find_placeholder(host).is_none() {
+        node_name(host, port)
+    } else {
+        None
+    };
+    match (name, by_name) {
         (Some(name), Some((index, is_forwarded))) if !listens(&servers[index]) => {
             let text = format!(
                 "{name} has a port on which {} does not listen. {FIX}.",
@@ -193,6 +209,7 @@ fn resolve_address(
         }
         _ => {}
     }
+
     by_name.map(|(index, _)| index).or(by_port)
 }
 
@@ -205,10 +222,11 @@ pub fn nodes(
     let servers: Vec<_> = deployment
         .containers
         .iter()
-        .min_set_by_key(|it| it.is_cluster());
+        .min_set_by_key(|server| server.is_cluster());
     let names: Vec<String> = (0..servers.len())
         .map(|index| container_name(&servers, index))
         .collect();
+
     let mut resolve = |from, address| resolve_address(deployment, &servers, from, address, notes);
     // A reply has the address of a running container, which no manifest shows.
     let declared = deployment
@@ -217,34 +235,39 @@ pub fn nodes(
         .iter()
         .filter(|sentinel| !sentinel.settings.is_observed)
         .filter_map(|sentinel| Some((&sentinel.settings, sentinel.primary.as_ref()?)));
-    let resolved = declared
+    let targets = declared
         .filter_map(|(sender, (host, port))| resolve(sender, (host, port)))
         .unique()
         .collect_vec();
-    let shown = || {
-        Some(find_by_name(&servers, &deployment.service.address.as_ref()?.0)?.0)
-            .filter(|index| !servers[*index].is_replica())
+    let shown_primary = || {
+        let (host, _) = deployment.service.address.as_ref()?;
+        let (index, _) = find_by_name(&servers, host)?;
+        (!servers[index].is_replica()).then_some(index)
     };
-    let (targets, monitored) = (resolved.len(), resolved.first().copied().or_else(shown));
+    let monitored = targets.first().copied().or_else(shown_primary);
     let mut parents: Vec<Option<usize>> = servers
         .iter()
-        .map(|it| resolve(it, it.primary_address()?))
+        .map(|server| resolve(server, server.primary_address()?))
         .collect();
-    let start = monitored.or(parents.iter().flatten().next().copied());
-    let start = start
-        .or(servers.iter().position(|it| !it.is_replica()))
+
+    // Follow `replicaof` from the likeliest primary. The number of steps is bounded, because it
+    // may form a cycle.
+    let start = monitored
+        .or(parents.iter().flatten().next().copied())
+        .or(servers.iter().position(|server| !server.is_replica()))
         .unwrap_or(0);
-    let primary = std::iter::successors(Some(start), |it| parents[*it])
+    let primary = std::iter::successors(Some(start), |index| parents[*index])
         .take(servers.len())
         .last()
         .unwrap_or(start);
-    if targets > 1 {
+
+    if targets.len() > 1 {
         notes.topology_problem(format!(
             "The Sentinels monitor different servers. Give every `sentinel monitor` the address \
              of {}.",
             names[primary]
         ));
-    } else if monitored.is_some_and(|it| it != primary) {
+    } else if monitored.is_some_and(|index| index != primary) {
         notes.topology_problem(format!(
             "The Sentinels monitor the replica {}. Give `sentinel monitor` the address of {}.",
             names[start], names[primary]
@@ -256,43 +279,20 @@ pub fn nodes(
             names[primary]
         ));
     }
-    let workload = |index: usize| {
-        servers[index]
-            .container
-            .as_ref()
-            .map_or("", |it| &it.workload)
-    };
-    let known = known_replicas(deployment, &servers);
-    for (index, parent) in parents.iter_mut().enumerate() {
-        if index == primary {
-            *parent = None;
-        } else if servers[index].is_replica() || known.contains(&index) {
-            *parent = parent.filter(|it| *it != index).or(Some(primary));
-        } else if has_hidden_role(servers[index]) {
-            *parent = Some(primary);
-            notes.assume(format!(
-                "The servers whose settings are a guess replicate {}.",
-                names[primary]
-            ));
-        } else if workload(index) == workload(primary) {
-            *parent = Some(primary);
-            notes.unknown_in_script(
-                "start",
-                format!(
-                    "No instance of {} is seen to get replicaof, so each may be a primary with \
-                     its own data. The drill assumes that the others replicate {}. If nothing \
-                     arranges that, add replicaof to their start script.",
-                    workload(index),
-                    names[primary]
-                ),
-            );
-        }
-    }
+
+    complete_parents(
+        deployment,
+        &servers,
+        (primary, &names[primary]),
+        &mut parents,
+        notes,
+    );
     let order = replication_tree(&parents, primary);
     warn_of_others(&servers, &order, &names[primary], notes);
+
     let node = |index: usize| ImportedNode {
         name: names[index].clone(),
-        replica_of: parents[index].map(|it| names[it].clone()),
+        replica_of: parents[index].map(|parent| names[parent].clone()),
         slots: None,
         settings: servers[index].clone(),
     };
@@ -301,6 +301,48 @@ pub fn nodes(
         resize(&mut nodes, replicas + 1);
     }
     nodes
+}
+
+/// Gives `primary` no parent, and makes it the parent of each server that seems to be a replica but
+/// whose own primary is not known.
+fn complete_parents(
+    deployment: &ImportedDeployment,
+    servers: &[&ImportedSettings],
+    (primary, primary_name): (usize, &str),
+    parents: &mut [Option<usize>],
+    notes: &mut ImportNotes,
+) {
+    let workload = |index: usize| {
+        servers[index]
+            .container
+            .as_ref()
+            .map_or("", |facts| &facts.workload)
+    };
+    let known = known_replicas(deployment, servers);
+
+    for (index, parent) in parents.iter_mut().enumerate() {
+        if index == primary {
+            *parent = None;
+        } else if servers[index].is_replica() || known.contains(&index) {
+            *parent = parent.filter(|other| *other != index).or(Some(primary));
+        } else if has_hidden_role(servers[index]) {
+            *parent = Some(primary);
+            notes.assume(format!(
+                "The servers whose settings are a guess replicate {primary_name}."
+            ));
+        } else if workload(index) == workload(primary) {
+            *parent = Some(primary);
+            notes.unknown_in_script(
+                "start",
+                format!(
+                    "No instance of {} is seen to get replicaof, so each may be a primary with \
+                     its own data. The drill assumes that the others replicate {primary_name}. If \
+                     nothing arranges that, add replicaof to their start script.",
+                    workload(index)
+                ),
+            );
+        }
+    }
 }
 
 /// Returns whether an image or a script that is not understood gives a server its role.
@@ -343,9 +385,10 @@ fn warn_of_others(
 
 /// Returns `root` and all servers that replicate it, each after its own primary.
 fn replication_tree(parents: &[Option<usize>], root: usize) -> Vec<usize> {
-    let (mut order, mut next) = (vec![root], 0);
+    let mut order = vec![root];
+    let mut next = 0;
     while let Some(&parent) = order.get(next) {
-        order.extend(parents.iter().positions(|it| *it == Some(parent)));
+        order.extend(parents.iter().positions(|other| *other == Some(parent)));
         next += 1;
     }
     order
@@ -353,12 +396,10 @@ fn replication_tree(parents: &[Option<usize>], root: usize) -> Vec<usize> {
 
 /// Removes the last nodes, or adds replicas with the last one's settings.
 fn resize(nodes: &mut Vec<ImportedNode>, total: usize) {
-    let (primary, settings) = (
-        nodes[0].name.clone(),
-        nodes[nodes.len() - 1].settings.clone(),
-    );
+    let primary = nodes[0].name.clone();
+    let settings = nodes[nodes.len() - 1].settings.clone();
     for name in (0..total).map(|ordinal| invent_replica_name(&primary, ordinal)) {
-        if nodes.iter().all(|it| it.name != name) {
+        if nodes.iter().all(|node| node.name != name) {
             nodes.push(ImportedNode {
                 name,
                 replica_of: Some(primary.clone()),

@@ -32,16 +32,20 @@ pub fn nodes(
     replicas: Option<usize>,
     notes: &mut ImportNotes,
 ) -> Result<Vec<ImportedNode>, String> {
-    let observed = deployment
-        .observed_replicas()
-        .filter(|_| replicas.is_none() && mode != DeploymentMode::Cluster);
+    let is_cluster = mode == DeploymentMode::Cluster;
+    let observed = if replicas.is_none() && !is_cluster {
+        deployment.observed_replicas()
+    } else {
+        None
+    };
     if observed == Some(0) {
         notes.warn(
             "No replica is connected to the primary, so nothing can replace it. Add one, or check \
              its replicaof and masterauth.",
         );
     }
-    let mut nodes = if mode == DeploymentMode::Cluster {
+
+    let mut nodes = if is_cluster {
         cluster::nodes(deployment, replicas, notes)?
     } else if deployment.containers.is_empty() {
         replicated::nodes(deployment, replicas, notes)
@@ -53,56 +57,67 @@ pub fn nodes(
         )
     };
     for node in &mut nodes {
-        let role = node.replica_of.as_ref().map_or("master", |_| "slave");
-        let (own, others): (Vec<_>, Vec<_>) = deployment
-            .server_infos
-            .iter()
-            .zip(&deployment.observed)
-            .partition(|(info, _)| match info.server() {
-                Some(name) => name == node.name,
-                None => {
-                    !node.settings.is_observed && info.get("role").is_none_or(|shown| shown == role)
-                }
-            });
-        // The `INFO` of another server only fills the gaps.
-        let declared = std::mem::take(&mut node.settings);
-        for settings in others
-            .iter()
-            .filter(|(info, _)| info.server().is_none() || own.is_empty())
-            .map(|(_, settings)| *settings)
-            .chain([&declared])
-        {
-            node.settings.overlay(settings);
-        }
-        for (info, shown) in own {
-            // Unlike the other settings in `INFO`, a priority says nothing about other servers.
-            let priority = info.server().and(info.get("slave_priority"));
-            if let Some(priority) = priority.filter(|it| *it != "100") {
-                let config = &mut node.settings.config;
-                config.insert("replica-priority".to_owned(), priority.into());
-            }
-            node.settings.config.extend(shown.config.clone());
-            node.settings
-                .server_config
-                .extend(shown.server_config.clone());
-        }
+        apply_info_settings(node, deployment);
     }
-    let is_cluster = mode == DeploymentMode::Cluster;
+
     consistency::check(&nodes, &deployment.server_infos, is_cluster, notes);
     consistency::check_health(deployment, notes);
     if mode == DeploymentMode::Sentinel {
         consistency::check_priorities(&nodes, deployment, notes);
     }
+
     // Sentinel promotes only a replica that it reaches, whatever the primary lists.
     let service = &deployment.service;
     let reached = service
         .replica_count
-        .map(|it| it.max(service.replicas.len()));
-    if observed.is_some() && reached.is_some_and(|it| it + 1 < nodes.len()) {
+        .map(|count| count.max(service.replicas.len()));
+    if observed.is_some() && reached.is_some_and(|count| count + 1 < nodes.len()) {
         notes.unknown(
             "The drill has a replica that the primary lists, but that a Sentinel does not reach. \
              Check its announced address and its password, or ask again.",
         );
     }
     Ok(nodes)
+}
+
+/// Adds the settings that `INFO` shows to those of `node`. A reply that does not name its server
+/// counts for each node with its role, unless that node's settings come from a reply.
+fn apply_info_settings(node: &mut ImportedNode, deployment: &ImportedDeployment) {
+    let role = if node.replica_of.is_some() {
+        "slave"
+    } else {
+        "master"
+    };
+    let replies = deployment.server_infos.iter().zip(&deployment.observed);
+    let (of_node, of_others): (Vec<_>, Vec<_>) =
+        replies.partition(|(info, _)| match info.server() {
+            Some(name) => name == node.name,
+            None => {
+                !node.settings.is_observed && info.get("role").is_none_or(|shown| shown == role)
+            }
+        });
+
+    // The `INFO` of another server only fills the gaps.
+    let declared = std::mem::take(&mut node.settings);
+    for (info, shown) in of_others {
+        if info.server().is_none() || of_node.is_empty() {
+            node.settings.overlay(shown);
+        }
+    }
+    node.settings.overlay(&declared);
+
+    let settings = &mut node.settings;
+    for (info, shown) in of_node {
+        // Unlike the other settings in `INFO`, a priority says nothing about other servers.
+        if info.server().is_some()
+            && let Some(priority) = info.get("slave_priority")
+            && priority != "100"
+        {
+            settings
+                .config
+                .insert("replica-priority".to_owned(), priority.into());
+        }
+        settings.config.extend(shown.config.clone());
+        settings.server_config.extend(shown.server_config.clone());
+    }
 }

@@ -18,6 +18,9 @@ pub fn nodes(
 ) -> Vec<ImportedNode> {
     let primary = primary_name(deployment);
     let names = replica_names(deployment, &primary, wanted, notes);
+
+    // A file describes the replica whose name it announces, or the only one with its port. The
+    // other files go to the remaining replicas in order.
     let files = &deployment.replicas;
     let describes = |file: &ImportedSettings, name: &String| {
         let has_port = |name: &&String| name.rsplit(':').next() == Some(file.port());
@@ -26,6 +29,7 @@ pub fn nodes(
     let mut unmatched = files
         .iter()
         .filter(|file| !names.iter().any(|name| describes(file, name)));
+
     let settings = deployment
         .primary
         .clone()
@@ -36,31 +40,29 @@ pub fn nodes(
         slots: None,
         settings,
     }];
+
     for name in &names {
-        let mut settings = match files
+        let file = files
             .iter()
-            .find(|it| describes(it, name))
-            .or_else(|| unmatched.next())
-        {
-            Some(own) => {
+            .find(|file| describes(file, name))
+            .or_else(|| unmatched.next());
+        let mut settings = match file {
+            Some(file) => {
                 // The included file was passed under another name.
                 let mut settings = deployment
                     .primary
                     .clone()
-                    .filter(|shared| own.has_include && !shared.has_include)
+                    .filter(|shared| file.has_include && !shared.has_include)
                     .unwrap_or_default();
-                settings.overlay(own);
+                settings.overlay(file);
                 settings
             }
             None => assumed_settings(deployment, name, notes),
         };
-        for (_, shown) in deployment
-            .service
-            .replica_settings
-            .iter()
-            .filter(|it| it.0 == *name)
-        {
-            settings.config.extend(shown.config.clone());
+        for (replica, shown) in &deployment.service.replica_settings {
+            if replica == name {
+                settings.config.extend(shown.config.clone());
+            }
         }
         nodes.push(ImportedNode {
             name: name.clone(),
@@ -69,6 +71,7 @@ pub fn nodes(
             settings,
         });
     }
+
     for file in unmatched {
         notes.assume(match &file.place.server {
             Some(name) => {
@@ -92,21 +95,19 @@ fn assumed_settings(
     let Some(replica) = deployment.replicas.first() else {
         return deployment.primary.clone().unwrap_or_default();
     };
+
     let mut settings = deployment.primary.as_ref().unwrap_or(replica).clone();
     let mut exception = "";
     if deployment.primary.is_none() && settings.config.remove("replica-priority").is_some() {
         exception = ", except replica-priority";
     }
-    for (key, value) in replica
-        .server_config
-        .iter()
-        .filter(|it| it.0.starts_with("master"))
-    {
-        if !settings.server_config.contains_key(key) {
+    for (key, value) in &replica.server_config {
+        if key.starts_with("master") && !settings.server_config.contains_key(key) {
             settings.server_config.insert(key.clone(), value.clone());
             exception = ", and logs in like the first replica";
         }
     }
+
     notes.assume(format!(
         "{name} has no file of its own, so it has the settings of {}{exception}.",
         settings.place.file
@@ -114,6 +115,7 @@ fn assumed_settings(
     settings
 }
 
+/// Returns the primary's name from the first input that shows it, or else a default.
 fn primary_name(deployment: &ImportedDeployment) -> String {
     let mut infos = deployment.server_infos.iter();
     deployment
@@ -121,7 +123,9 @@ fn primary_name(deployment: &ImportedDeployment) -> String {
         .address
         .as_ref()
         .and_then(|(host, port)| node_name(host, port))
-        .or_else(|| infos.find_map(|it| node_name(it.get("master_host")?, it.get("master_port")?)))
+        .or_else(|| {
+            infos.find_map(|info| node_name(info.get("master_host")?, info.get("master_port")?))
+        })
         .or_else(|| (deployment.replicas.iter()).find_map(ImportedSettings::primary_name))
         .or_else(|| deployment.primary.as_ref()?.own_name())
         .or_else(|| {
@@ -135,6 +139,8 @@ fn primary_name(deployment: &ImportedDeployment) -> String {
         .unwrap_or_else(|| "valkey-0".to_owned())
 }
 
+/// Returns the names of the replicas: those that the inputs show, and then invented ones, up to the
+/// `wanted` number.
 fn replica_names(
     deployment: &ImportedDeployment,
     primary: &str,
@@ -149,6 +155,8 @@ fn replica_names(
         let name = |entry| node_name(member(entry, "ip")?, member(entry, "port")?);
         listed.extend(infos.flat_map(|info| info.list("slave")).filter_map(name));
     }
+
+    // Without any other sign of replicas, they are the other servers behind the primary's proxy.
     let files = &deployment.replicas;
     let proxied = deployment
         .proxy
@@ -162,10 +170,12 @@ fn replica_names(
     {
         listed.extend(proxied);
     }
+
     let is_listed = !listed.is_empty();
     if !is_listed {
         listed.extend(files.iter().filter_map(ImportedSettings::own_name));
     }
+
     let mut names: Vec<String> = Vec::new();
     let add = |names: &mut Vec<String>, name: String| {
         let is_same = |other: &str| other.eq_ignore_ascii_case(&name);
@@ -173,7 +183,10 @@ fn replica_names(
             names.push(name);
         }
     };
-    listed.into_iter().for_each(|name| add(&mut names, name));
+    for name in listed {
+        add(&mut names, name);
+    }
+
     let shown = is_listed.then_some(names.len());
     let known = wanted.or(shown).or(deployment.observed_replicas());
     let total = known.unwrap_or(files.len().max(2));
@@ -184,13 +197,17 @@ fn replica_names(
             format!("The primary has {total} replicas (--replicas)."),
         );
     }
+
     let kept = total.min(MAX_NODES - 1);
     if kept < total {
         notes.assume(format!(
             "A scenario has at most {MAX_NODES} nodes, so it keeps {kept} of {total} replicas."
         ));
     }
-    (0..=kept).for_each(|ordinal| add(&mut names, invent_replica_name(primary, ordinal)));
+
+    for ordinal in 0..=kept {
+        add(&mut names, invent_replica_name(primary, ordinal));
+    }
     names.truncate(kept);
     names
 }

@@ -34,6 +34,7 @@ pub fn arguments(
         read: BTreeSet::new(),
         arguments: Vec::new(),
     };
+
     let is_sentinel = spec.image.name.contains("sentinel");
     if is_sentinel {
         setup.configure_sentinel();
@@ -47,16 +48,18 @@ pub fn arguments(
             );
         }
     }
-    for (name, _) in variables
-        .exported()
-        .filter(|(name, _)| !setup.read.contains(name))
-    {
-        if name.strip_prefix(&prefix).is_some_and(|own| {
-            !(is_listed(own, HARMLESS) || is_sentinel && is_listed(own, ONLY_FOR_SERVERS))
-        }) {
+
+    for (name, _) in variables.exported() {
+        let Some(suffix) = name.strip_prefix(&prefix) else {
+            continue;
+        };
+        let is_harmless =
+            is_listed(suffix, HARMLESS) || (is_sentinel && is_listed(suffix, ONLY_FOR_SERVERS));
+        if !is_harmless && !setup.read.contains(&name) {
             notes.unread(UnreadKind::Variable, &spec.place, &name);
         }
     }
+
     setup
         .arguments
         .into_iter()
@@ -130,19 +133,20 @@ impl BitnamiSetup<'_> {
                 || self.is_replica() && self.get("MASTER_PASSWORD", "").is_empty())
     }
 
-    /// `redis_initialize` (libredis.sh)
+    /// Adds the arguments of a server, as `redis_initialize` (libredis.sh) configures it.
     fn configure_server(&mut self, is_cluster: bool) {
         let product = self.product;
         let folder = format!("/opt/bitnami/{product}");
-        let [own, mounted] =
+        let [built_in, mounted] =
             ["etc", "mounted-etc"].map(|name| format!("{folder}/{name}/{product}.conf"));
-        self.add(&if self.has_file(&own) {
-            ["--include", &own]
+        if self.has_file(&built_in) {
+            self.add(&["--include", &built_in]);
         } else {
-            ["--save", ""]
-        });
+            self.add(&["--save", ""]);
+        }
         self.configure_defaults();
         self.configure_replication();
+
         let overrides = self.get(
             "OVERRIDES_FILE",
             &format!("{folder}/mounted-etc/overrides.conf"),
@@ -153,6 +157,7 @@ impl BitnamiSetup<'_> {
         } else if self.has_file(&overrides) {
             self.add(&["--include", &overrides]);
         }
+
         if is_cluster {
             self.add(&["--cluster-enabled", "yes"]);
             self.add_variable(&["--requirepass"], "PASSWORD", "");
@@ -169,6 +174,7 @@ impl BitnamiSetup<'_> {
                 "",
             );
         }
+
         let flags = self.get("EXTRA_FLAGS", "");
         self.arguments.extend(split_words(&flags));
     }
@@ -228,16 +234,14 @@ impl BitnamiSetup<'_> {
         }
     }
 
-    /// `redis_initialize` (libredissentinel.sh)
+    /// Adds the arguments of a Sentinel, as `redis_initialize` (libredissentinel.sh) configures it.
     fn configure_sentinel(&mut self) {
-        let name = &self.get(
-            "MASTER_SET",
-            if self.product == "redis" {
-                "mymaster"
-            } else {
-                "myprimary"
-            },
-        );
+        let default_name = if self.product == "redis" {
+            "mymaster"
+        } else {
+            "myprimary"
+        };
+        let name = &self.get("MASTER_SET", default_name);
         let host = self.get("MASTER_HOST", self.product);
         let port = self.get("MASTER_PORT_NUMBER", "6379");
         self.add_variable(
@@ -257,6 +261,7 @@ impl BitnamiSetup<'_> {
         ] {
             self.add_variable(&["--sentinel", setting, name], variable, default);
         }
+
         for (setting, variable, default) in [
             ("resolve-hostnames", "SENTINEL_RESOLVE_HOSTNAMES", "yes"),
             ("announce-hostnames", "SENTINEL_ANNOUNCE_HOSTNAMES", ""),
@@ -267,6 +272,8 @@ impl BitnamiSetup<'_> {
         }
         self.add_variable(&["--requirepass"], "SENTINEL_PASSWORD", "");
         self.configure_ports("SENTINEL_", "26379");
+
+        // A file from an earlier start, or else a mounted one, replaces all the variables.
         let mounted = format!(
             "/opt/bitnami/{}-sentinel/mounted-etc/sentinel.conf",
             self.product

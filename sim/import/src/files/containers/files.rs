@@ -150,7 +150,8 @@ impl<'t> ContainerFiles<'t> {
 
     /// Returns the known names in a directory.
     pub fn list(&self, directory: &str) -> Vec<String> {
-        let (path, source) = (self.absolute(directory), self.resolve(directory).1);
+        let path = self.absolute(directory);
+        let (_, source) = self.resolve(directory);
         let mounted = self
             .mounts
             .iter()
@@ -163,6 +164,7 @@ impl<'t> ContainerFiles<'t> {
             .chain(written)
             .filter_map(|rest| rest.split('/').nth(1))
             .map(str::to_owned);
+
         names
             .chain(self.list_on_host(&source).unwrap_or_default())
             .filter(|name| !self.is_removed(&format!("{source}/{name}")))

@@ -62,14 +62,11 @@ impl ContainerLaunch<'_> {
         if !self.spec.command().is_empty() {
             self.check_image(notes);
         }
+
         let reads_variables = self.spec.image.is_bitnami
-            || self.spec.entrypoint.is_empty() && self.spec.image.name != "redis";
-        if let Some(InputLine { place, text }) = self
-            .spec
-            .variables
-            .missing_source
-            .as_ref()
-            .filter(|_| reads_variables)
+            || (self.spec.entrypoint.is_empty() && self.spec.image.name != "redis");
+        if reads_variables
+            && let Some(InputLine { place, text }) = &self.spec.variables.missing_source
         {
             notes.unknown(format!(
                 "{place}: the variables of {text} may configure the image. Pass it to init as \
@@ -90,12 +87,14 @@ impl ContainerLaunch<'_> {
         }
     }
 
+    /// Returns a process for each server or Sentinel that the container's command starts.
     fn read_commands(&self, notes: &mut ImportNotes) -> Vec<ProcessConfig> {
         let mut processes = Vec::new();
         for (index, server) in self.outcome.servers.iter().enumerate() {
             let command = &server.command;
             let is_sentinel = command[0].text.ends_with("sentinel")
                 || command.iter().any(|word| word.text == "--sentinel");
+
             let mut facts = self.facts(notes);
             facts.process_index = index;
             facts.is_background = server.is_background;
@@ -110,6 +109,7 @@ impl ContainerLaunch<'_> {
                     SigtermReceiver::Nobody
                 };
             }
+
             if !self.outcome.keeps_running && !self.is_uncertain {
                 notes.problem_at(
                     &self.spec.place,
@@ -162,27 +162,17 @@ impl ContainerLaunch<'_> {
         let ContainerSpec {
             place, name, image, ..
         } = self.spec;
-        if let Some((command, variables)) = self
-            .outcome
-            .image_script
-            .as_ref()
-            .filter(|_| image.is_bitnami)
+        if image.is_bitnami
+            && let Some((command, variables)) = &self.outcome.image_script
         {
             let mut arguments = bitnami::arguments(self.spec, variables, files, notes);
-            arguments.extend(
-                command
-                    .iter()
-                    .skip_while(|word| !word.text.starts_with("--"))
-                    .cloned(),
-            );
+            let options = command
+                .iter()
+                .skip_while(|word| !word.text.starts_with("--"));
+            arguments.extend(options.cloned());
             let facts = self.facts(notes);
-            let mut process = self.configure(
-                &arguments,
-                image.name.contains("sentinel"),
-                facts,
-                files,
-                notes,
-            );
+            let is_sentinel = image.name.contains("sentinel");
+            let mut process = self.configure(&arguments, is_sentinel, facts, files, notes);
             if process.is_sentinel {
                 // The image copies the file to its volume, unless that has one.
                 let facts = process.container.as_mut()?;
@@ -190,42 +180,43 @@ impl ContainerLaunch<'_> {
             }
             return Some(process);
         }
+
+        // The start of any other image cannot be seen, so only a name can suggest a server.
         let is_default = self.spec.has_default_program();
+        let is_hidden =
+            is_default || (self.outcome.doubt.is_some() && self.outcome.requests.is_empty());
         let has_server_name =
             names_server(name) || names_server(&format!("{}-{name}", self.pod.facts.workload));
-        let is_hidden =
-            is_default || self.outcome.doubt.is_some() && self.outcome.requests.is_empty();
-        if !is_hidden
-            || image.is_harmless()
-            || !(has_server_name || is_default && names_server(&image.name))
-            || notes.is_ignored(name)
-        {
+        let suggests_server = has_server_name || (is_default && names_server(&image.name));
+        if !is_hidden || image.is_harmless() || !suggests_server || notes.is_ignored(name) {
             return None;
         }
+
         let is_sentinel =
-            name.contains("sentinel") || image.name.contains("sentinel") && !has_server_name;
-        let (reference, build) = (
-            &image.reference,
-            if self.pod.facts.is_pod {
-                ""
-            } else {
-                ", or give the service the `build` of that image"
-            },
-        );
+            name.contains("sentinel") || (image.name.contains("sentinel") && !has_server_name);
+        let reference = &image.reference;
+        let build = if self.pod.facts.is_pod {
+            ""
+        } else {
+            ", or give the service the `build` of that image"
+        };
         let file = if is_sentinel {
             "its sentinel.conf"
         } else {
             "its valkey.conf or the output of CONFIG GET *"
         };
+        let missing_file = if self.outcome.doubt.is_some() {
+            // A doubt about the script is reported already.
+            None
+        } else {
+            Some(place.with_text(format!(
+                "the settings come from the image {reference}. Pass {file} as well{build}. If the \
+                 deployment runs, add --cli."
+            )))
+        };
         let facts = ContainerFacts {
             is_uncertain: true,
-            // A doubt about the script is reported already.
-            missing_file: self.outcome.doubt.is_none().then(|| {
-                format!(
-                    "{place}: the settings come from the image {reference}. Pass {file} as \
-                    well{build}. If the deployment runs, add --cli."
-                )
-            }),
+            missing_file,
             ..self.facts(notes)
         };
         Some(self.configure(&[], is_sentinel, facts, files, notes))
@@ -241,6 +232,7 @@ impl ContainerLaunch<'_> {
         notes: &mut ImportNotes,
     ) -> ProcessConfig {
         let directives = parse_arguments(arguments, notes);
+
         let is_include = |directive: &ConfigDirective| {
             directive.name == "include" && !directive.value().contains('*')
         };
@@ -252,7 +244,8 @@ impl ContainerLaunch<'_> {
         facts.updates_own_address = files.updates_own_address;
         facts.updates_peer_addresses = bitnami::updates_peer_addresses(self.spec);
         // An argument overrides the role that the server has saved.
-        facts.has_fresh_config = directives.iter().any(|it| it.is("replicaof"));
+        facts.has_fresh_config = directives.iter().any(|directive| directive.is("replicaof"));
+
         let mut read = |path: &str| {
             if !path.contains('*') || files.exists(path) != Some(false) {
                 return Some(files.read_or_find(path)?.lines());
@@ -266,6 +259,8 @@ impl ContainerLaunch<'_> {
                     .collect(),
             )
         };
+
+        // An `include` that remains after the expansion names a file that is missing.
         let mut directives = include::expand(directives, &mut read, notes);
         for missing in directives.extract_if(.., |directive| is_include(directive)) {
             let source = files.origin(&missing.value());
@@ -276,11 +271,12 @@ impl ContainerLaunch<'_> {
             } else {
                 "a configuration file"
             };
-            facts.missing_file = Some(format!(
-                "{}: {} reads {source}, which is not among the inputs. Pass it to init as well.",
-                missing.place, facts.workload
-            ));
+            facts.missing_file = Some(missing.place.with_text(format!(
+                "{} reads {source}, which is not among the inputs. Pass it to init as well.",
+                facts.workload
+            )));
         }
+
         ProcessConfig {
             place: self.spec.place.clone(),
             is_sentinel,
@@ -308,6 +304,9 @@ impl ContainerLaunch<'_> {
             return;
         };
         let place = &self.spec.place;
+
+        // `dir` is relative to the directory in which the process starts, and its files to `dir`.
+        // The first of `paths` is the file that holds the process's identity, or else its data.
         let outer = std::mem::replace(&mut files.working_directory, facts.directory.clone());
         facts.directory = files.absolute(&setting("dir", "."));
         files.working_directory.clone_from(&facts.directory);
@@ -320,8 +319,9 @@ impl ContainerLaunch<'_> {
         }
         files.working_directory = outer;
         if process.is_sentinel {
-            paths = Vec::from_iter(facts.config_file.clone());
+            paths = facts.config_file.iter().cloned().collect();
         }
+
         let Some(path) = paths.first() else {
             if !facts.is_uncertain {
                 notes.problem_at(
@@ -332,59 +332,84 @@ impl ContainerLaunch<'_> {
             }
             return;
         };
-        let (mount, origin) = (files.resolve(path).0, files.origin(path));
+
+        let (mount, _) = files.resolve(path);
+        let origin = files.origin(path);
         facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
         // A file is replaced by a rename, which fails on a mount point.
         let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
         if can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private) {
             facts.shared_file = Some(origin.clone());
         }
+
         if !process.is_sentinel {
-            if files.is_read_only(path) && !facts.is_uncertain {
-                notes.unknown(format!(
-                    "{place}: {} cannot write {path}, but does so in the drill. Mount a writable \
-                     volume there.",
-                    facts.workload
-                ));
-            }
-            if setting("appendonly", "no") == "yes" {
-                files.create_directory(&format!("{}/appendonlydir", facts.directory));
-            }
-            for path in paths {
-                files.write(&path, FileText::new(place, UNKNOWN_OUTPUT));
-            }
-            let is_kept = |path: &&String| {
-                !files.is_read_only(path)
-                    && !files.is_mount_point(path)
-                    && files
-                        .resolve(path)
-                        .0
-                        .map_or(!facts.is_pod, |it| it.storage == DataStorage::Persistent)
-            };
-            let saved = facts
-                .config_file
-                .iter()
-                .filter(is_kept)
-                .find_map(|path| Some((path, files.read(path)?)));
-            facts.has_fresh_config |= saved.iter().all(|it| !it.1.concat().contains(REWRITE_MARK));
-            if let Some((path, mut text)) = saved {
-                text.append(&FileText::new(place, REWRITE_MARK));
-                files.write(path, text);
-            }
-            return;
+            let is_append_only = setting("appendonly", "no") == "yes";
+            return self.store_server_state(&paths, is_append_only, facts, files, notes);
         }
+
         if files.is_read_only(path) {
             notes.problem_at(
                 place,
                 format!(
                     "A Sentinel does not start with a read-only file such as {origin}. Copy \
-                    it to a volume first."
+                     it to a volume first."
                 ),
             );
         }
         let mut text = files.read_or_find(path).unwrap_or_default();
         facts.has_fresh_config = !text.concat().contains(REWRITE_MARK);
         if can_replace && facts.missing_file.is_none() {
+            text.append(&FileText::new(place, REWRITE_MARK));
+            files.write(path, text);
+        }
+    }
+
+    /// Writes a server's data files at `paths`, and rewrites its configuration file if that
+    /// outlives a restart. A second start of the container then finds them.
+    fn store_server_state(
+        &self,
+        paths: &[String],
+        is_append_only: bool,
+        facts: &mut ContainerFacts,
+        files: &mut ContainerFiles<'_>,
+        notes: &mut ImportNotes,
+    ) {
+        let place = &self.spec.place;
+        let path = &paths[0];
+        if files.is_read_only(path) && !facts.is_uncertain {
+            notes.unknown(format!(
+                "{place}: {} cannot write {path}, but does so in the drill. Mount a writable \
+                 volume there.",
+                facts.workload
+            ));
+        }
+
+        if is_append_only {
+            files.create_directory(&format!("{}/appendonlydir", facts.directory));
+        }
+        for path in paths {
+            files.write(path, FileText::new(place, UNKNOWN_OUTPUT));
+        }
+
+        let is_kept = |path: &&String| {
+            if files.is_read_only(path) || files.is_mount_point(path) {
+                return false;
+            }
+            let (mount, _) = files.resolve(path);
+            mount.map_or(!facts.is_pod, |mount| {
+                mount.storage == DataStorage::Persistent
+            })
+        };
+        let saved = facts
+            .config_file
+            .iter()
+            .filter(is_kept)
+            .find_map(|path| Some((path, files.read(path)?)));
+        let was_rewritten = saved
+            .as_ref()
+            .is_some_and(|(_, text)| text.concat().contains(REWRITE_MARK));
+        facts.has_fresh_config |= !was_rewritten;
+        if let Some((path, mut text)) = saved {
             text.append(&FileText::new(place, REWRITE_MARK));
             files.write(path, text);
         }
@@ -396,13 +421,15 @@ fn parse_arguments(arguments: &[InputLine], notes: &mut ImportNotes) -> Vec<Conf
     let mut directives: Vec<ConfigDirective> = Vec::new();
     for InputLine { place, text } in arguments {
         // The word after an option is its value, even if it starts with dashes.
-        let is_value = directives
-            .last()
-            .is_some_and(|it| it.arguments.is_empty() && !matches!(&*it.name, "save" | "sentinel"));
-        match (
-            text.strip_prefix("--").filter(|_| !is_value),
-            directives.last_mut(),
-        ) {
+        let is_value = directives.last().is_some_and(|last| {
+            last.arguments.is_empty() && !matches!(&*last.name, "save" | "sentinel")
+        });
+        let option = if is_value {
+            None
+        } else {
+            text.strip_prefix("--")
+        };
+        match (option, directives.last_mut()) {
             (Some(option), _) => match split_config_line(option).as_deref() {
                 Some([name, values @ ..]) if is_name(name) => {
                     directives.push(ConfigDirective {
@@ -416,18 +443,20 @@ fn parse_arguments(arguments: &[InputLine], notes: &mut ImportNotes) -> Vec<Conf
                 ),
             },
             (None, Some(last)) => last.arguments.push(text.clone()),
-            (None, None) => directives.push(ConfigDirective::new(
-                place,
-                "include",
-                &[if text == "-" {
+            // A first argument without dashes is the configuration file.
+            (None, None) => {
+                let path = if text == "-" {
                     shell::STANDARD_INPUT
                 } else {
                     text
-                }],
-            )),
+                };
+                directives.push(ConfigDirective::new(place, "include", &[path]));
+            }
         }
     }
-    directives.retain(|it| it.name != "sentinel" || !it.arguments.is_empty());
+
+    // `--sentinel` alone only selects the mode.
+    directives.retain(|directive| directive.name != "sentinel" || !directive.arguments.is_empty());
     for directive in &mut directives {
         if directive.name == "include" && directive.arguments.len() > 1 {
             notes.error(

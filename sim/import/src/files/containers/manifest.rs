@@ -21,8 +21,8 @@ impl Manifest {
     pub fn parse(lines: &[InputLine]) -> Result<Manifest, String> {
         let documents =
             ManifestNode::parse(&(join_lines(lines) + "\n")).map_err(|(index, message)| {
-                let is_template = |it: &&InputLine| {
-                    it.has_content() && (it.text.contains("{{") || it.text.contains("{%"))
+                let is_template = |line: &&InputLine| {
+                    line.has_content() && (line.text.contains("{{") || line.text.contains("{%"))
                 };
                 match lines.iter().take(index + 2).rfind(is_template) {
                     Some(line) => format!(
@@ -53,8 +53,8 @@ impl Manifest {
         let all = self
             .documents
             .iter()
-            .flat_map(|it| it["items"].items().iter().chain([it]));
-        all.filter(|it| it.has("kind") && (it.has("apiVersion") || it.has("metadata")))
+            .flat_map(|document| document["items"].items().iter().chain([document]));
+        all.filter(|node| node.has("kind") && (node.has("apiVersion") || node.has("metadata")))
     }
 
     /// Returns the services of a Compose file. In its first version, they are at the top level.
@@ -62,16 +62,28 @@ impl Manifest {
         let Some(root) = self.documents.first() else {
             return &[];
         };
-        let has_image =
-            |(_, it): &(String, ManifestNode)| it["image"].text().is_some() || it.has("build");
+        let has_image = |(_, service): &(String, ManifestNode)| {
+            service["image"].text().is_some() || service.has("build")
+        };
         let services = root["services"].fields();
         let is_override = |(_, service): &(String, ManifestNode)| {
-            service.tag().is_some() || service.fields().iter().any(|(key, field)| field.tag().is_some() || is_listed(key, "command deploy entrypoint environment extends networks ports restart volumes"))
+            const KEYS: &str =
+                "command deploy entrypoint environment extends networks ports restart volumes";
+            let mut fields = service.fields().iter();
+            service.tag().is_some()
+                || fields.any(|(key, field)| field.tag().is_some() || is_listed(key, KEYS))
         };
-        if services.iter().any(|it| has_image(it) || is_override(it)) {
+
+        if services
+            .iter()
+            .any(|entry| has_image(entry) || is_override(entry))
+        {
             services
         } else if root.fields().iter().all(has_image)
-            && root.fields().iter().any(|(_, it)| it.has("links"))
+            && root
+                .fields()
+                .iter()
+                .any(|(_, service)| service.has("links"))
         {
             root.fields()
         } else {
@@ -87,24 +99,26 @@ impl Manifest {
     pub fn lines_of(&self, node: &ManifestNode) -> Vec<InputLine> {
         let text = node.text().unwrap_or_default().trim_start_matches('\n');
         let locate = |(index, text): (usize, &str)| {
-            let own = self
+            let source_line = self
                 .lines
                 .get(index)
-                .filter(|it| it.text.trim() == text.trim());
-            own.map_or(self.place(node), |it| &it.place).with_text(text)
+                .filter(|line| line.text.trim() == text.trim());
+            source_line
+                .map_or(self.place(node), |line| &line.place)
+                .with_text(text)
         };
         (node.line()..).zip(text.lines()).map(locate).collect()
     }
 
     /// Returns the number after `--cluster-replicas`, or after the variable of Bitnami's images.
     pub fn cluster_replicas(&self) -> Option<usize> {
-        let lines = self.lines.iter().filter(|it| it.has_content());
-        let words = lines.flat_map(|it| {
-            it.text
+        let lines = self.lines.iter().filter(|line| line.has_content());
+        let words = lines.flat_map(|line| {
+            line.text
                 .split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c))
         });
-        let mut words = words.filter(|it| !["", "-", "value"].contains(it));
-        words.find(|it| *it == "--cluster-replicas" || it.ends_with("_CLUSTER_REPLICAS"))?;
+        let mut words = words.filter(|word| !["", "-", "value"].contains(word));
+        words.find(|word| *word == "--cluster-replicas" || word.ends_with("_CLUSTER_REPLICAS"))?;
         words.next()?.parse::<u8>().ok().map(usize::from)
     }
 

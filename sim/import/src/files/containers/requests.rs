@@ -41,7 +41,9 @@ impl CliRequest {
         let mut words = command[1..]
             .iter()
             .map(|word| word.text.to_ascii_lowercase());
-        let (mut operands, mut is_local, mut replicas) = (Vec::new(), true, Some(0));
+        let mut operands = Vec::new();
+        let mut is_local = true;
+        let mut replicas = Some(0);
         while let Some(word) = words.next() {
             if is_listed(&word, OPTIONS_WITH_VALUE) {
                 let value = words.next().unwrap_or_default();
@@ -57,6 +59,7 @@ impl CliRequest {
                 operands.push(word);
             }
         }
+
         match (operands.split_first(), replicas) {
             (Some((name, _)), _) if name == "ping" && is_local => CliRequest::LocalPing,
             (Some((name, nodes)), Some(replicas)) if name == "create" => {
@@ -82,9 +85,20 @@ impl CliRequest {
 /// Returns whether a call in `pod` may connect to `process`. An unknown value may be the right one.
 pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) -> bool {
     let network = NetworkSettings::of(process);
-    let is_uncertain = process.container.as_ref().is_some_and(|it| it.is_uncertain);
-    let (mut host, mut port, mut uses_tls) = ("localhost", "6379", Some(false));
-    for (option, value) in command.iter().map(|it| it.text.as_str()).tuple_windows() {
+    let is_uncertain = process
+        .container
+        .as_ref()
+        .is_some_and(|facts| facts.is_uncertain);
+
+    let mut host = "localhost";
+    let mut port = "6379";
+    // It is `None` if an unknown word may be `--tls`.
+    let mut uses_tls = Some(false);
+    for (option, value) in command
+        .iter()
+        .map(|word| word.text.as_str())
+        .tuple_windows()
+    {
         match option {
             "-h" => host = host_of(value),
             "-p" => port = value,
@@ -95,21 +109,30 @@ pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) 
             _ => {}
         }
     }
+
     let is_local = is_loopback(host)
         || is_unknown(host)
         || ["0.0.0.0", pod.host_name.as_str()].contains(&host)
-        || pod.facts.has_address(host) && resolves_in_cluster(&pod.facts, host);
+        || (pod.facts.has_address(host) && resolves_in_cluster(&pod.facts, host));
+
     // A port accepts either TLS or plain connections, and 0 disables it.
     let accepts = |is_tls: bool| {
-        let own = if process.is_sentinel && !is_tls && !process.sets("port") {
+        let listening_port = if process.is_sentinel && !is_tls && !process.sets("port") {
             Some(26379)
         } else {
             network.port(is_tls)
         };
-        own.is_none_or(|own| own > 0 && port.parse::<u16>().ok().is_none_or(|it| it == own))
+        listening_port.is_none_or(|listening_port| {
+            listening_port > 0
+                && port
+                    .parse::<u16>()
+                    .ok()
+                    .is_none_or(|dialled| dialled == listening_port)
+        })
     };
     let listens = uses_tls.map_or(accepts(false) || accepts(true), accepts);
-    is_local && (is_uncertain || may_be_port(port) && listens && network.may_bind(host))
+    let is_accepted = may_be_port(port) && listens && network.may_bind(host);
+    is_local && (is_uncertain || is_accepted)
 }
 
 #[cfg(test)]

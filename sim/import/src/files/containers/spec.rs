@@ -112,34 +112,26 @@ impl ContainerSpec {
         let mut command = [&self.entrypoint[..], &self.arguments].concat();
         let image = &self.image;
         if self.has_default_program() && image.is_bitnami {
-            command.insert(
-                0,
-                self.place
-                    .with_text(format!("/opt/bitnami/scripts/{}/run.sh", image.name)),
-            );
+            let script = format!("/opt/bitnami/scripts/{}/run.sh", image.name);
+            command.insert(0, self.place.with_text(script));
         } else if self.entrypoint.is_empty()
             && image.resembles_official()
             && !self.configures_image()
         {
             if self.has_default_program() {
-                command.insert(
-                    0,
-                    self.place.with_text(format!("{}-server", image.product())),
-                );
+                let program = format!("{}-server", image.product());
+                command.insert(0, self.place.with_text(program));
             }
+
             let flags = match &*image.name {
                 "redis" => None,
                 "valkey" | "valkey-bundle" => self.variables.get("VALKEY_EXTRA_FLAGS"),
-                _ => self
-                    .variables
-                    .get("REDIS_ARGS")
-                    .filter(|_| self.arguments.is_empty()),
+                _ if self.arguments.is_empty() => self.variables.get("REDIS_ARGS"),
+                _ => None,
             };
-            command.extend(
-                split_words(&flags.unwrap_or_default())
-                    .into_iter()
-                    .map(|word| self.place.with_text(word)),
-            );
+            for word in split_words(&flags.unwrap_or_default()) {
+                command.push(self.place.with_text(word));
+            }
         }
         command
     }

@@ -74,6 +74,7 @@ impl ServerPods {
         let mut disk = PodDisk::new(&pod);
         let first = start_pod(&pod, &mut disk, external, notes);
         let has_servers = first.iter().any(|start| !start.processes.is_empty());
+
         for (spec, start) in pod.containers.iter().zip(&first) {
             let change = self.note_requests(&start.outcome, &pod);
             if let Some(proxy) = read_proxy(spec, &start.files, notes) {
@@ -92,6 +93,9 @@ impl ServerPods {
         if !has_servers {
             return false;
         }
+
+        // Start the pod again with the files that it keeps, to see whether its scripts then act
+        // differently. The notes of that start are dropped.
         let second = start_pod(
             &pod,
             &mut disk.after_restart(&pod),
@@ -102,30 +106,27 @@ impl ServerPods {
             let mut relevant = starts
                 .iter()
                 .enumerate()
-                .filter(|(own, _)| *own == index || pod.containers[*own].is_init);
+                .filter(|(other, _)| *other == index || pod.containers[*other].is_init);
             relevant.all(|(_, start)| start.outcome.doubt.is_none())
         };
         for (index, start) in first.iter().enumerate() {
             for (number, mut process) in start.processes.iter().cloned().enumerate() {
                 if is_certain(&first, index) {
-                    let changes =
+                    let has_more_requests =
                         second[index].outcome.requests.len() > start.outcome.requests.len();
                     compare_starts(
                         &mut process,
                         second[index].processes.get(number),
-                        is_certain(&second, index) && !changes,
+                        is_certain(&second, index) && !has_more_requests,
                     );
                 }
                 self.processes.push(process);
             }
         }
-        pod.volumes.extend(
-            external
-                .mounted
-                .take()
-                .into_iter()
-                .map(|(source, text)| (source, ContainerEntry::File(text))),
-        );
+
+        for (source, text) in external.mounted.take() {
+            pod.volumes.insert(source, ContainerEntry::File(text));
+        }
         self.pods.push(pod);
         true
     }
@@ -146,18 +147,21 @@ impl ServerPods {
     }
 }
 
+/// Follows the containers of `pod` in order. Each finds the volumes as the previous one left them.
 fn start_pod<'t>(
     pod: &PodSpec,
     disk: &mut PodDisk,
     external: &'t ExternalFiles<'t>,
     notes: &mut ImportNotes,
 ) -> Vec<ContainerStart<'t>> {
-    let (mut starts, mut has_init_doubt) = (Vec::new(), false);
+    let mut starts = Vec::new();
+    let mut has_init_doubt = false;
     for (spec, root) in pod.containers.iter().zip(&mut disk.roots) {
         root.append(&mut disk.volumes);
         let mut files = spec.files(pod, take(root), external);
         let mut outcome = shell::trace(&spec.command(), spec.variables.clone(), &mut files);
         outcome.doubt = spec.build_doubt.clone().or(outcome.doubt);
+
         let mut processes = Vec::new();
         if !spec.is_init {
             let launch = ContainerLaunch {
@@ -176,6 +180,8 @@ fn start_pod<'t>(
             outcome.doubt.get_or_insert(spec.place.with_text(reason));
             has_init_doubt = true;
         }
+
+        // An absolute path is in the container's own file system, and any other in a volume.
         (*root, disk.volumes) = files
             .contents
             .clone()
@@ -237,60 +243,49 @@ fn report_scripts(
     } else {
         format!("{} in {}", spec.name, pod.facts.workload)
     };
+
     if !spec.is_init && start.processes.is_empty() {
         if (change.is_some() || !is_understood(spec, &start.outcome))
             && !notes.is_ignored(&spec.name)
         {
-            notes.unknown_in_script(
-                "start",
-                format!(
-                    "{}: the drill leaves out the container {name}. {RUN_SCRIPTS}, or pass \
-                     --ignore {} if it cannot affect a failover.",
-                    spec.place, spec.name
-                ),
+            let message = format!(
+                "the drill leaves out the container {name}. {RUN_SCRIPTS}, or pass --ignore {} if \
+                 it cannot affect a failover.",
+                spec.name
             );
+            notes.unknown_in_script_at("start", &spec.place, message);
         }
         if !spec.pre_stop.is_empty() {
             notes.unread(UnreadKind::Field, &spec.pre_stop[0].place, "preStop");
         }
         return;
     }
+
     // An init container prepares the settings of the whole pod.
     let configured = if spec.is_init {
         all
     } else {
         std::slice::from_ref(start)
     };
-    notes.about_settings(
-        configured
-            .iter()
-            .flat_map(|start| &start.processes)
-            .map(|process| process.is_sentinel),
-        |notes| {
-            if let Some(InputLine { place, text }) = &spec.build_doubt {
-                notes.unknown(format!(
-                    "{place}: {name} {text}, so the settings are a guess. Pass its configuration \
-                     files, or ask the servers with --cli."
-                ));
-            } else if let Some(InputLine { place, text }) = start.outcome.doubt.clone().or(change) {
-                notes.unknown_in_script(
-                    "start",
-                    format!(
-                        "{place}: the start script of {name} {text}, so the settings are a guess. \
-                         {RUN_SCRIPTS}, or ask the servers with --cli."
-                    ),
-                );
-            }
-        },
-    );
+    let processes = configured.iter().flat_map(|start| &start.processes);
+    notes.about_settings(processes.map(|process| process.is_sentinel), |notes| {
+        if let Some(InputLine { place, text }) = &spec.build_doubt {
+            notes.unknown(format!(
+                "{place}: {name} {text}, so the settings are a guess. Pass its configuration \
+                 files, or ask the servers with --cli."
+            ));
+        } else if let Some(InputLine { place, text }) = start.outcome.doubt.clone().or(change) {
+            let message = format!(
+                "the start script of {name} {text}, so the settings are a guess. {RUN_SCRIPTS}, \
+                 or ask the servers with --cli."
+            );
+            notes.unknown_in_script_at("start", &place, message);
+        }
+    });
+
     if let Some(word) = spec.post_start.first() {
-        notes.unknown_in_script(
-            "start",
-            format!(
-                "{}: the drill skips the post-start hook of {name}. {RUN_SCRIPTS}.",
-                word.place
-            ),
-        );
+        let message = format!("the drill skips the post-start hook of {name}. {RUN_SCRIPTS}.");
+        notes.unknown_in_script_at("start", &word.place, message);
     }
     // The export needs the files that the hooks read.
     for hook in [&spec.post_start, &spec.pre_stop] {
@@ -315,16 +310,20 @@ fn report_probes(
                 CliRequest::Query => !probe.is_fatal,
                 CliRequest::CreateCluster(_) | CliRequest::Change => false,
             };
+
         let is_opaque =
             outcome.requests.is_empty() && (outcome.doubt.is_some() || outcome.has_failed);
         // The drill takes a probe to show the state of its own container. Compose ignores a failure.
         let calls = outcome.requests.iter().cartesian_product(&start.processes);
         let reaches = calls.map(|(call, process)| may_reach(call, pod, process));
-        let is_misdirected = (pod.facts.is_pod || probe.is_fatal) && reaches.max() == Some(false);
-        if probe.is_fatal && is_opaque || !outcome.requests.iter().all(is_harmless) {
+        let reaches_nothing = reaches.max() == Some(false);
+        let is_misdirected = (pod.facts.is_pod || probe.is_fatal) && reaches_nothing;
+
+        if (probe.is_fatal && is_opaque) || !outcome.requests.iter().all(is_harmless) {
             notes.unread(UnreadKind::Field, &probe.command[0].place, probe.field);
         } else if is_misdirected && !notes.is_ignored(probe.field) {
-            let (place, field) = (&probe.command[0].place, probe.field);
+            let place = &probe.command[0].place;
+            let field = probe.field;
             notes.unknown(format!(
                 "{place}: the {field} does not connect to a listener of its own container. \
                  Compare -h, -p, -s and --tls with the server's settings, or pass --ignore {field}."

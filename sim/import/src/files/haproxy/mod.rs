@@ -38,7 +38,9 @@ pub struct ImportedProxy {
 
 /// Returns the words of a line, without quotes, escapes and its comment (`parse_line`, tools.c).
 fn words(line: &InputLine) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let mut words = Vec::new();
+    let mut word = String::new();
+    let mut quote = None;
     let mut letters = line.text.chars();
     while let Some(letter) = letters.next() {
         match (letter, quote) {
@@ -46,14 +48,16 @@ fn words(line: &InputLine) -> Vec<String> {
             (' ' | '\t', None) => words.push(std::mem::take(&mut word)),
             ('"' | '\'', None) => quote = Some(letter),
             _ if quote == Some(letter) => quote = None,
-            ('\\', None | Some('"')) => word.extend(match letters.next() {
-                Some('r') => Some('\r'),
-                Some('n') => Some('\n'),
-                other => other,
-            }),
+            ('\\', None | Some('"')) => match letters.next() {
+                Some('r') => word.push('\r'),
+                Some('n') => word.push('\n'),
+                Some(other) => word.push(other),
+                None => {}
+            },
             _ => word.push(letter),
         }
     }
+
     words.push(word);
     words.retain(|word| !word.is_empty());
     words
@@ -97,13 +101,22 @@ fn with_defaults<'l>(sections: &[&'l [InputLine]], index: usize) -> Vec<&'l Inpu
     let parent_of = |index: &usize| {
         let header = words(&sections[*index][0]);
         let from = header.iter().skip_while(|word| *word != "from").nth(1);
-        sections[..*index].iter().rposition(|it| {
-            starts_with(&it[0], "defaults")
-                && from.map_or(header[0] != "defaults", |_| words(&it[0]).get(1) == from)
+        // The parent is the last `defaults` with the name after `from`. Without `from`, it is the
+        // last one of any name, and `defaults` itself has none.
+        sections[..*index].iter().rposition(|section| {
+            let is_meant = || match from {
+                Some(_) => words(&section[0]).get(1) == from,
+                None => header[0] != "defaults",
+            };
+            starts_with(&section[0], "defaults") && is_meant()
         })
     };
     let chain = std::iter::successors(Some(index), parent_of).collect_vec();
-    Vec::from_iter(chain.iter().rev().flat_map(|it| &sections[*it][1..]))
+    chain
+        .iter()
+        .rev()
+        .flat_map(|index| &sections[*index][1..])
+        .collect()
 }
 
 /// Applies the `lines` of a section that leads to `backend`, and reports the others.
@@ -130,18 +143,23 @@ fn read(lines: Vec<&InputLine>, backend: &str, notes: &mut ImportNotes) -> Proxy
 impl ImportedProxy {
     /// Reports a `maxconn` that is too low. A client may dial before its old connection is closed.
     pub fn check_capacity(&self, clients: u64, notes: &mut ImportNotes) {
-        if self.max_connections.is_some_and(|it| it < 2 * clients) {
+        if self
+            .max_connections
+            .is_some_and(|limit| limit < 2 * clients)
+        {
             notes.unread(UnreadKind::Directive, &self.place, "maxconn");
         }
     }
 
     /// Parses `haproxy.cfg`. Returns `None` if the text is something else, or serves other programs.
     pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<ImportedProxy> {
-        let sections = Vec::from_iter(lines.chunk_by(|_, next| !starts_with(next, SECTIONS)));
+        let sections: Vec<&[InputLine]> = lines
+            .chunk_by(|_, next| !starts_with(next, SECTIONS))
+            .collect();
         let of_kind = |kinds| {
             sections
                 .iter()
-                .positions(move |it| starts_with(&it[0], kinds))
+                .positions(move |section| starts_with(&section[0], kinds))
         };
         let name_of = |index: usize| {
             words(&sections[index][0])
@@ -149,17 +167,20 @@ impl ImportedProxy {
                 .cloned()
                 .unwrap_or_default()
         };
+
+        // The drill has one backend: that with the highest rank among those that are not ignored.
         let mut backends = of_kind("listen backend")
-            .filter(|it| rank(sections[*it]).is_some())
+            .filter(|index| rank(sections[*index]).is_some())
             .collect_vec();
-        backends.sort_by_key(|it| {
+        backends.sort_by_key(|index| {
             (
-                notes.is_ignored(&name_of(*it)),
-                Reverse(rank(sections[*it])),
+                notes.is_ignored(&name_of(*index)),
+                Reverse(rank(sections[*index])),
             )
         });
         let (&index, others) = backends.split_first()?;
-        let (name, place) = (name_of(index), &sections[index][0].place);
+        let name = name_of(index);
+        let place = &sections[index][0].place;
         notes.input(&place.file, InitInputFormat::Haproxy);
         // The clients may write through any of them.
         for &other in others {
@@ -169,32 +190,35 @@ impl ImportedProxy {
                 &name_of(other),
             );
         }
+
         // A condition can hide whole sections, and a backend's own rules replace inherited ones.
-        let defaults = of_kind("defaults").flat_map(|it| sections[it]);
-        let conditions = lines.iter().filter(|it| starts_with(it, ".if"));
-        for line in conditions.chain(defaults.filter(|it| starts_with(it, "tcp-check"))) {
+        let defaults = of_kind("defaults").flat_map(|index| sections[index]);
+        let conditions = lines.iter().filter(|line| starts_with(line, ".if"));
+        for line in conditions.chain(defaults.filter(|line| starts_with(line, "tcp-check"))) {
             notes.unread(UnreadKind::Directive, &line.place, &words(line)[0]);
         }
+
         let leads_here =
             |line: &&InputLine| starts_with(line, "*_backend") && words(line).get(1) == Some(&name);
         let frontends = of_kind("listen frontend")
-            .map(|it| (it, with_defaults(&sections, it)))
-            .filter(|(it, lines)| *it == index || lines.iter().any(leads_here))
+            .map(|section| (section, with_defaults(&sections, section)))
+            .filter(|(section, lines)| *section == index || lines.iter().any(leads_here))
             .map(|(_, lines)| read(lines, &name, notes))
             .collect_vec();
         if frontends.is_empty() && of_kind("frontend").next().is_some() {
             notes.unknown(format!(
                 "{place}: no frontend leads here. Add default_backend."
             ));
-        } else if !frontends.iter().any(|it| it.has_bind) && !notes.is_ignored("bind") {
+        } else if !frontends.iter().any(|frontend| frontend.has_bind) && !notes.is_ignored("bind") {
             // The drill's proxy always accepts connections.
             notes.unknown(format!(
                 "{place}: the proxy has no bind, so no client can connect. Add one, or pass \
                  --ignore bind if another file has the frontend."
             ));
         }
-        let global = of_kind("global").flat_map(|it| &sections[it][1..]);
-        let global = global.filter(|it| !starts_with(it, HARMLESS_GLOBALS));
+
+        let global = of_kind("global").flat_map(|index| &sections[index][1..]);
+        let global = global.filter(|line| !starts_with(line, HARMLESS_GLOBALS));
         let global = read(global.collect(), &name, notes);
         let backend = read(with_defaults(&sections, index), &name, notes);
         // HAProxy then uses the port to which the client connected, and has none for a check.
@@ -203,35 +227,64 @@ impl ImportedProxy {
                 "{place}: a server has no valid port. Write HOST:PORT."
             ));
         }
-        let limits = frontends
-            .iter()
-            .chain([&global, &backend])
-            .flat_map(|it| &it.connection_limits);
-        let first = backend.requests.first().filter(|_| backend.uses_rules);
-        let login = first
-            .and_then(|it| it.split_once(' '))
-            .filter(|it| it.0.eq_ignore_ascii_case("auth"));
-        let proxy = ImportedProxy {
-            place: place.clone(),
-            servers: backend.servers.iter().map(|it| it.0.clone()).collect(),
-            templates: backend.templates.clone(),
-            check: health_check(&backend, &frontends, place, notes),
-            lacks_login: backend.sends_ping || first.is_some() && login.is_none(),
-            requests: first.map_or(Vec::new(), |_| backend.requests.clone()),
-            max_connections: limits.copied().filter(|limit| *limit > 0).min(),
+
+        let proxy = ImportedProxy::from_settings(place, &global, &frontends, &backend, notes);
+        proxy.check_agreement(notes);
+        Some(proxy)
+    }
+
+    /// Combines the settings of the sections through which a client reaches the servers.
+    fn from_settings(
+        place: &InputPlace,
+        global: &ProxySettings,
+        frontends: &[ProxySettings],
+        backend: &ProxySettings,
+        notes: &mut ImportNotes,
+    ) -> ImportedProxy {
+        let sections = frontends.iter().chain([global, backend]);
+        let limits = sections.flat_map(|settings| &settings.connection_limits);
+
+        let requests = if backend.uses_rules {
+            backend.requests.clone()
+        } else {
+            Vec::new()
         };
+        let is_login = |request: &String| {
+            request
+                .split_once(' ')
+                .is_some_and(|(command, _)| command.eq_ignore_ascii_case("auth"))
+        };
+        let starts_without_login = requests.first().is_some_and(|first| !is_login(first));
+
+        ImportedProxy {
+            place: place.clone(),
+            servers: backend
+                .servers
+                .iter()
+                .map(|(address, _)| address.clone())
+                .collect(),
+            templates: backend.templates.clone(),
+            check: health_check(backend, frontends, place, notes),
+            lacks_login: backend.sends_ping || starts_without_login,
+            requests,
+            max_connections: limits.copied().filter(|limit| *limit > 0).min(),
+        }
+    }
+
+    /// Notes an unknown if this proxy differs from the first one that was read.
+    fn check_agreement(&self, notes: &mut ImportNotes) {
         let signature = ProxySignature {
-            servers: proxy.servers.clone(),
-            check: proxy.check,
-            requests: proxy.requests.clone(),
-            max_connections: proxy.max_connections,
+            servers: self.servers.clone(),
+            check: self.check,
+            requests: self.requests.clone(),
+            max_connections: self.max_connections,
         };
         if *notes.proxy.get_or_insert(signature.clone()) != signature {
+            let place = &self.place;
             notes.unknown(format!(
                 "{place}: another proxy differs from this one. Rehearse each by itself."
             ));
         }
-        Some(proxy)
     }
 }
 
@@ -242,47 +295,80 @@ fn health_check(
     place: &InputPlace,
     notes: &mut ImportNotes,
 ) -> Option<ProxyHealthCheck> {
-    let servers = || backend.servers.iter().map(|it| it.1);
-    if !servers().map(|it| (it.is_checked, it.check)).all_equal() {
+    let servers = || backend.servers.iter().map(|(_, server)| *server);
+    if !servers()
+        .map(|server| (server.is_checked, server.check))
+        .all_equal()
+    {
         notes.unknown(format!(
             "{place}: the servers differ in their health checks, but the drill has one for all. Give \
              each the same check, inter, rise, fall and on-marked-down."
         ));
     }
-    let has_backup = servers().any(|it| it.is_backup);
-    if has_backup && !servers().skip(1).all(|it| it.is_backup && it.is_checked) {
+    let has_backup = servers().any(|server| server.is_backup);
+    if has_backup
+        && !servers()
+            .skip(1)
+            .all(|server| server.is_backup && server.is_checked)
+    {
         notes.unread(UnreadKind::Directive, place, "backup");
     }
-    let mut check = servers().find(|it| it.is_checked)?.check;
+
+    let mut check = servers().find(|server| server.is_checked)?.check;
     check.idle_timeout = backend.tunnel_timeout.or(backend.server_timeout);
     check.timeout = backend.check_timeout;
     check.only_primary = backend.uses_rules && backend.rejects_replicas;
     check.only_first = backend.prefers_first || has_backup;
+
+    report_timeouts(&check, backend, frontends, place, notes);
+    Some(check)
+}
+
+/// Reports the timeouts with which HAProxy treats a silent server differently from the drill.
+fn report_timeouts(
+    check: &ProxyHealthCheck,
+    backend: &ProxySettings,
+    frontends: &[ProxySettings],
+    place: &InputPlace,
+    notes: &mut ImportNotes,
+) {
+    // The longest time until a silent server is marked down, in nanoseconds.
     let period = check
         .every
         .0
         .saturating_add(check.timeout.unwrap_or(check.every).0);
     let detection = period.saturating_mul(check.fall.into());
+
     // `timeout client` only half-closes a waiting connection, which `shutdown-sessions` then skips.
     let closings = [
-        check.idle_timeout.map(|it| it.0),
+        check.idle_timeout.map(|timeout| timeout.0),
         check.closes_connections.then_some(detection),
     ];
-    let mut of_clients = frontends.iter().filter_map(|it| it.client_timeout);
-    if backend.tunnel_timeout.is_none()
-        && of_clients.any(|own| closings.iter().flatten().all(|it| own.0 < *it))
-    {
+    let mut client_timeouts = frontends
+        .iter()
+        .filter_map(|frontend| frontend.client_timeout);
+    let expires_first = client_timeouts.any(|timeout| {
+        closings
+            .iter()
+            .flatten()
+            .all(|closing| timeout.0 < *closing)
+    });
+    if backend.tunnel_timeout.is_none() && expires_first {
         let text = format!(
             "{place}: `timeout client` expires first and leaves a connection half-closed, which is \
              not simulated. Give `timeout server` the same value."
         );
         notes.unknown_within(UnknownScope::HostLoss, text);
     }
+
     // A client that reconnects before a silent server is marked down waits for all attempts to
     // reach it. The drill has no such wait, which matters if it far outlasts the detection.
     let attempts = u64::from(backend.retries.unwrap_or(3)) + 1;
-    let waits_long = (backend.connect_timeout).is_none_or(|it| it.0 / 2 > detection / attempts);
-    let reconnects_early = check.idle_timeout.is_some_and(|it| it.0 < detection);
+    let waits_long =
+        (backend.connect_timeout).is_none_or(|timeout| timeout.0 / 2 > detection / attempts);
+    let reconnects_early = check
+        .idle_timeout
+        .is_some_and(|timeout| timeout.0 < detection);
     if waits_long && reconnects_early && !check.closes_connections {
         let text = format!(
             "{place}: a new connection can wait for a silent server long after it is marked down, \
@@ -290,7 +376,6 @@ fn health_check(
         );
         notes.unknown_within(UnknownScope::HostLoss, text);
     }
-    Some(check)
 }
 
 #[cfg(test)]

@@ -55,7 +55,9 @@ pub struct ProxySettings {
 
 /// Parses a time, whose default unit is the millisecond.
 fn time(text: &str) -> Option<Duration> {
-    let days = text.strip_suffix('d').and_then(|it| it.parse::<u16>().ok());
+    let days = text
+        .strip_suffix('d')
+        .and_then(|days| days.parse::<u16>().ok());
     let plain = Duration::parse(&format!("{text}ms")).or(Duration::parse(text));
     (days.map(|days| Duration::secs(86_400 * u64::from(days)))).or(plain.ok())
 }
@@ -75,27 +77,19 @@ impl ProxySettings {
     pub fn apply<'w>(&mut self, words: &[&'w str]) -> Result<(), &'w str> {
         let keyword = words[0];
         self.has_bind |= keyword == "bind";
+
         match *words {
-            ["server", _, address, ref options @ ..] => {
-                self.lacks_port |= !address.contains([':', '$']) || address.ends_with(':');
-                let address = address
-                    .trim_start_matches("ipv4@")
-                    .trim_start_matches("ipv6@");
-                let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
-                // The last colon can belong to a variable's default value.
-                self.lacks_port |= !may_be_port(port) && !address.contains('$');
-                let address = (host.trim_matches(['[', ']']).to_owned(), port.to_owned());
-                let (options, result) = self.read_options(options);
-                self.servers.push((address, options));
-                result?;
-            }
+            ["server", _, address, ref options @ ..] => self.add_server(address, options)?,
             ["server-template", _, range, address, ref options @ ..] => {
                 let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
                 self.templates.push((host.to_owned(), port.to_owned()));
                 let (first, last) = range.split_once('-').unwrap_or(("1", range));
-                let [first, last] = [first, last].map(|it| it.parse::<u8>().or(Err(keyword)));
+                let [first, last] =
+                    [first, last].map(|number| number.parse::<u8>().or(Err(keyword)));
                 let (options, result) = self.read_options(options);
-                (self.servers).extend((first?..=last?).map(|_| (Default::default(), options)));
+                for _ in first?..=last? {
+                    self.servers.push((Default::default(), options));
+                }
                 result?;
             }
             ["default-server", ref options @ ..] => {
@@ -104,24 +98,9 @@ impl ProxySettings {
                 result?;
             }
             ["timeout", kind, _] if is_listed(kind, HARMLESS_TIMEOUTS) => {}
-            ["timeout", kind, value] => {
-                let limit = Some(time(value).ok_or(keyword)?).filter(|it| *it > Duration::ZERO);
-                match kind {
-                    // A drill never closes a connection to a healthy server between two requests.
-                    "client" | "server" | "tunnel"
-                        if limit.is_some_and(|it| it < Duration::secs(2)) =>
-                    {
-                        return Err(keyword);
-                    }
-                    "check" => self.check_timeout = limit,
-                    "client" => self.client_timeout = limit,
-                    "connect" => self.connect_timeout = limit,
-                    "server" => self.server_timeout = limit,
-                    "tunnel" => self.tunnel_timeout = limit,
-                    _ => return Err(keyword),
-                }
+            ["timeout", kind, value] => self.set_timeout(kind, value).ok_or(keyword)?,
+            ["bind", _, ref flags @ ..] if flags.iter().all(|flag| is_listed(flag, "tfo v4v6")) => {
             }
-            ["bind", _, ref flags @ ..] if flags.iter().all(|it| is_listed(it, "tfo v4v6")) => {}
             ["retries", count] => self.retries = Some(count.parse().or(Err(keyword))?),
             ["maxconn", count] => self.connection_limits.push(count.parse().or(Err(keyword))?),
             ["balance", method] if is_listed(method, "first leastconn roundrobin static-rr") => {
@@ -140,6 +119,39 @@ impl ProxySettings {
         Ok(())
     }
 
+    /// Adds a server, even if one of its `options` is not understood. The error is that option.
+    fn add_server<'w>(&mut self, address: &str, options: &[&'w str]) -> Result<(), &'w str> {
+        self.lacks_port |= !address.contains([':', '$']) || address.ends_with(':');
+        let address = address
+            .trim_start_matches("ipv4@")
+            .trim_start_matches("ipv6@");
+        let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
+        // The last colon can belong to a variable's default value.
+        self.lacks_port |= !may_be_port(port) && !address.contains('$');
+
+        let address = (host.trim_matches(['[', ']']).to_owned(), port.to_owned());
+        let (options, result) = self.read_options(options);
+        self.servers.push((address, options));
+        result
+    }
+
+    /// Sets a timeout, for which zero means none. Returns `None` if it is not simulated.
+    fn set_timeout(&mut self, kind: &str, value: &str) -> Option<()> {
+        let limit = Some(time(value)?).filter(|limit| *limit > Duration::ZERO);
+        let is_short = limit.is_some_and(|limit| limit < Duration::secs(2));
+        match kind {
+            // A drill never closes a connection to a healthy server between two requests.
+            "client" | "server" | "tunnel" if is_short => return None,
+            "check" => self.check_timeout = limit,
+            "client" => self.client_timeout = limit,
+            "connect" => self.connect_timeout = limit,
+            "server" => self.server_timeout = limit,
+            "tunnel" => self.tunnel_timeout = limit,
+            _ => return None,
+        }
+        Some(())
+    }
+
     /// Adds a rule of `tcp-check`, if a healthy primary is certain to pass it.
     fn add_rule(&mut self, rule: &[&str]) -> Option<()> {
         let last = self.requests.last();
@@ -147,12 +159,11 @@ impl ProxySettings {
             [ref rest @ .., "comment", _] => self.add_rule(rest),
             [] => Some(()),
             ["connect"] => last.is_none().then_some(()),
-            ["send", text] if !last.is_some_and(|it| it.eq_ignore_ascii_case("quit")) => {
+            ["send", text] if !last.is_some_and(|request| request.eq_ignore_ascii_case("quit")) => {
                 let request = text.strip_suffix('\n')?.trim_end();
                 self.requests.push(request.to_owned());
-                replies_to(request)
-                    .filter(|_| !request.contains('\n'))
-                    .map(drop)
+                let is_understood = replies_to(request).is_some() && !request.contains('\n');
+                is_understood.then_some(())
             }
             ["expect", "string", text] | ["expect", "rstring", text @ "role:master"] => {
                 let [primary, replica] = replies_to(last?)?.map(|reply| reply.contains(text));
@@ -170,7 +181,9 @@ impl ProxySettings {
     /// Returns the options of a server, and the first that is not understood.
     fn read_options<'w>(&mut self, words: &[&'w str]) -> (ProxyServerOptions, Result<(), &'w str>) {
         let has_resolvers = words.contains(&"resolvers");
-        let (mut server, mut words, mut result) = (self.server_defaults, words.iter(), Ok(()));
+        let mut server = self.server_defaults;
+        let mut result = Ok(());
+        let mut words = words.iter();
         while let Some(&option) = words.next() {
             let mut apply = || {
                 match option {

@@ -32,6 +32,7 @@ pub fn build(
         storage: DataStorage::Container,
         is_read_only: true,
     });
+
     for line in join_continuations(dockerfile) {
         if build.apply(&line).is_none() {
             build.spec.build_doubt.get_or_insert(
@@ -40,6 +41,7 @@ pub fn build(
             );
         }
     }
+
     ContainerSpec {
         image_files: build.files.contents,
         working_directory: Some(build.files.working_directory),
@@ -71,19 +73,22 @@ struct ImageBuild<'t> {
 }
 
 impl ImageBuild<'_> {
-    /// Returns `None` if the instruction is not understood.
+    /// Applies one instruction. Returns `None` if it is not understood.
     fn apply(&mut self, line: &InputLine) -> Option<()> {
         let (keyword, rest) = line.text.split_once([' ', '\t'])?;
+        // The arguments are a JSON list or plain text. Only `words` has its variables replaced.
         let expanded = self.environment.interpolate(rest);
         let mut words: Vec<String> =
             serde_json::from_str(&expanded).unwrap_or_else(|_| split_words(&expanded));
         words.retain(|word| !is_listed(word, "--chown=* --chmod=* --platform=* --link"));
+
         let command: Vec<String> = serde_json::from_str(rest)
             .unwrap_or_else(|_| ["sh", "-c", rest].map(str::to_owned).into());
         let command: Vec<InputLine> = command
             .into_iter()
             .map(|word| line.place.with_text(word))
             .collect();
+
         match &*keyword.to_ascii_uppercase() {
             "FROM" => {
                 self.spec = ContainerSpec::default();
@@ -92,10 +97,8 @@ impl ImageBuild<'_> {
                 self.files.contents.clear();
             }
             "ARG" => {
-                for (name, value) in words
-                    .iter()
-                    .map(|word| word.split_once('=').unwrap_or((word, "")))
-                {
+                for word in &words {
+                    let (name, value) = word.split_once('=').unwrap_or((word, ""));
                     self.environment
                         .values
                         .entry(name.to_owned())
@@ -118,7 +121,7 @@ impl ImageBuild<'_> {
             "CMD" => self.spec.arguments = command,
             "ENTRYPOINT" => self.spec.entrypoint = command,
             "EXPOSE" | "HEALTHCHECK" | "LABEL" | "MAINTAINER" | "USER" | "VOLUME" => {}
-            // The sources of an application are none of `init`'s business.
+            // The build steps of an application's image are not followed.
             _ if !self.spec.image.resembles_official()
                 && !self.spec.image.is_bitnami
                 && !self.spec.image.is_plain() =>

@@ -37,18 +37,23 @@ impl ComposeEnvironment {
     /// Returns the `NAME=VALUE` and `NAME: VALUE` lines of an environment file. A name alone has the
     /// value that the user's shell gives it.
     pub fn parse_file(&self, text: &FileText) -> Vec<(String, String)> {
-        let (mut scope, mut entries) = (self.clone(), Vec::new());
+        let mut scope = self.clone();
+        let mut entries = Vec::new();
         for line in text.iter().filter(|line| line.has_content()) {
             let inherited = self.get(line.text.trim());
             let (name, value) = line
                 .text
                 .split_once(['=', ':'])
                 .unwrap_or((&line.text, &inherited));
-            let (name, value) = (name.trim().trim_start_matches("export "), value.trim());
+            let name = name.trim().trim_start_matches("export ");
+            let value = value.trim();
+
+            // Single quotes keep a value as it is. Without quotes, a comment may follow it.
             let quoted = |quote| Some(value.strip_prefix(quote)?.split_once(quote)?.0);
             let plain = quoted('"').or(value.split(" #").next()).unwrap_or_default();
             let value =
                 quoted('\'').map_or_else(|| scope.interpolate(plain.trim_end()), str::to_owned);
+
             scope.values.insert(name.to_owned(), value);
             entries.push((name.to_owned(), scope.get(name)));
         }
@@ -57,8 +62,11 @@ impl ComposeEnvironment {
 
     /// Replaces the variables in `text`. `$$` is a dollar sign.
     pub fn interpolate(&self, mut text: &str) -> String {
-        let (mut result, limit) = (String::new(), text.len() + 4 * MAX_VALUE_BYTES);
-        while let Some((before, after)) = text.split_once('$').filter(|_| result.len() < limit) {
+        let mut result = String::new();
+        let limit = text.len() + 4 * MAX_VALUE_BYTES;
+        while result.len() < limit
+            && let Some((before, after)) = text.split_once('$')
+        {
             result += before;
             if let Some((expression, rest)) = split_expression(after) {
                 result += &self.evaluate(expression);

@@ -42,6 +42,7 @@ pub fn read(
     let Some(project) = ComposeProject::new(manifests, texts) else {
         return;
     };
+
     let mut networks = Vec::new();
     for name in project.definitions.iter().map(|(name, _)| *name).unique() {
         let service = project.service(name, notes);
@@ -55,41 +56,48 @@ pub fn read(
                 "Your shell does not set {unset}. If it does, run {RESOLVE}."
             ));
         }
-        networks.extend(service.networks().map(|own| (name, own, service.place())));
+        if let Some(joined) = service.networks() {
+            networks.push((name, joined, service.place()));
+        }
         service.report_unread(notes);
     }
+
     let mut pairs = networks.iter().tuple_combinations();
-    if let Some(((one, ..), (other, _, place))) = pairs.find(|((_, first, _), (_, second, _))| {
+    let apart = pairs.find(|((_, first, _), (_, second, _))| {
         !first.iter().any(|network| second.contains(network))
-    }) {
+    });
+    if let Some(((name, ..), (other, _, place))) = apart {
         notes.unknown(format!(
-            "{place}: {one} and {other} share no network, but the drill connects them. Give them \
+            "{place}: {name} and {other} share no network, but the drill connects them. Give them \
              a common one."
         ));
     }
+
     project.report_unread(notes);
 }
 
 impl<'m> ComposeProject<'m> {
+    /// Collects the services of the Compose files among `manifests`, and the variables of `.env`
+    /// next to the first one. Returns `None` if there is no such file.
     fn new(manifests: &'m [Manifest], texts: &'m [InputText]) -> Option<Self> {
-        let (mut roots, mut definitions) = (Vec::new(), Vec::new());
-        for manifest in manifests
-            .iter()
-            .filter(|manifest| !manifest.services().is_empty())
-        {
+        let mut roots = Vec::new();
+        let mut definitions = Vec::new();
+        for manifest in manifests {
+            if manifest.services().is_empty() {
+                continue;
+            }
             roots.push(ManifestField::new(manifest, &manifest.documents[0]));
-            definitions.extend(
-                manifest
-                    .services()
-                    .iter()
-                    .map(|(name, node)| (name.as_str(), ManifestField::new(manifest, node))),
-            );
+            for (name, node) in manifest.services() {
+                definitions.push((name.as_str(), ManifestField::new(manifest, node)));
+            }
         }
+
         let external = ExternalFiles::new(texts, Path::new(&*roots.first()?.place().file).parent());
         let mut environment = ComposeEnvironment::default();
         environment.values.insert("PWD".to_owned(), ".".to_owned());
         let entries = environment.parse_file(&external.read(".env").unwrap_or_default());
         environment.values.extend(entries);
+
         // Swarm spreads services over hosts, and its files scale or place them. Files in several
         // directories are often one for each host.
         let is_stack = definitions.iter().any(|(_, layer)| {
@@ -97,12 +105,13 @@ impl<'m> ComposeProject<'m> {
                 .iter()
                 .any(|key| layer.at("deploy").has(key))
         });
+        let mut directories = roots
+            .iter()
+            .map(|root| Path::new(&*root.place().file).parent());
+        let has_one_host = !is_stack && directories.all_equal();
+
         Some(ComposeProject {
-            has_one_host: !is_stack
-                && roots
-                    .iter()
-                    .map(|root| Path::new(&*root.place().file).parent())
-                    .all_equal(),
+            has_one_host,
             roots,
             definitions,
             environment,
@@ -145,6 +154,7 @@ impl<'m> ComposeProject<'m> {
         root.unwrap_or(&self.roots[0]).at(section).child(name)
     }
 
+    /// Reports the top-level fields that were not read, and an override file that was not passed.
     fn report_unread(&self, notes: &mut ImportNotes) {
         for root in self.roots.iter().filter(|root| root.has("services")) {
             if root.has("include") {
@@ -157,6 +167,7 @@ impl<'m> ComposeProject<'m> {
             root.ignore("include name version services configs networks secrets volumes");
             root.report_unread(notes);
         }
+
         let [root] = self.roots[..] else {
             return;
         };
@@ -166,10 +177,9 @@ impl<'m> ComposeProject<'m> {
             .to_string_lossy();
         for extension in ["yaml", "yml"] {
             let name = format!("{stem}.override.{extension}");
-            if let Some(path) = self
-                .external
-                .locate(&name)
-                .filter(|_| is_listed(&stem, "compose docker-compose") && !notes.is_ignored(&name))
+            if let Some(path) = self.external.locate(&name)
+                && is_listed(&stem, "compose docker-compose")
+                && !notes.is_ignored(&name)
             {
                 notes.unknown(format!(
                     "{}: `docker compose up` also applies this file. Pass it after the first \

@@ -200,8 +200,10 @@ impl<'m> ComposeService<'m> {
         has_servers && notes.accept(count).is_some()
     }
 
+    /// Describes an instance of the service as a pod: its container, after any that initialize it.
     fn pod(&self, notes: &mut ImportNotes) -> PodSpec {
         let container = self.container();
+
         let addresses = self
             .fields("networks")
             .into_iter()
@@ -215,6 +217,7 @@ impl<'m> ComposeService<'m> {
             .chain(["container_name", "hostname"].map(|key| self.field(key)))
             .filter_map(|field| self.text(field))
             .collect_vec();
+
         let links = ["links", "external_links", "extra_hosts"]
             .into_iter()
             .flat_map(|key| self.entries(key));
@@ -231,7 +234,7 @@ impl<'m> ComposeService<'m> {
             links: self
                 .texts("links")
                 .iter()
-                .filter_map(|it| it.split(':').map(str::to_owned).collect_tuple())
+                .filter_map(|link| link.split(':').map(str::to_owned).collect_tuple())
                 .collect(),
             restart: self.restart_policy(notes),
             placement: self.project.has_one_host.then_some(HostPlacement::OneHost),
@@ -243,6 +246,7 @@ impl<'m> ComposeService<'m> {
             aliases,
             ..ContainerFacts::default()
         };
+
         let mut containers = self.initializers(&container, notes);
         containers.push(container);
         PodSpec {
@@ -258,29 +262,28 @@ impl<'m> ComposeService<'m> {
         }
     }
 
+    /// Returns the policy of `deploy.restart_policy`, or else of `restart`.
     fn restart_policy(&self, notes: &mut ImportNotes) -> RestartPolicy {
         let delay = self.seconds("deploy.restart_policy.delay", notes);
+        // The section alone means the condition `any`.
         let implied = self
             .fields("deploy.restart_policy")
             .first()
             .map(|_| "any".to_owned());
-        match self
-            .scalar("deploy.restart_policy.condition")
-            .or(implied)
-            .or(self.scalar("restart"))
-        {
+
+        let condition = self.scalar("deploy.restart_policy.condition");
+        let key = if condition.is_some() {
+            "deploy.restart_policy.condition"
+        } else {
+            "restart"
+        };
+        match condition.or(implied).or(self.scalar("restart")) {
             Some(policy) if is_listed(&policy, "no none false") => RestartPolicy::Never,
             Some(policy) if is_listed(&policy, "always any unless-stopped on-failure*") => {
                 delay.map_or(RestartPolicy::AT_ONCE, RestartPolicy::AfterSeconds)
             }
             Some(policy) if !policy.is_empty() => {
-                let field = self.field(
-                    if self.scalar("deploy.restart_policy.condition").is_some() {
-                        "deploy.restart_policy.condition"
-                    } else {
-                        "restart"
-                    },
-                );
+                let field = self.field(key);
                 notes.unknown(format!(
                     "{}: Docker refuses the restart policy {}, and the drill has none. Write no, \
                      always, on-failure or unless-stopped.",
@@ -323,6 +326,8 @@ impl<'m> ComposeService<'m> {
         initializers
     }
 
+    /// Returns the service's container: the image that it builds or names, with the service's
+    /// fields applied.
     fn container(&self) -> ContainerSpec {
         let built = self.build().or_else(|| self.builder()?.build());
         let reference = built
@@ -334,6 +339,7 @@ impl<'m> ComposeService<'m> {
             name: self.name.to_owned(),
             ..built.unwrap_or_default()
         };
+
         let [entrypoint, arguments] =
             ["entrypoint", "command"].map(|key| self.words(self.field(key)));
         // A new entry point also discards the image's command.
@@ -343,6 +349,31 @@ impl<'m> ComposeService<'m> {
         if !entrypoint.is_empty() {
             spec.entrypoint = entrypoint;
         }
+
+        self.export_variables(&mut spec);
+
+        spec.set_image(&reference.unwrap_or_default());
+        spec.working_directory = self.scalar("working_dir").or(spec.working_directory);
+        spec.has_read_only_root = self
+            .scalar("read_only")
+            .is_some_and(|value| value == "true");
+        spec.user = self
+            .scalar("user")
+            .and_then(|user| user.split(':').next()?.parse().ok());
+
+        [spec.post_start, spec.pre_stop] = ["post_start", "pre_stop"].map(|key| {
+            self.items(key)
+                .first()
+                .map(|hook| self.words(hook.at("command")))
+                .unwrap_or_default()
+        });
+        spec.probes.push(self.health_check());
+        self.add_mounts(&mut spec);
+        spec
+    }
+
+    /// Exports the variables of `env_file`, and then those of `environment`, which override them.
+    fn export_variables(&self, spec: &mut ContainerSpec) {
         let mut variables = Vec::new();
         for entry in self.items("env_file") {
             let path = self
@@ -359,26 +390,10 @@ impl<'m> ComposeService<'m> {
                     .parse_file(&text.unwrap_or_default()),
             );
         }
+
         for (name, value) in variables.into_iter().chain(self.entries("environment")) {
             spec.variables.export(&name, value);
         }
-        spec.set_image(&reference.unwrap_or_default());
-        spec.working_directory = self.scalar("working_dir").or(spec.working_directory);
-        spec.has_read_only_root = self
-            .scalar("read_only")
-            .is_some_and(|value| value == "true");
-        spec.user = self
-            .scalar("user")
-            .and_then(|user| user.split(':').next()?.parse().ok());
-        [spec.post_start, spec.pre_stop] = ["post_start", "pre_stop"].map(|key| {
-            self.items(key)
-                .first()
-                .map(|hook| self.words(hook.at("command")))
-                .unwrap_or_default()
-        });
-        spec.probes.push(self.health_check());
-        self.add_mounts(&mut spec);
-        spec
     }
 
     fn health_check(&self) -> ContainerProbe {
@@ -464,6 +479,7 @@ impl<'m> ComposeService<'m> {
         for (key, _) in self.layers.iter().flat_map(|layer| layer.fields()) {
             self.definitions(key);
         }
+
         if !self.texts("profiles").is_empty() {
             notes.warn(format!(
                 "{} starts only with a profile, which the drill takes to be active. To leave it \
@@ -476,13 +492,15 @@ impl<'m> ComposeService<'m> {
                 notes.unread(UnreadKind::Field, dependency.place(), "depends_on");
             }
         }
+
         // With fewer descriptors, a server lowers the default of `maxclients`.
         let files = self
             .scalar("ulimits.nofile")
             .or(self.scalar("ulimits.nofile.hard"));
-        if files.is_some_and(|it| it.parse::<u32>().is_ok_and(|it| it < 10_032)) {
+        if files.is_some_and(|text| text.parse::<u32>().is_ok_and(|limit| limit < 10_032)) {
             notes.unread(UnreadKind::Field, self.place(), "ulimits");
         }
+
         // The default bridge resolves no names, and `none` connects nothing.
         if self
             .scalar("network_mode")
@@ -494,13 +512,18 @@ impl<'m> ComposeService<'m> {
                 "network_mode",
             );
         }
-        for (name, _) in self
-            .entries("sysctls")
-            .iter()
-            .filter(|(name, _)| !is_listed(name, "net.core.* vm.*"))
-        {
-            notes.unread(UnreadKind::Field, self.place(), name);
+        for (name, _) in self.entries("sysctls") {
+            if !is_listed(&name, "net.core.* vm.*") {
+                notes.unread(UnreadKind::Field, self.place(), &name);
+            }
         }
+
+        self.report_unread_fields(notes);
+    }
+
+    /// Reports the unread fields of the service, its networks and volumes, except harmless ones.
+    fn report_unread_fields(&self, notes: &mut ImportNotes) {
+        let layers = self.layers.iter().map(|layer| (*layer, HARMLESS_FIELDS));
         let networks = self.networks().into_iter().flatten().map(|name| {
             (
                 self.project.resource("networks", &name),
@@ -520,13 +543,8 @@ impl<'m> ComposeService<'m> {
                 HARMLESS_VOLUME_FIELDS,
             )
         });
-        for (section, harmless) in self
-            .layers
-            .iter()
-            .map(|layer| (*layer, HARMLESS_FIELDS))
-            .chain(networks)
-            .chain(volumes)
-        {
+
+        for (section, harmless) in layers.chain(networks).chain(volumes) {
             section.ignore(harmless);
             section.report_unread(notes);
         }

@@ -31,6 +31,7 @@ pub struct ContainerReader<'a, 'm> {
 }
 
 impl<'m> ContainerReader<'_, 'm> {
+    /// Reads `container` and adds it to the pod, unless its image is known to be harmless.
     pub fn add(&mut self, container: ManifestField<'m>, is_init: bool) {
         container.ignore(HARMLESS_FIELDS);
         let variables = self.variables(container);
@@ -43,6 +44,7 @@ impl<'m> ContainerReader<'_, 'm> {
                 })
                 .collect()
         });
+
         let mut spec = ContainerSpec {
             place: container.place().clone(),
             name: container.text_at("name").to_owned(),
@@ -67,50 +69,11 @@ impl<'m> ContainerReader<'_, 'm> {
             ..ContainerSpec::default()
         };
         spec.set_image(container.text_at("image"));
+
         for field in ["livenessProbe", "readinessProbe", "startupProbe"] {
-            let probe = container.at(field);
-            probe.ignore(HARMLESS_PROBE_FIELDS);
-            let number = |key, default: u16| probe.text_at(key).parse().unwrap_or(default);
-            let (delay, period) = (
-                number("initialDelaySeconds", 0),
-                number("periodSeconds", 10),
-            );
-            if field != "livenessProbe" && container.has(field) {
-                let readiness = &mut self.pod.facts.readiness;
-                readiness.delay = readiness.delay.max(delay);
-                readiness.period = readiness.period.max(period);
-                readiness.confirmation = readiness
-                    .confirmation
-                    .max(period.saturating_mul(number("successThreshold", 1).saturating_sub(1)));
-                if (probe.has("httpGet") || probe.has("grpc")) && !spec.image.is_harmless() {
-                    readiness.opaque_probe = Some(probe.place().clone());
-                }
-            }
-            if !spec.image.is_harmless() {
-                let readiness = &mut self.pod.facts.readiness;
-                readiness
-                    .ports
-                    .extend(probe.text_at("tcpSocket.port").parse::<u16>());
-                let retries =
-                    period.saturating_mul(number("failureThreshold", 3).saturating_sub(1));
-                // Liveness probes begin only after a startup probe has passed.
-                let first = if container.has("startupProbe") {
-                    "startupProbe"
-                } else {
-                    "livenessProbe"
-                };
-                if field == first && probe.has("exec") {
-                    readiness
-                        .deadlines
-                        .push((field, delay.saturating_add(retries)));
-                }
-            }
-            spec.probes.push(ContainerProbe {
-                field,
-                command: words(probe.at("exec.command")),
-                is_fatal: field != "readinessProbe",
-            });
+            self.add_probe(container, field, &mut spec);
         }
+
         if spec.image.is_harmless() {
             return container.mark_read();
         }
@@ -121,6 +84,59 @@ impl<'m> ContainerReader<'_, 'm> {
                 .get_or_insert(word.place.clone());
         }
         self.pod.containers.push(spec);
+    }
+
+    /// Adds the probe `field` of `container` to `spec`, and its timing to the pod's readiness. The
+    /// default numbers are those of Kubernetes.
+    fn add_probe(
+        &mut self,
+        container: ManifestField<'m>,
+        field: &'static str,
+        spec: &mut ContainerSpec,
+    ) {
+        let probe = container.at(field);
+        probe.ignore(HARMLESS_PROBE_FIELDS);
+        let number = |key, default: u16| probe.text_at(key).parse().unwrap_or(default);
+        let delay = number("initialDelaySeconds", 0);
+        let period = number("periodSeconds", 10);
+        let readiness = &mut self.pod.facts.readiness;
+
+        // A pod is ready only once the readiness and startup probes of all its containers pass.
+        if field != "livenessProbe" && container.has(field) {
+            let further_successes = number("successThreshold", 1).saturating_sub(1);
+            readiness.delay = readiness.delay.max(delay);
+            readiness.period = readiness.period.max(period);
+            readiness.confirmation = readiness
+                .confirmation
+                .max(period.saturating_mul(further_successes));
+            if (probe.has("httpGet") || probe.has("grpc")) && !spec.image.is_harmless() {
+                readiness.opaque_probe = Some(probe.place().clone());
+            }
+        }
+
+        if !spec.image.is_harmless() {
+            if let Ok(port) = probe.text_at("tcpSocket.port").parse::<u16>() {
+                readiness.ports.push(port);
+            }
+            let retry_time = period.saturating_mul(number("failureThreshold", 3).saturating_sub(1));
+            // Liveness probes begin only after a startup probe has passed.
+            let first = if container.has("startupProbe") {
+                "startupProbe"
+            } else {
+                "livenessProbe"
+            };
+            if field == first && probe.has("exec") {
+                readiness
+                    .deadlines
+                    .push((field, delay.saturating_add(retry_time)));
+            }
+        }
+
+        spec.probes.push(ContainerProbe {
+            field,
+            command: words(probe.at("exec.command")),
+            is_fatal: field != "readinessProbe",
+        });
     }
 
     /// Returns the path and the entries of the ConfigMap or Secret that a field of `parent` names.
@@ -137,18 +153,24 @@ impl<'m> ContainerReader<'_, 'm> {
             .at("name")
             .text()
             .unwrap_or(reference.text_at("secretName"));
+
         let object = self.workload.find([kind, "", name]).last();
-        let entries = object.map(|object| BTreeMap::from_iter(entries_of(object)));
-        for (key, text) in entries.iter().flatten() {
-            if kind == "Secret"
-                && !is_listed(
+        let entries: Option<BTreeMap<_, _>> =
+            object.map(|object| entries_of(object).into_iter().collect());
+
+        // Every entry of a Secret counts as secret, unless its key suggests a file or a name.
+        if kind == "Secret" {
+            for (key, text) in entries.iter().flatten() {
+                let is_public = is_listed(
                     &key.to_ascii_lowercase(),
                     "*.conf *.acl *.sh *user *name *host *port",
-                )
-            {
-                self.pod.secrets.push(text.concat());
+                );
+                if !is_public {
+                    self.pod.secrets.push(text.concat());
+                }
             }
         }
+
         Some(StoredObject {
             reference,
             path: format!("{kind}/{name}"),
@@ -156,11 +178,12 @@ impl<'m> ContainerReader<'_, 'm> {
         })
     }
 
+    /// Returns the variables of `envFrom`, and then those of `env`, which override them.
     fn variables(&mut self, container: ManifestField<'m>) -> ShellVariables {
         let mut variables = ShellVariables::default();
         for source in container.at("envFrom").items() {
-            let (prefix, Some(object)) = (source.text_at("prefix"), self.stored(source, "Ref"))
-            else {
+            let prefix = source.text_at("prefix");
+            let Some(object) = self.stored(source, "Ref") else {
                 continue;
             };
             if object.entries.is_none() {
@@ -170,8 +193,10 @@ impl<'m> ContainerReader<'_, 'm> {
                 variables.export(&format!("{prefix}{key}"), text.concat());
             }
         }
+
         for entry in container.at("env").items() {
-            let (name, from) = (entry.text_at("name"), entry.at("valueFrom"));
+            let name = entry.text_at("name");
+            let from = entry.at("valueFrom");
             // A source that is not known gives a placeholder, which is reported where it is used.
             from.mark_read();
             let value = if let Some(object) = self.stored(from, "KeyRef") {
@@ -200,6 +225,8 @@ impl<'m> ContainerReader<'_, 'm> {
         })
     }
 
+    /// Resolves an entry of `volumeMounts`. The volume of a claim template is persistent and
+    /// belongs to one pod.
     fn mount(&mut self, entry: ManifestField<'m>, variables: &ShellVariables) -> ContainerMount {
         let name = entry.text_at("name");
         let mut mount = ContainerMount {
@@ -209,6 +236,7 @@ impl<'m> ContainerReader<'_, 'm> {
             storage: DataStorage::Persistent,
             is_read_only: entry.text_at("readOnly") == "true",
         };
+
         let is_claim = self
             .workload
             .object
@@ -217,31 +245,26 @@ impl<'m> ContainerReader<'_, 'm> {
             .any(|claim| claim.text_at("metadata.name") == name);
         let mut volumes = self.workload.template.at("spec.volumes").items();
         if let Some(volume) = volumes.find(|volume| !is_claim && volume.text_at("name") == name) {
-            match volume
+            let volume_type = volume
                 .fields()
-                .map(|(kind, _)| kind)
-                .find(|kind| *kind != "name")
-            {
+                .map(|(key, _)| key)
+                .find(|key| *key != "name");
+            match volume_type {
                 None | Some("emptyDir" | "ephemeral") => mount.storage = DataStorage::Pod,
                 Some("configMap" | "secret" | "projected") => self.project(volume, &mut mount),
                 Some("persistentVolumeClaim") => {
-                    (mount.source, mount.kind) = (
-                        format!(
-                            "volume/{}",
-                            volume.text_at("persistentVolumeClaim.claimName")
-                        ),
-                        MountKind::Shared,
-                    )
+                    let claim = volume.text_at("persistentVolumeClaim.claimName");
+                    mount.source = format!("volume/{claim}");
+                    mount.kind = MountKind::Shared;
                 }
                 Some("hostPath") => {
-                    (mount.source, mount.kind) = (
-                        format!("{HOST_PREFIX}{}", volume.text_at("hostPath.path")),
-                        MountKind::External,
-                    )
+                    mount.source = format!("{HOST_PREFIX}{}", volume.text_at("hostPath.path"));
+                    mount.kind = MountKind::External;
                 }
                 Some(_) => mount.kind = MountKind::External,
             }
         }
+
         let sub_path =
             expand_references(entry.text_at("subPathExpr"), variables) + entry.text_at("subPath");
         mount.source += normalize(&sub_path).trim_end_matches('/');
@@ -250,11 +273,15 @@ impl<'m> ContainerReader<'_, 'm> {
 
     /// Fills a volume from its ConfigMaps and Secrets.
     fn project(&mut self, volume: ManifestField<'m>, mount: &mut ContainerMount) {
-        (mount.storage, mount.is_read_only) = (DataStorage::Pod, true);
+        mount.storage = DataStorage::Pod;
+        mount.is_read_only = true;
+
         for source in volume.at("projected.sources").items().chain([volume]) {
             let Some(object) = self.stored(source, "") else {
                 continue;
             };
+
+            // `items` maps keys to paths. Without it, each key is a file of that name.
             let mut items: Vec<_> = object
                 .reference
                 .at("items")
@@ -272,6 +299,7 @@ impl<'m> ContainerReader<'_, 'm> {
                 // A password can be a placeholder, but a whole file must come from another input.
                 items.retain(|(_, path)| !is_listed(path, "*conf* *.acl *.sh"));
             }
+
             for (key, path) in items {
                 self.pod.volumes.insert(
                     mount.source.clone() + &normalize(path),
@@ -323,7 +351,8 @@ fn hook(handler: ManifestField<'_>) -> Vec<InputLine> {
 
 /// Replaces each `$(NAME)` of a defined variable and each `$$`, as the kubelet does.
 fn expand_references(mut text: &str, variables: &ShellVariables) -> String {
-    let (mut expanded, limit) = (String::new(), text.len() + MAX_EXPANSION);
+    let mut expanded = String::new();
+    let limit = text.len() + MAX_EXPANSION;
     while let Some((before, after)) = text.split_once('$') {
         let reference = after
             .strip_prefix('(')

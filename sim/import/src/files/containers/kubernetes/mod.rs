@@ -49,12 +49,14 @@ fn index_objects<'m>(objects: &[ManifestField<'m>]) -> ObjectIndex<'m> {
     let mut index = ObjectIndex::new();
     for &object in objects {
         let kind = object.text_at("kind");
-        let labels = object
-            .at("spec.selector")
-            .fields()
-            .filter(|_| kind == "Service")
-            .filter_map(|(label, value)| Some([kind, label, value.text()?]));
-        let rarest = labels.min_by_key(|key| index.get(&key.map(str::to_owned)).map(Vec::len));
+        let selector = object.at("spec.selector").fields();
+        let rarest = if kind == "Service" {
+            let labels = selector.filter_map(|(label, value)| Some([kind, label, value.text()?]));
+            labels.min_by_key(|key| index.get(&key.map(str::to_owned)).map(Vec::len))
+        } else {
+            None
+        };
+
         for key in [[kind, "", ""], [kind, "", object.text_at("metadata.name")]]
             .into_iter()
             .chain(rarest)
@@ -100,7 +102,8 @@ fn entries_of(object: ManifestField<'_>) -> Vec<(&str, FileText)> {
 pub fn embedded_files(manifests: &[Manifest]) -> Vec<InputText> {
     let mut files = Vec::new();
     for object in objects(manifests) {
-        let (kind, name) = (object.text_at("kind"), object.text_at("metadata.name"));
+        let kind = object.text_at("kind");
+        let name = object.text_at("metadata.name");
         files.extend(entries_of(object).into_iter().map(|(key, text)| InputText {
             path: format!("{kind}/{name}/{key}").into(),
             lines: text.lines(),
@@ -118,22 +121,26 @@ pub fn read(
     found: &mut ServerPods,
     notes: &mut ImportNotes,
 ) {
-    let (objects, external) = (objects(manifests), ExternalFiles::new(texts, None));
+    let objects = objects(manifests);
+    let external = ExternalFiles::new(texts, None);
     let has_controller = objects
         .iter()
         .any(|object| is_listed(object.text_at("kind"), "StatefulSet Deployment"));
-    let (index, mut servers) = (index_objects(&objects), Vec::new());
+    let index = index_objects(&objects);
+
+    let mut servers = Vec::new();
     for &object in &objects {
-        let template = match object.text_at("kind") {
-            // Only `helm test` creates these.
-            _ if object
-                .at("metadata.annotations")
-                .child("helm.sh/hook")
-                .text()
-                .is_some_and(|hook| hook.starts_with("test")) =>
-            {
-                continue;
-            }
+        let kind = object.text_at("kind");
+        // Only `helm test` creates these.
+        let hook = object
+            .at("metadata.annotations")
+            .child("helm.sh/hook")
+            .text();
+        if hook.is_some_and(|hook| hook.starts_with("test")) {
+            continue;
+        }
+
+        let template = match kind {
             // `kubectl get all` also lists the objects that a controller created.
             "Pod" | "ReplicaSet"
                 if has_controller && object.at("metadata").has("ownerReferences") =>
@@ -147,13 +154,14 @@ pub fn read(
             | "ReplicationController"
             | "DeploymentConfig"
             | "Job" => object.at("spec.template"),
-            kind => {
+            _ => {
                 if !is_listed(kind, REFERENCED_KINDS) && !is_listed(kind, HARMLESS_KINDS) {
                     report_object(object, notes);
                 }
                 continue;
             }
         };
+
         let workload = KubernetesWorkload {
             object,
             template,
@@ -164,6 +172,7 @@ pub fn read(
             servers.push(workload);
         }
     }
+
     for policy in network_policy::find_restrictive(&servers) {
         report_object(policy, notes);
     }

@@ -15,7 +15,7 @@ pub fn find_restrictive<'m>(servers: &[KubernetesWorkload<'m>]) -> Vec<ManifestF
                 let has_direction = if spec.has("policyTypes") {
                     spec.at("policyTypes")
                         .items()
-                        .any(|own| own.text() == Some(direction))
+                        .any(|policy_type| policy_type.text() == Some(direction))
                 } else {
                     rules == "ingress" || spec.has(rules)
                 };
@@ -25,24 +25,29 @@ pub fn find_restrictive<'m>(servers: &[KubernetesWorkload<'m>]) -> Vec<ManifestF
                 .neighbours("NetworkPolicy")
                 .filter(applies)
                 .collect();
+
             // Policies add up, so any rule may allow a port.
             let rules = policies
                 .iter()
                 .flat_map(|policy| policy.at("spec").at(rules).items());
-            let open: Vec<_> = rules
+            let open_ports: Vec<_> = rules
                 .filter(|rule| allows_all(rule.at(peers), servers))
                 .map(|rule| rule.at("ports"))
                 .collect();
             let ports: Vec<_> = servers.iter().flat_map(KubernetesWorkload::ports).collect();
             let is_allowed = |port: &ManifestField<'_>| {
-                open.iter().flat_map(|list| list.items()).any(|entry| {
-                    [port.text_at("containerPort"), port.text_at("name")]
-                        .contains(&entry.text_at("port"))
-                })
+                open_ports
+                    .iter()
+                    .flat_map(|list| list.items())
+                    .any(|entry| {
+                        [port.text_at("containerPort"), port.text_at("name")]
+                            .contains(&entry.text_at("port"))
+                    })
             };
-            if !open.iter().any(|list| list.items().next().is_none())
-                && (ports.is_empty() || !ports.iter().all(is_allowed))
-            {
+
+            let allows_every_port = open_ports.iter().any(|list| list.items().next().is_none());
+            let allows_server_ports = || !ports.is_empty() && ports.iter().all(is_allowed);
+            if !allows_every_port && !allows_server_ports() {
                 found.extend(policies);
             }
         }

@@ -127,14 +127,17 @@ impl<'m> KubernetesWorkload<'m> {
         let first = number(self.object, "ordinals.start").unwrap_or(0);
         let count = number(self.object, "replicas").unwrap_or(1);
         let grace = number(self.template, "terminationGracePeriodSeconds").unwrap_or(DEFAULT_GRACE);
+
         let mut has_servers = false;
         for ordinal in first..first + count {
             has_servers |= found.add(self.pod(ordinal, grace), external, notes);
         }
-        if let (true, Err(key)) = (has_servers, self.update_strategy()) {
-            notes.unread(UnreadKind::Field, self.object.at("spec").place(), key);
-        }
+
+        // Mistakes in a workload without servers do not matter.
         if has_servers {
+            if let Err(key) = self.update_strategy() {
+                notes.unread(UnreadKind::Field, self.object.at("spec").place(), key);
+            }
             notes.errors.extend(errors);
         }
         has_servers
@@ -161,13 +164,16 @@ impl<'m> KubernetesWorkload<'m> {
         }
     }
 
+    /// Describes the pod with this `ordinal`, which has `grace` seconds from SIGTERM until SIGKILL.
     fn pod(&self, ordinal: u64, grace: u64) -> PodSpec {
-        let (spec, kind) = (self.template.at("spec"), self.object.text_at("kind"));
+        let spec = self.template.at("spec");
+        let kind = self.object.text_at("kind");
         let name = if kind == "Pod" {
             self.name().to_owned()
         } else {
             format!("{}-{ordinal}", self.name())
         };
+
         let domain = |service: &str| {
             format!(
                 "{service}.{}.svc.cluster.local",
@@ -183,8 +189,16 @@ impl<'m> KubernetesWorkload<'m> {
             .at("spec.serviceName")
             .text()
             .filter(|service| !service.is_empty());
+
         let is_parallel = self.object.text_at("spec.podManagementPolicy") == "Parallel";
-        let min_ready = self.object.text_at("spec.minReadySeconds").parse().ok();
+        let min_ready = self
+            .object
+            .text_at("spec.minReadySeconds")
+            .parse()
+            .unwrap_or(0);
+        // The controller ignores it for parallel pods (Kubernetes issue 119234).
+        let min_ready = if is_parallel { 0 } else { min_ready };
+
         let mut pod = PodSpec {
             host_name: name.clone(),
             dns_name: governing.map(|service| format!("{name}.{}", domain(service))),
@@ -214,8 +228,7 @@ impl<'m> KubernetesWorkload<'m> {
                 workload: self.name().to_owned(),
                 storage: DataStorage::Container,
                 readiness: PodReadiness {
-                    // The controller ignores it for parallel pods (Kubernetes issue 119234).
-                    min_ready: min_ready.filter(|_| !is_parallel).unwrap_or(0),
+                    min_ready,
                     ..PodReadiness::default()
                 },
                 placement: spec
@@ -227,6 +240,8 @@ impl<'m> KubernetesWorkload<'m> {
             },
             ..PodSpec::default()
         };
+
+        // An init container that always restarts is a native sidecar, which runs beside the others.
         let (sidecars, initializers): (Vec<_>, Vec<_>) = spec
             .at("initContainers")
             .items()
@@ -261,6 +276,8 @@ impl<'m> KubernetesWorkload<'m> {
         // A volume matters only through a mount, which treats the files of an unknown type as missing.
         spec.ignore("volumes");
         self.object.at("spec").report_unread(notes);
+
+        // A label or an annotation can make a service mesh inject a proxy into the pods.
         let namespaces = self.find(["Namespace", "", self.namespace().unwrap_or_default()]);
         for (key, field) in namespaces
             .chain([self.template])
@@ -273,14 +290,17 @@ impl<'m> KubernetesWorkload<'m> {
                 notes.unread(UnreadKind::Field, field.place(), key);
             }
         }
+
         for service in self.services("").map(|service| service.at("spec")) {
-            service
-                .fields()
-                .filter(|(key, _)| is_listed(key, HARMLESS_SERVICE_FIELDS))
-                .for_each(|(_, field)| field.mark_read());
+            for (key, field) in service.fields() {
+                if is_listed(key, HARMLESS_SERVICE_FIELDS) {
+                    field.mark_read();
+                }
+            }
             service.ignore("internalTrafficPolicy=Cluster");
             service.report_unread(notes);
         }
+
         for scaler in self
             .neighbours("HorizontalPodAutoscaler")
             .filter(|scaler| scaler.text_at("spec.scaleTargetRef.name") == self.name())

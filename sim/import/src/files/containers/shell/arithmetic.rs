@@ -15,23 +15,20 @@ impl ScriptTracer<'_, '_> {
     pub(super) fn calculate(&mut self, expression: &str) -> Option<i64> {
         let text = self.expand_document(expression);
         let mut rest = text.as_str();
-        let value = self
-            .calculate_level(&mut rest, 0)
-            .filter(|_| rest.trim().is_empty());
-        if value.is_none() {
-            // The expression may assign to any variable that it names.
-            for name in text.split(|char: char| !char.is_ascii_alphanumeric() && char != '_') {
-                if name.starts_with(|char: char| !char.is_ascii_digit()) {
-                    self.shell
-                        .variables
-                        .values
-                        .entry(name.to_owned())
-                        .or_default()
-                        .is_guess = true;
-                }
+        if let Some(value) = self.calculate_level(&mut rest, 0)
+            && rest.trim().is_empty()
+        {
+            return Some(value);
+        }
+
+        // The expression may assign to any variable that it names.
+        for name in text.split(|char: char| !char.is_ascii_alphanumeric() && char != '_') {
+            if name.starts_with(|char: char| !char.is_ascii_digit()) {
+                let variables = &mut self.shell.variables.values;
+                variables.entry(name.to_owned()).or_default().is_guess = true;
             }
         }
-        value
+        None
     }
 
     fn calculate_level(&mut self, rest: &mut &str, level: usize) -> Option<i64> {

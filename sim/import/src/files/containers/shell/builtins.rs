@@ -15,20 +15,23 @@ fn split_assignment(word: &str) -> Option<(&str, bool, &str)> {
 }
 
 impl ScriptTracer<'_, '_> {
+    /// Follows a simple command: leading assignments, a command with its arguments, or both.
     pub(super) fn run_simple(
         &mut self,
         words: &[String],
         redirections: &[ShellRedirection],
     ) -> CommandSuccess {
-        let (assignments, words) = words.split_at(
-            words
-                .iter()
-                .map_while(|word| split_assignment(word))
-                .count(),
-        );
+        let assignment_count = words
+            .iter()
+            .map_while(|word| split_assignment(word))
+            .count();
+        let (assignments, words) = words.split_at(assignment_count);
         match words.first().map(String::as_str) {
             None => {
-                assignments.iter().for_each(|word| self.assign(word));
+                for word in assignments {
+                    self.assign(word);
+                }
+                // Without a command, the status is that of the last command substitution.
                 let substitutes = assignments
                     .iter()
                     .any(|word| word.replace("$((", "").contains("$(") || word.contains('`'));
@@ -41,21 +44,26 @@ impl ScriptTracer<'_, '_> {
                 });
             }
             Some(keyword @ ("export" | "local" | "readonly" | "declare")) => {
-                words[1..]
-                    .iter()
-                    .for_each(|word| self.declare(keyword, word));
+                for word in &words[1..] {
+                    self.declare(keyword, word);
+                }
                 return Some(true);
             }
             Some(_) => {}
         }
-        let (mut command, mut saved) = (Vec::new(), Vec::new());
+
+        let mut command = Vec::new();
         for word in words {
-            let (fields, is_program) = (self.expand(word), command.is_empty());
+            let is_program = command.is_empty();
+            let fields = self.expand(word);
             if is_program && self.uses_guess {
                 self.require_certainty();
             }
             command.extend(fields.into_iter().map(|field| self.place.with_text(field)));
         }
+
+        // The assignments hold only for this command.
+        let mut saved = Vec::new();
         for word in assignments {
             saved.push(self.shell.variables.save(leading_identifier(word)));
             self.declare("export", word);
@@ -93,6 +101,8 @@ impl ScriptTracer<'_, '_> {
         self.set_variable(name, items);
     }
 
+    /// Follows one argument of `export`, `local`, `readonly` or `declare`: a name, an assignment or
+    /// an option.
     fn declare(&mut self, keyword: &str, word: &str) {
         let name = leading_identifier(word);
         if name != word && split_assignment(word).is_none() {
@@ -101,8 +111,14 @@ impl ScriptTracer<'_, '_> {
             }
             return;
         }
+
+        // A local variable shadows the outer one, which is saved only the first time.
         if matches!(keyword, "local" | "declare")
-            && !self.shell.shadowed.iter().any(|(own, _)| own == name)
+            && !self
+                .shell
+                .shadowed
+                .iter()
+                .any(|(shadowed, _)| shadowed == name)
         {
             let (name, mut outer) = self.shell.variables.save(name);
             if self.may_be_skipped() {
@@ -113,6 +129,7 @@ impl ScriptTracer<'_, '_> {
             }
             self.shell.shadowed.push((name, outer));
         }
+
         self.assign(word);
         let may_be_skipped = self.may_be_skipped();
         let variable = self
@@ -140,6 +157,7 @@ impl ScriptTracer<'_, '_> {
                 run(self)
             };
         }
+
         match (&*program.text, &words[..]) {
             ("[", [terms @ .., "]"]) | ("test", terms) => return self.test(terms),
             ("false", _) => return Some(false),
@@ -157,10 +175,12 @@ impl ScriptTracer<'_, '_> {
                 });
             }
             ("exec", [_, ..]) => {
+                // The program replaces this shell, which is therefore not one of its parents.
                 let parents = self.shell.parent_shells;
                 self.shell.parent_shells = parents.saturating_sub(1);
                 let success = self.nested(|tracer| tracer.call(rest));
-                (self.shell.parent_shells, self.shell.jump) = (parents, Some(ShellJump::Exit));
+                self.shell.parent_shells = parents;
+                self.shell.jump = Some(ShellJump::Exit);
                 return success;
             }
             ("eval", _) => {
@@ -263,9 +283,11 @@ impl ScriptTracer<'_, '_> {
     fn echo(&mut self, words: &[&str]) {
         let is_option = |word: &&&str| matches!(**word, "-n" | "-e" | "-ne" | "-en" | "-E");
         let (options, words) = words.split_at(words.iter().take_while(is_option).count());
-        let (options, mut text) = (options.concat(), words.join(" "));
+        let options = options.concat();
+        let mut text = words.join(" ");
+
         // Dash prints `-e`, and always replaces escapes.
-        self.uses_guess |= options.contains('E') || self.shell.is_dash && options.contains('e');
+        self.uses_guess |= options.contains('E') || (self.shell.is_dash && options.contains('e'));
         if options.contains('e') || self.shell.is_dash {
             text = self.unescape(&text);
         }

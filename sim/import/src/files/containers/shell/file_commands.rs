@@ -100,7 +100,8 @@ impl ScriptTracer<'_, '_> {
         }
     }
 
-    /// Returns whether the command succeeds, or `None` if it is outside the subset.
+    /// Follows a command that changes files. Returns whether it succeeds, or `None` if it is
+    /// outside the subset.
     pub(super) fn change_files(&mut self, name: &str, words: &[&str]) -> Option<bool> {
         match name {
             "mkdir" => {
@@ -116,11 +117,13 @@ impl ScriptTracer<'_, '_> {
             }
             "rm" => {
                 let (options, paths) = split_options(words, "rf")?;
-                let exist = paths
+                let all_exist = paths
                     .iter()
                     .all(|path| self.files.exists(path) != Some(false));
-                paths.iter().for_each(|path| self.remove(path));
-                return Some(exist || options.contains('f'));
+                for path in paths {
+                    self.remove(path);
+                }
+                return Some(all_exist || options.contains('f'));
             }
             "tee" => {
                 let words: Vec<_> = words
@@ -129,9 +132,10 @@ impl ScriptTracer<'_, '_> {
                     .collect();
                 let (options, paths) = split_options(&words, "a")?;
                 let text = self.take_input();
-                paths
-                    .iter()
-                    .for_each(|path| self.write(path, &text, !options.is_empty()));
+                let appends = !options.is_empty();
+                for path in paths {
+                    self.write(path, &text, appends);
+                }
                 self.print_file(&text);
             }
             "cp" | "mv" | "ln" if is_listed(words.last()?, IGNORED_FILES) => {}
@@ -142,12 +146,14 @@ impl ScriptTracer<'_, '_> {
         Some(true)
     }
 
+    /// Follows `cp`, `mv` or `ln`, with the result of [`Self::change_files`]. Of a directory, only
+    /// a recursive `cp` is followed, and only if its entries are known.
     fn copy(&mut self, name: &str, words: &[&str]) -> Option<bool> {
         let (options, paths) = split_options(words, "afnprsvLR")?;
         let (target, sources) = paths.split_last()?;
         for source in sources {
-            let is_into = target.ends_with('/') || self.files.has_directory(target);
-            let path = if is_into {
+            let is_into_directory = target.ends_with('/') || self.files.has_directory(target);
+            let path = if is_into_directory {
                 format!("{target}/{}", file_name(source))
             } else {
                 (*target).to_owned()
@@ -155,6 +161,7 @@ impl ScriptTracer<'_, '_> {
             if path_below(&self.files.absolute(&path), &self.files.absolute(source)).is_some() {
                 return None;
             }
+
             if self.files.has_directory(source) {
                 if name != "cp"
                     || !options.contains(['a', 'r', 'R'])
@@ -173,6 +180,7 @@ impl ScriptTracer<'_, '_> {
                 }
                 continue;
             }
+
             let text = self.read(source);
             if options.contains('n') && self.files.exists(&path)? {
                 continue;
@@ -182,6 +190,7 @@ impl ScriptTracer<'_, '_> {
                 self.remove(source);
             }
         }
+
         // A copy is only a guess for a link, which also shows later changes.
         (name != "ln").then_some(true)
     }

@@ -26,12 +26,8 @@ impl ScriptTracer<'_, '_> {
                     .ok()?;
                 let index = number.checked_sub(1)?;
                 self.take_input().map_lines(|line| {
-                    Some(
-                        line.split_whitespace()
-                            .nth(index)
-                            .unwrap_or_default()
-                            .to_owned(),
-                    )
+                    let field = line.split_whitespace().nth(index).unwrap_or_default();
+                    Some(field.to_owned())
                 })
             }
             ("head", ["-1" | "-n1"] | ["-n", "1"]) => {
@@ -43,9 +39,12 @@ impl ScriptTracer<'_, '_> {
                     .unwrap_or_default()
             }
             ("seq", [first, last]) => {
-                let (first, last): (u32, u32) = (first.parse().ok()?, last.parse().ok()?);
-                let numbers =
-                    (last.saturating_sub(first) < MAX_SEQUENCE).then_some(first..=last)?;
+                let first: u32 = first.parse().ok()?;
+                let last: u32 = last.parse().ok()?;
+                if last.saturating_sub(first) >= MAX_SEQUENCE {
+                    return None;
+                }
+                let numbers = first..=last;
                 FileText::new(
                     &self.place,
                     &numbers.map(|number| format!("{number}\n")).join(""),
@@ -66,6 +65,7 @@ impl ScriptTracer<'_, '_> {
                 .map_lines(|line| Some(self.substitute_environment(line))),
             _ => return None,
         };
+
         self.print_file(&output);
         Some(true)
     }
@@ -96,10 +96,12 @@ impl ScriptTracer<'_, '_> {
     /// Follows `-c1-N` or `-dX -fN`, whose words are joined in `options`.
     fn cut(&mut self, options: &str) -> Option<FileText> {
         if let Some(length) = options.strip_prefix("-c1-") {
-            let (length, input) = (length.parse().ok()?, self.take_input());
+            let length = length.parse().ok()?;
+            let input = self.take_input();
             self.uses_guess |= is_unknown(&input.concat());
             return Some(input.map_lines(|line| Some(line.chars().take(length).collect())));
         }
+
         let (before, after) = options.split_once("-d")?;
         let (delimiter, after) = after.split_at_checked(1)?;
         let index = format!("{before}{after}")
@@ -107,18 +109,15 @@ impl ScriptTracer<'_, '_> {
             .parse::<usize>()
             .ok()?
             .checked_sub(1)?;
+
         let input = self.take_input();
         self.uses_guess |= delimiter != " " && is_unknown(&input.concat());
         Some(input.map_lines(|line| {
+            if !line.contains(delimiter) {
+                return Some(line.to_owned());
+            }
             let field = line.split(delimiter).nth(index).unwrap_or_default();
-            Some(
-                if line.contains(delimiter) {
-                    field
-                } else {
-                    line
-                }
-                .to_owned(),
-            )
+            Some(field.to_owned())
         }))
     }
 

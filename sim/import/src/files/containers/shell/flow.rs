@@ -81,13 +81,21 @@ impl ScriptTracer<'_, '_> {
         let may_be_skipped = self.may_be_skipped();
         let was_guessed = replace(&mut self.shell.is_in_guessed_branch, may_be_skipped);
         let earlier = self.shell.possible_jump.take();
-        let success = run(self).filter(|_| self.shell.possible_jump.is_none());
+        let mut success = run(self);
+
+        // After a jump that may have happened, neither the status nor a later jump is certain.
         let shell = &mut self.shell;
         if shell.possible_jump.is_some() {
+            success = None;
             shell.possible_jump = shell.possible_jump.max(shell.jump.take());
         }
-        shell.jump.take_if(|made| *made <= jump);
-        shell.possible_jump = shell.possible_jump.filter(|made| *made > jump).max(earlier);
+
+        // Only a jump that leads further out remains in effect.
+        shell.jump.take_if(|pending| *pending <= jump);
+        shell.possible_jump = shell
+            .possible_jump
+            .filter(|pending| *pending > jump)
+            .max(earlier);
         shell.is_in_guessed_branch = was_guessed;
         success
     }
@@ -179,13 +187,16 @@ impl ScriptTracer<'_, '_> {
         success.map(|success| success != pipeline.is_negated)
     }
 
+    /// Runs a pipeline. Its status is that of the last command, or with `pipefail` that of all.
     fn run_piped(&mut self, commands: &[ShellCommand]) -> CommandSuccess {
-        let (mut last, mut all) = (None, Some(true));
+        let mut last = None;
+        let mut all = Some(true);
         for command in commands {
             (last, self.input) =
                 self.capture(|tracer| tracer.in_subshell(|tracer| tracer.run_command(command)));
             all = combine(true, all, last);
         }
+
         let piped = take(&mut self.input);
         self.output.is_guess |= piped.is_guess;
         self.print_file(&piped.text);
@@ -214,15 +225,19 @@ impl ScriptTracer<'_, '_> {
         success
     }
 
+    /// Runs a command without its redirections.
     fn run_form(&mut self, form: &ShellForm) -> CommandSuccess {
         match form {
             ShellForm::Simple(words) => self.run_simple(words, &[]),
             ShellForm::Test(words) => self.test_extended(words),
             ShellForm::Arithmetic(expression) => {
                 self.require_bash();
-                self.calculate(expression)
-                    .filter(|_| !self.uses_guess)
-                    .map(|value| value != 0)
+                let value = self.calculate(expression)?;
+                if self.uses_guess {
+                    None
+                } else {
+                    Some(value != 0)
+                }
             }
             ShellForm::Group(body) => self.run_list(body),
             ShellForm::Subshell(body) => self.in_subshell(|tracer| tracer.run_list(body)),
@@ -269,11 +284,12 @@ impl ScriptTracer<'_, '_> {
                 Some(true) => return self.run_list(body),
                 Some(false) => {}
                 None => {
+                    // The condition is not known, so both ways are followed as guesses.
                     let taken = self.run_guessed(|tracer| tracer.run_list(body));
                     let other = self.run_guessed(|tracer| {
                         tracer.nested(|tracer| tracer.choose(branches, holds))
                     });
-                    return taken.filter(|_| taken == other);
+                    return if taken == other { taken } else { None };
                 }
             }
         }
@@ -339,34 +355,37 @@ impl ScriptTracer<'_, '_> {
         self.shell.jump = Some(ShellJump::Exit);
     }
 
+    /// Calls `run` with its input and output redirected. Standard error is not followed.
     pub(super) fn redirect(
         &mut self,
         redirections: &[ShellRedirection],
         run: impl FnOnce(&mut Self) -> CommandSuccess,
     ) -> CommandSuccess {
-        let (mut outer_input, mut path) = (None, None);
+        let mut outer_input = None;
+        let mut path = None;
         for redirection in redirections {
             let target = self.expand_unsplit(&redirection.target);
             match (redirection.descriptor, redirection.operator) {
                 (None, "<" | "<<" | "<<-" | "<<<") => {
                     let text = self.read_redirected(redirection, target);
-                    outer_input.get_or_insert(replace(
-                        &mut self.input,
-                        ShellStream {
-                            text,
-                            is_guess: self.uses_guess,
-                        },
-                    ));
+                    let input = ShellStream {
+                        text,
+                        is_guess: self.uses_guess,
+                    };
+                    let previous = replace(&mut self.input, input);
+                    outer_input.get_or_insert(previous);
                 }
                 (Some('2'), _) if target == "1" || target.starts_with("/dev/") => {}
                 (None | Some('1'), ">&") if target == "2" => path = Some("/dev/stderr".to_owned()),
                 (None | Some('1'), operator @ (">" | ">>" | "&>" | "&>>")) => {
+                    // The shell creates or empties the file before the command runs.
                     self.write(&target, &FileText::default(), operator.ends_with(">>"));
                     path = Some(target).filter(|target| target != "/dev/stdout");
                 }
                 _ => self.doubt("has a redirection that init does not follow"),
             }
         }
+
         let success = if let Some(path) = path {
             let path = self.files.absolute(&path);
             let (success, output) = self.capture(run);

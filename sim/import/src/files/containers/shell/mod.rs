@@ -239,10 +239,12 @@ impl ScriptTracer<'_, '_> {
     }
 
     fn set_variable(&mut self, name: &str, items: Vec<String>) {
-        let (is_guess, may_be_skipped) = (self.is_guessing(), self.may_be_skipped());
+        let is_guess = self.is_guessing();
+        let may_be_skipped = self.may_be_skipped();
         if !self.spend(items.iter().map(|item| item.len() + OVERHEAD).sum()) {
             return;
         }
+
         let variable = self
             .shell
             .variables

@@ -16,7 +16,8 @@ fn compile(pattern: &str) -> Option<Regex> {
 }
 
 pub fn compile_glob(glob: &str) -> Option<Regex> {
-    let (mut pattern, mut chars) = (String::new(), glob.chars());
+    let mut pattern = String::new();
+    let mut chars = glob.chars();
     while let Some(char) = chars.next() {
         pattern += &match char {
             '*' => ".*".to_owned(),
@@ -32,9 +33,12 @@ pub fn compile_glob(glob: &str) -> Option<Regex> {
     compile(&format!("^{pattern}$"))
 }
 
+/// Compiles a basic or an extended regular expression. A basic one escapes the `OPERATORS` to
+/// make them special, and an extended one to make them literal.
 pub fn compile_posix(expression: &str, is_extended: bool) -> Option<Regex> {
     const OPERATORS: &str = "(){}+?|";
-    let (mut pattern, mut chars) = (String::new(), expression.chars());
+    let mut pattern = String::new();
+    let mut chars = expression.chars();
     while let Some(char) = chars.next() {
         let is_escaped = char == '\\';
         let char = if is_escaped { chars.next()? } else { char };
@@ -50,6 +54,7 @@ pub fn compile_posix(expression: &str, is_extended: bool) -> Option<Regex> {
                 pattern += &translate_class(&mut chars)?;
                 continue;
             }
+            // In a basic expression, an anchor is special only at the edge of a branch.
             '^' => is_extended || pattern.is_empty() || pattern.ends_with(['(', '|']),
             '$' => {
                 is_extended || matches!(chars.as_str().as_bytes(), [] | [b'\\', b')' | b'|', ..])
@@ -57,6 +62,7 @@ pub fn compile_posix(expression: &str, is_extended: bool) -> Option<Regex> {
             '*' => !matches!(&*pattern, "" | "^"),
             _ => char == '.',
         };
+
         // POSIX has no lazy repetition and no flags.
         if is_special && char == '?' && pattern.ends_with(['*', '+', '?', '(']) {
             return None;

@@ -23,31 +23,16 @@ const BITNAMI_SCRIPTS: &str =
 impl ScriptTracer<'_, '_> {
     /// Follows a command that is not the shell's own. `words` are its arguments.
     pub(super) fn call_program(&mut self, command: &[InputLine], words: &[&str]) -> CommandSuccess {
-        let (path, rest) = (&*command[0].text, &command[1..]);
+        let path = &*command[0].text;
+        let rest = &command[1..];
         let name = file_name(path);
         if is_listed(name, SERVERS) {
             return self.start_server(command);
         }
         if let Some(script) = self.files.find_program(path) {
-            let script = script.lines();
-            let interpreter = script
-                .first()
-                .and_then(|line| line.text.strip_prefix("#!"))
-                .unwrap_or("sh");
-            let Some(shell) = interpreter
-                .split([' ', '/'])
-                .find(|word| is_listed(word, SHELLS))
-            else {
-                return self.reject(name);
-            };
-            return self.in_new_shell(shell, |tracer| {
-                tracer.set_options(&Vec::from_iter(
-                    interpreter.split(' ').filter(|word| word.starts_with('-')),
-                ));
-                tracer.set_arguments(words);
-                tracer.run_script(&script)
-            });
+            return self.call_script(name, &script.lines(), words);
         }
+
         let has_background_server = !self.outcome.servers.is_empty();
         match (name, words) {
             _ if is_listed(name, SHELLS) => {
@@ -55,16 +40,16 @@ impl ScriptTracer<'_, '_> {
             }
             ("valkey-cli" | "redis-cli" | "redis-trib.rb" | "redis-trib", _) => {
                 // A guess may stand for any number of words.
-                let more = self
-                    .uses_guess
-                    .then(|| self.place.with_text(UNKNOWN_OUTPUT));
-                self.outcome
-                    .requests
-                    .push(command.iter().cloned().chain(more).collect());
+                let mut request = command.to_vec();
+                if self.uses_guess {
+                    request.push(self.place.with_text(UNKNOWN_OUTPUT));
+                }
+                self.outcome.requests.push(request);
                 return self.print_guess();
             }
             ("sleep", ["infinity"]) | ("tail", ["-f" | "-F", ..]) => self.block_forever(),
             ("wait", _) if has_background_server => self.block_forever(),
+            // These wrappers only start the rest of the command.
             ("nohup" | "tini" | "dumb-init" | "--" | "env", [first, ..])
                 if !first.contains('=') =>
             {
@@ -92,29 +77,57 @@ impl ScriptTracer<'_, '_> {
             ("getent", ["hosts", host]) => self.print(&format!("{} {host}\n", address_of(host))),
             ("sysctl", _) if !words.iter().any(|word| word.contains("ipv4")) => {}
             _ if is_listed(name, HARMLESS) => {}
-            _ => {
-                if let Some(success) = self
-                    .change_files(name, words)
-                    .or_else(|| self.filter(name, words))
-                {
-                    return Some(success).filter(|_| !self.uses_guess);
-                }
-                let is_query = match name {
-                    "awk" => !words.iter().any(|word| {
-                        word.contains(['>', '|']) || word.contains("system") || *word == "-i"
-                    }),
-                    "nc" => words.iter().any(|word| is_listed(word, "-*z*")),
-                    "env" => words.is_empty(),
-                    _ => is_listed(name, QUERIES),
-                };
-                return if is_query {
-                    self.print_guess()
-                } else {
-                    self.call_unknown(command)
-                };
-            }
+            _ => return self.call_tool(name, command, words),
         }
         Some(true)
+    }
+
+    /// Follows the script `name`, if its first line names a shell or no interpreter.
+    fn call_script(&mut self, name: &str, script: &[InputLine], words: &[&str]) -> CommandSuccess {
+        let interpreter = script
+            .first()
+            .and_then(|line| line.text.strip_prefix("#!"))
+            .unwrap_or("sh");
+        let Some(shell) = interpreter
+            .split([' ', '/'])
+            .find(|word| is_listed(word, SHELLS))
+        else {
+            return self.reject(name);
+        };
+
+        let options: Vec<&str> = interpreter
+            .split(' ')
+            .filter(|word| word.starts_with('-'))
+            .collect();
+        self.in_new_shell(shell, |tracer| {
+            tracer.set_options(&options);
+            tracer.set_arguments(words);
+            tracer.run_script(script)
+        })
+    }
+
+    /// Follows a file command or a filter. Of a tool that only prints, the output is a guess.
+    fn call_tool(&mut self, name: &str, command: &[InputLine], words: &[&str]) -> CommandSuccess {
+        if let Some(success) = self
+            .change_files(name, words)
+            .or_else(|| self.filter(name, words))
+        {
+            return if self.uses_guess { None } else { Some(success) };
+        }
+
+        let is_query = match name {
+            "awk" => !words
+                .iter()
+                .any(|word| word.contains(['>', '|']) || word.contains("system") || *word == "-i"),
+            "nc" => words.iter().any(|word| is_listed(word, "-*z*")),
+            "env" => words.is_empty(),
+            _ => is_listed(name, QUERIES),
+        };
+        if is_query {
+            self.print_guess()
+        } else {
+            self.call_unknown(command)
+        }
     }
 
     /// Stands for a command that may change anything.
@@ -177,10 +190,14 @@ impl ScriptTracer<'_, '_> {
     fn run_shell(&mut self, arguments: &[InputLine], words: &[&str]) -> CommandSuccess {
         let words = self.set_options(words);
         let operands = &arguments[arguments.len() - words.len()..];
-        let (script, skipped) = match operands
-            .first()
-            .filter(|_| !self.shell.options.contains('s'))
-        {
+
+        // With `-s`, the script comes from standard input, and every operand is an argument.
+        let source = if self.shell.options.contains('s') {
+            None
+        } else {
+            operands.first()
+        };
+        let (script, skipped) = match source {
             Some(script) if self.shell.options.contains('c') => {
                 // Bash and BusyBox replace themselves with the last command. Debian's Dash does not.
                 self.shell.parent_shells -= usize::from(!self.shell.is_dash);
@@ -197,6 +214,7 @@ impl ScriptTracer<'_, '_> {
             }
             None => (self.take_input().lines(), 0),
         };
+
         if self.uses_guess {
             self.require_certainty();
         }
@@ -204,6 +222,8 @@ impl ScriptTracer<'_, '_> {
         self.run_script(&script)
     }
 
+    /// Records a server's command, with the files as it finds them. Unless the server becomes a
+    /// daemon, the command never returns.
     fn start_server(&mut self, command: &[InputLine]) -> CommandSuccess {
         let has = |command: &[InputLine], options| {
             command.iter().any(|word| is_listed(&word.text, options))
@@ -211,11 +231,13 @@ impl ScriptTracer<'_, '_> {
         if has(command, "--version -v") {
             return self.print_guess();
         }
+
         let input = self.take_input();
         self.require_certainty();
         if !self.spend(OVERHEAD * OVERHEAD * (self.files.contents.len() + 1)) {
             return None;
         }
+
         let mut files = self.files.clone();
         files.write(STANDARD_INPUT, input);
         let is_daemon = self.daemonizes(command);
@@ -226,6 +248,7 @@ impl ScriptTracer<'_, '_> {
             is_background,
             is_below_shell: is_background || self.shell.parent_shells > 0,
         };
+
         // Only guessed branches start a second server in the foreground. That of a replica is the
         // better guess, because the first pod becomes the primary anyway.
         let earlier = self
@@ -237,6 +260,7 @@ impl ScriptTracer<'_, '_> {
                 .filter(|earlier| has(&earlier.command, "--replicaof --slaveof"))
                 .unwrap_or(server),
         );
+
         if !is_daemon {
             self.block_forever();
         }

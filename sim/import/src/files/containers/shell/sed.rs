@@ -28,16 +28,21 @@ enum SedAction {
 }
 
 impl ScriptTracer<'_, '_> {
-    /// Returns `None` if the call is outside the subset.
+    /// Follows a call of `sed`. Returns `None` if it is outside the subset.
     pub(super) fn run_sed(&mut self, mut words: &[&str]) -> Option<()> {
-        let (mut scripts, mut paths) = (Vec::new(), Vec::new());
-        let (mut is_in_place, mut is_extended) = (false, false);
+        let mut scripts = Vec::new();
+        let mut paths = Vec::new();
+        let mut is_in_place = false;
+        let mut is_extended = false;
         while let Some(&word) = words.split_off_first() {
             match word {
                 "-e" => scripts.push(*words.split_off_first()?),
                 "-i" | "-i.bak" => is_in_place = true,
                 "-E" | "-r" => is_extended = true,
-                "-Ei" | "-ri" => (is_in_place, is_extended) = (true, true),
+                "-Ei" | "-ri" => {
+                    is_in_place = true;
+                    is_extended = true;
+                }
                 _ if word.starts_with('-') => return None,
                 _ => paths.push(word),
             }
@@ -45,6 +50,7 @@ impl ScriptTracer<'_, '_> {
         if scripts.is_empty() && !paths.is_empty() {
             scripts.push(paths.remove(0));
         }
+
         // This idiom gives a cluster node its pod's new address.
         if is_in_place
             && let ([script], [path]) = (&scripts[..], &paths[..])
@@ -55,6 +61,7 @@ impl ScriptTracer<'_, '_> {
             self.files.updates_own_address = true;
             return Some(());
         }
+
         let commands = parse(&scripts.join("\n"), is_extended);
         if !is_in_place {
             let input = self.read_all(&paths);
@@ -68,6 +75,7 @@ impl ScriptTracer<'_, '_> {
             self.print_file(&output);
             return commands.map(drop);
         }
+
         for path in paths {
             if self.files.is_mount_point(path) {
                 self.doubt("runs `sed -i` on a mounted file, which cannot be replaced");
@@ -79,45 +87,60 @@ impl ScriptTracer<'_, '_> {
         Some(())
     }
 
+    /// Applies `commands` to each line of `input`. Returns `None` if that is too much work.
     fn edit(&mut self, commands: &[(SedAddress, SedAction)], input: &FileText) -> Option<FileText> {
-        let (mut output, total) = (FileText::default(), input.iter().len());
+        let mut output = FileText::default();
+        let total = input.iter().len();
         for (number, line) in (1..).zip(input.iter()) {
-            let (text, mut end) = line.text.split_at(line.text.trim_end_matches('\n').len());
-            let (mut before, mut text, mut after) = (String::new(), text.to_owned(), String::new());
+            let (text, mut line_end) = line.text.split_at(line.text.trim_end_matches('\n').len());
+            let mut text = text.to_owned();
+            let mut inserted = String::new();
+            let mut appended = String::new();
+
             for (address, action) in commands {
-                self.spend(text.len() + 1).then_some(())?;
+                if !self.spend(text.len() + 1) {
+                    return None;
+                }
                 let applies = match address {
                     SedAddress::All => true,
                     SedAddress::Line(wanted) => number == *wanted,
                     SedAddress::Last => number == total,
                     SedAddress::Matching(pattern) => pattern.is_match(&text),
                 };
+                if !applies {
+                    continue;
+                }
+
                 match action {
-                    _ if !applies => {}
                     SedAction::Substitute {
                         pattern,
                         replacement,
                         limit,
                     } => {
                         if pattern.is_match(&text) {
-                            self.spend((text.len() + 1).saturating_mul(replacement.len()))
-                                .then_some(())?;
+                            if !self.spend((text.len() + 1).saturating_mul(replacement.len())) {
+                                return None;
+                            }
                             text = pattern.replacen(&text, *limit, replacement).into_owned();
                         }
                     }
-                    SedAction::Insert(added) => before += added,
+                    SedAction::Insert(added) => inserted += added,
                     SedAction::Append(added) => {
-                        after += added;
-                        end = "\n";
+                        appended += added;
+                        line_end = "\n";
                     }
                     SedAction::Change(new) => {
-                        (text, end) = (new.clone(), "");
+                        text = new.clone();
+                        line_end = "";
                         break;
                     }
                 }
             }
-            let edited = before + &text + end + &after;
-            self.spend(edited.len()).then_some(())?;
+
+            let edited = inserted + &text + line_end + &appended;
+            if !self.spend(edited.len()) {
+                return None;
+            }
             output.append(&FileText::new(&line.place, &edited));
         }
         Some(output)
@@ -127,15 +150,19 @@ impl ScriptTracer<'_, '_> {
 fn parse(mut script: &str, is_extended: bool) -> Option<Vec<(SedAddress, SedAction)>> {
     // An empty pattern repeats the previous one, and POSIX prefers the longest alternative.
     let compile = |pattern: String| {
+        if pattern.is_empty() || pattern.contains('|') {
+            return None;
+        }
         compile_posix(&pattern, is_extended)
-            .filter(|_| !pattern.is_empty() && !pattern.contains('|'))
     };
+
     let mut commands = Vec::new();
     loop {
         script = script.trim_start_matches([';', ' ', '\n']);
         if script.is_empty() {
             return Some(commands);
         }
+
         let (position, rest) =
             script.split_at(script.find(|char: char| !char.is_ascii_digit() && char != '$')?);
         script = rest;
@@ -148,6 +175,7 @@ fn parse(mut script: &str, is_extended: bool) -> Option<Vec<(SedAddress, SedActi
             "$" => SedAddress::Last,
             number => SedAddress::Line(number.parse().ok()?),
         };
+
         let (letter, rest) = script.trim_start().split_at_checked(1)?;
         script = rest;
         let action = match letter {
@@ -162,7 +190,12 @@ fn parse(mut script: &str, is_extended: bool) -> Option<Vec<(SedAddress, SedActi
                 let replacement = translate_replacement(&take_delimited(&mut script, delimiter)?)?;
                 let flags;
                 (flags, script) = script.split_once([';', '\n']).unwrap_or((script, ""));
-                let limit = ["g", ""].iter().position(|known| *known == flags.trim())?;
+                // A limit of 0 replaces every match.
+                let limit = match flags.trim() {
+                    "g" => 0,
+                    "" => 1,
+                    _ => return None,
+                };
                 SedAction::Substitute {
                     pattern,
                     replacement,
@@ -177,7 +210,8 @@ fn parse(mut script: &str, is_extended: bool) -> Option<Vec<(SedAddress, SedActi
 
 /// Takes the text up to an unescaped `delimiter`.
 fn take_delimited(script: &mut &str, delimiter: char) -> Option<String> {
-    let (mut text, mut chars) = (String::new(), script.chars());
+    let mut text = String::new();
+    let mut chars = script.chars();
     loop {
         match chars.next().filter(|char| *char != '\n')? {
             '\\' => text.extend(['\\', chars.next()?]),
@@ -201,11 +235,14 @@ fn take_text(script: &mut &str) -> Option<String> {
     (!text.is_empty() && !text.contains('\\')).then(|| format!("{text}\n"))
 }
 
+/// Translates the replacement of an `s` command into the syntax of the `regex` crate.
 fn translate_replacement(text: &str) -> Option<String> {
-    let (mut replacement, mut chars) = (String::new(), text.chars());
+    let mut replacement = String::new();
+    let mut chars = text.chars();
     while let Some(char) = chars.next() {
         let is_escaped = char == '\\';
-        match (is_escaped, if is_escaped { chars.next()? } else { char }) {
+        let char = if is_escaped { chars.next()? } else { char };
+        match (is_escaped, char) {
             (_, '$') => replacement += "$$",
             (false, '&') => replacement += "${0}",
             (true, 'n') => replacement.push('\n'),

@@ -72,12 +72,16 @@ pub fn parse(lines: &[InputLine]) -> Vec<Result<ShellStatement, InputPlace>> {
         open_documents: Vec::new(),
         depth: 0,
     };
-    let (mut statements, mut errors) = (Vec::new(), 0);
+
+    let mut statements = Vec::new();
+    let mut errors = 0;
     parser.skip_lines();
     while !parser.rest.is_empty() && errors < MAX_ERRORS {
-        let (start, place) = (parser.rest, parser.place());
+        let start = parser.rest;
+        let place = parser.place();
         let statement = parser.parse_statement();
         if statement.is_none() {
+            // Start afresh on the line after the one where the statement began.
             parser.rest = start.split_once('\n').unwrap_or_default().1;
             parser.open_documents.clear();
             parser.depth = 0;
@@ -180,11 +184,14 @@ impl<'t> ShellParser<'t> {
     }
 
     fn parse_until(&mut self, closer: &str) -> Option<Vec<ShellStatement>> {
-        self.parse_list().filter(|_| self.accept(closer))
+        let statements = self.parse_list()?;
+        self.accept(closer).then_some(statements)
     }
 
+    /// Parses pipelines that `&&` or `||` join, and the `&`, `;` or other token that ends them.
     fn parse_statement(&mut self) -> Option<ShellStatement> {
-        let (mut pipelines, mut runs_after) = (Vec::new(), true);
+        let mut pipelines = Vec::new();
+        let mut runs_after = true;
         loop {
             let is_negated = self.accept_keyword("!");
             let mut commands = vec![self.parse_command()?];
@@ -203,6 +210,7 @@ impl<'t> ShellParser<'t> {
             }
             self.skip_lines();
         }
+
         let is_background = self.accept("&");
         let has_ended = is_background
             || self.is_at(";;")
@@ -216,12 +224,16 @@ impl<'t> ShellParser<'t> {
         })
     }
 
+    /// Parses a simple command, a compound one or a function's definition, with its redirections.
     fn parse_command(&mut self) -> Option<ShellCommand> {
         self.depth += 1;
         if self.depth > MAX_NESTING || CLOSERS.contains(&self.peek_word()) {
             return None;
         }
-        let (place, mut form, mut redirections) = (self.place(), self.parse_form()?, Vec::new());
+
+        let place = self.place();
+        let mut form = self.parse_form()?;
+        let mut redirections = Vec::new();
         loop {
             if let Some(redirection) = self.parse_redirection() {
                 redirections.push(redirection);
@@ -233,6 +245,7 @@ impl<'t> ShellParser<'t> {
                 break;
             }
         }
+
         if let ShellForm::Simple(words) = &form {
             match &words[..] {
                 [] if redirections.is_empty() => return None,
@@ -240,6 +253,7 @@ impl<'t> ShellParser<'t> {
                 _ => {}
             }
         }
+
         self.depth -= 1;
         Some(ShellCommand {
             place,
@@ -313,7 +327,11 @@ impl<'t> ShellParser<'t> {
     }
 
     fn parse_case(&mut self) -> Option<ShellForm> {
-        let subject = self.take_word().filter(|_| self.accept_keyword("in"))?;
+        let subject = self.take_word()?;
+        if !self.accept_keyword("in") {
+            return None;
+        }
+
         let mut branches = Vec::new();
         self.skip_lines();
         while !self.accept_keyword("esac") {
@@ -322,7 +340,10 @@ impl<'t> ShellParser<'t> {
             while self.accept("|") {
                 patterns.push(self.take_word()?);
             }
-            branches.push((self.accept(")").then_some(patterns)?, self.parse_list()?));
+            if !self.accept(")") {
+                return None;
+            }
+            branches.push((patterns, self.parse_list()?));
             self.accept(";;");
             self.skip_lines();
         }
@@ -330,7 +351,10 @@ impl<'t> ShellParser<'t> {
     }
 
     fn parse_for(&mut self) -> Option<ShellForm> {
-        let name = self.take_word().filter(|_| self.accept_keyword("in"))?;
+        let name = self.take_word()?;
+        if !self.accept_keyword("in") {
+            return None;
+        }
         let words = std::iter::from_fn(|| self.take_word()).collect();
         self.accept(";");
         self.parse_until("do")?;
@@ -382,12 +406,16 @@ pub fn unit_length(text: &str) -> usize {
     while let Some((_, char)) = chars.next() {
         let inside = closers.last().copied();
         match char {
-            _ if inside == Some(char) => drop(closers.pop()),
+            _ if inside == Some(char) => {
+                closers.pop();
+            }
             _ if inside == Some('\'') => {}
-            '\\' => drop(chars.next()),
-            '$' if chars.next_if(|it| it.1 == '{').is_some() => closers.push('}'),
-            '$' if chars.next_if(|it| it.1 == '(').is_some() => closers.push(')'),
-            '=' if inside.is_none() && chars.next_if(|it| it.1 == '(').is_some() => {
+            '\\' => {
+                chars.next();
+            }
+            '$' if chars.next_if(|(_, next)| *next == '{').is_some() => closers.push('}'),
+            '$' if chars.next_if(|(_, next)| *next == '(').is_some() => closers.push(')'),
+            '=' if inside.is_none() && chars.next_if(|(_, next)| *next == '(').is_some() => {
                 closers.push(')')
             }
             '(' if inside == Some(')') => closers.push(')'),

@@ -42,7 +42,9 @@ enum WordQuoting {
 impl ScriptTracer<'_, '_> {
     /// Returns the arguments that `word` stands for.
     pub(super) fn expand(&mut self, word: &str) -> Vec<String> {
-        let (mut fields, mut open) = (Vec::new(), None::<String>);
+        let mut fields = Vec::new();
+        // The field that is being built. Even an empty quotation begins one.
+        let mut open: Option<String> = None;
         let mut unquoted = String::new();
         for part in self.expand_parts(word, WordQuoting::None) {
             match &part {
@@ -50,6 +52,7 @@ impl ScriptTracer<'_, '_> {
                     open.get_or_insert_default().push_str(text)
                 }
                 WordPart::Expanded(text) => {
+                    // Only the default separators are followed.
                     self.uses_guess |= self.shell.variables.get("IFS").is_some();
                     for char in text.chars() {
                         if " \t\n".contains(char) {
@@ -66,13 +69,14 @@ impl ScriptTracer<'_, '_> {
             }
         }
         fields.extend(open);
+
+        // Brace expansion, tilde expansion, and globs other than `*` are not followed.
         let has_braces =
             unquoted.contains('{') && (unquoted.contains(',') || unquoted.contains(".."));
-        self.uses_guess |= has_braces
-            || word == "~"
-            || word.starts_with("~/")
-            || unquoted.contains('?')
-            || unquoted.contains('[') && unquoted.contains(']');
+        let has_tilde = word == "~" || word.starts_with("~/");
+        let has_class = unquoted.contains('[') && unquoted.contains(']');
+        self.uses_guess |= has_braces || has_tilde || has_class || unquoted.contains('?');
+
         if !self.spend(fields.len() * OVERHEAD) {
             return Vec::new();
         }
@@ -124,6 +128,8 @@ impl ScriptTracer<'_, '_> {
         parts.iter().map(escape).collect()
     }
 
+    /// Expands the escapes, quotations, parameters and substitutions of a word. Outside quotes, the
+    /// result of an expansion is marked, because it is still to be split into fields.
     fn expand_parts(&mut self, mut rest: &str, quoting: WordQuoting) -> Vec<WordPart> {
         let is_bare = quoting == WordQuoting::None;
         let literal = if is_bare {
@@ -136,6 +142,7 @@ impl ScriptTracer<'_, '_> {
         } else {
             WordPart::Quoted
         };
+
         let mut parts = Vec::new();
         while !rest.is_empty() {
             let unit;
@@ -145,19 +152,22 @@ impl ScriptTracer<'_, '_> {
                     .and_then(|inner: &str| inner.strip_suffix(close))
             };
             let start = parts.len();
+
             if let Some(escaped) = unit.strip_prefix('\\') {
                 let is_escape = is_bare
                     || "$`\\".contains(escaped)
-                    || escaped == "\"" && quoting == WordQuoting::Double;
-                parts.extend(
-                    (escaped != "\n").then(|| {
-                        WordPart::Quoted(if is_escape { escaped } else { unit }.to_owned())
-                    }),
-                );
+                    || (escaped == "\"" && quoting == WordQuoting::Double);
+                // A backslash before a line end only continues the line.
+                if escaped != "\n" {
+                    let text = if is_escape { escaped } else { unit };
+                    parts.push(WordPart::Quoted(text.to_owned()));
+                }
             } else if let Some(text) = inside("'", "'") {
                 parts.push(WordPart::Quoted(text.to_owned()));
             } else if let Some(text) = inside("\"", "\"") {
-                parts.extend(text.is_empty().then(|| WordPart::Quoted(String::new())));
+                if text.is_empty() {
+                    parts.push(WordPart::Quoted(String::new()));
+                }
                 parts.extend(self.nested(|tracer| tracer.expand_parts(text, WordQuoting::Double)));
             } else if let Some(text) = inside("$'", "'") {
                 self.require_bash();
@@ -174,29 +184,23 @@ impl ScriptTracer<'_, '_> {
                 inside("${", "}").or(unit.strip_prefix('$').filter(|name| !name.is_empty()))
             {
                 let value = self.nested(|tracer| tracer.expand_parameter(expression, quoting));
-                parts.extend(
-                    value
-                        .unwrap_or_else(|| vec![WordPart::Bare(self.guess())])
-                        .into_iter()
-                        .map(|part| {
-                            if let WordPart::Bare(text) = part {
-                                expanded(text)
-                            } else {
-                                part
-                            }
-                        }),
-                );
+                for part in value.unwrap_or_else(|| vec![WordPart::Bare(self.guess())]) {
+                    if let WordPart::Bare(text) = part {
+                        parts.push(expanded(text));
+                    } else {
+                        parts.push(part);
+                    }
+                }
             } else {
                 self.uses_guess |= unit.starts_with('`');
                 parts.push(literal(unit.to_owned()));
             }
-            if !self.spend(
-                unit.len()
-                    + parts[start..]
-                        .iter()
-                        .map(|part| part.text().len() + OVERHEAD)
-                        .sum::<usize>(),
-            ) {
+
+            let added: usize = parts[start..]
+                .iter()
+                .map(|part| part.text().len() + OVERHEAD)
+                .sum();
+            if !self.spend(unit.len() + added) {
                 break;
             }
         }
@@ -243,13 +247,16 @@ impl ScriptTracer<'_, '_> {
             self.uses_guess |= variable.is_guess;
             return variable.items.to_vec();
         }
+
         if let Ok(position @ 1..) = name.parse::<usize>() {
-            return Vec::from_iter(self.look_up("@").into_iter().nth(position - 1));
+            let argument = self.look_up("@").into_iter().nth(position - 1);
+            return argument.into_iter().collect();
         }
         // Kubernetes adds variables for each Service.
         if let Some(service) = name.strip_suffix("_SERVICE_HOST") {
             return vec![address_of(&service.to_ascii_lowercase().replace('_', "-"))];
         }
+
         vec![match name {
             "@" => return Vec::new(),
             "*" => self.look_up("@").join(" "),
@@ -290,27 +297,28 @@ impl ScriptTracer<'_, '_> {
                     .collect(),
             );
         }
+
         if let Some((index, tail)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             items = if index == "*" {
                 vec![items.join(" ")]
             } else {
-                Vec::from_iter(
-                    items
-                        .get(usize::try_from(self.calculate(index)?).ok()?)
-                        .cloned(),
-                )
+                let index = usize::try_from(self.calculate(index)?).ok()?;
+                items.get(index).cloned().into_iter().collect()
             };
             rest = tail;
         }
+        if name == "@" {
+            return None;
+        }
+
+        // With a colon before the operator, an empty variable counts as not set.
+        let has_colon = rest.starts_with(':');
         let value = items
             .into_iter()
             .next()
-            .filter(|value| name != "@" && !(rest.starts_with(':') && value.is_empty()));
-        let text = match (
-            rest.strip_prefix(':').unwrap_or(rest).split_at_checked(1),
-            value,
-        ) {
-            _ if name == "@" => return None,
+            .filter(|value| !(has_colon && value.is_empty()));
+        let operator_and_word = rest.strip_prefix(':').unwrap_or(rest).split_at_checked(1);
+        let text = match (operator_and_word, value) {
             (None, value) if rest.is_empty() => {
                 if value.is_none() && self.shell.options.contains('u') {
                     self.doubt("stops at a variable that is not set");
@@ -338,7 +346,7 @@ impl ScriptTracer<'_, '_> {
                 self.doubt("stops at a variable that is not set");
                 return None;
             }
-            (Some(("#" | "%", _)), value) if !rest.starts_with(':') => {
+            (Some(("#" | "%", _)), value) if !has_colon => {
                 self.strip_pattern(&value.unwrap_or_default(), rest)?
             }
             _ => return None,
