@@ -172,13 +172,18 @@ pub fn command() -> clap::Command {
 fn match_arguments() -> Result<ArgMatches, clap::Error> {
     let matches = command().try_get_matches();
     let may_be_inputs = matches.as_ref().map_or(true, |matches| {
-        let own = matches.subcommand().map(|(_, own)| own);
-        let first = own.and_then(|it| it.try_get_one::<String>(ProgramArguments::TRAILING).ok()?);
-        first.is_some_and(|word| is_input_file(word))
+        let subcommand = matches.subcommand().map(|(_, arguments)| arguments);
+        let first_word = subcommand.and_then(|arguments| {
+            arguments
+                .try_get_one::<String>(ProgramArguments::TRAILING)
+                .ok()?
+        });
+        first_word.is_some_and(|word| is_input_file(word))
     });
     if !may_be_inputs {
         return matches;
     }
+
     // Clap cannot remove an argument, but one that has a long name is no longer positional.
     let disable = |argument: Arg| {
         if argument.get_id() == ProgramArguments::TRAILING {
@@ -187,7 +192,7 @@ fn match_arguments() -> Result<ArgMatches, clap::Error> {
             argument
         }
     };
-    let without_program = command().mut_subcommands(|own| own.mut_args(disable));
+    let without_program = command().mut_subcommands(|subcommand| subcommand.mut_args(disable));
     without_program.try_get_matches().or(matches)
 }
 
@@ -206,11 +211,14 @@ pub fn parse() -> Result<Cli, ExitCode> {
     cli.map_err(print_help_or_error)
 }
 
+/// Prints what clap returned instead of arguments: a usage error to standard error, or the help or
+/// the version to standard output.
 fn print_help_or_error(error: clap::Error) -> ExitCode {
     // The message quotes arguments, and a line break in a file name must not forge a line.
     let escaped = std::env::args_os()
         .map(|argument| escape(&argument.to_string_lossy()))
         .collect_vec();
+
     // Parsing has stopped, so the options that shape the message are read from the words.
     let words = || {
         escaped
@@ -223,7 +231,10 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
         .nth(1)
         .and_then(|name| ColorMode::from_str(name, false).ok());
     let color = MESSAGE_COLOR.get_or_init(|| color.unwrap_or(ColorMode::Auto));
-    let is_short = escaped.len() == 1 || (!error.use_stderr() && words().contains(&"-h"));
+
+    // Parse the escaped words again, with the abridged help for `-h` or no arguments at all.
+    let wants_short_help = !error.use_stderr() && words().contains(&"-h");
+    let is_short = escaped.len() == 1 || wants_short_help;
     let program = if is_short {
         crate::help::abridge(command())
     } else {
@@ -236,6 +247,7 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
         .unwrap_or(error);
     crate::hints::improve(&mut error, &program, &escaped);
     let text = render_error(&error);
+
     if error.use_stderr() {
         print_usage_error(&text);
         return if words().contains(&"--git-bisect") {
@@ -244,6 +256,7 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
             Exit::Usage.into()
         };
     }
+
     let mut stdout = stdout();
     let printed = if color.applies(stdout.is_terminal()) {
         write!(stdout, "{}", text.ansi())

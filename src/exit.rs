@@ -57,10 +57,12 @@ impl Exit {
 /// Returns the count of the client programs without a command, unless a program's failure may be the
 /// reason.
 pub fn idle_programs<T>(causes: &Causes<T>) -> Option<&T> {
-    let idle = causes
+    if causes.contains_key(CheckId::ProgramFailed.name()) {
+        return None;
+    }
+    causes
         .get(CheckId::NotJudged.name())?
-        .get(Cause::NoCommands.name());
-    idle.filter(|_| !causes.contains_key(CheckId::ProgramFailed.name()))
+        .get(Cause::NoCommands.name())
 }
 
 impl From<Exit> for ExitCode {

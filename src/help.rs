@@ -168,24 +168,30 @@ pub fn arrange(program: Command) -> Command {
         .styles(STYLES)
         .help_template(template)
         .mut_args(|option| describe(option, None))
-        .mut_subcommands(|command| {
-            let name = command.get_name().to_owned();
-            // A command's own copy of a global option takes the place of the inherited one.
-            let options = globals.iter().cloned();
-            let command = command.args(options.map(|option| describe(option, Some(&name))));
-            let mut after = render_examples(&name);
-            if let Some(notes) = command.get_after_help() {
-                after = format!("{notes}\n\n{after}");
-            }
-            let ignored = globals
-                .iter()
-                .filter(|option| !option_applies_to(option.get_id().as_str(), &name));
-            let ignored: String = ignored.map(option_synopsis).collect();
-            if !ignored.is_empty() {
-                after = format!("{after}\n\nAccepted but ignored:{ignored}");
-            }
-            command.after_help(after)
-        })
+        .mut_subcommands(|command| arrange_subcommand(command, &globals))
+}
+
+/// Adds the global options to a subcommand's help, and ends it with the examples and the global
+/// options that have no effect there.
+fn arrange_subcommand(command: Command, globals: &[Arg]) -> Command {
+    let name = command.get_name().to_owned();
+    // A command's own copy of a global option takes the place of the inherited one.
+    let options = globals.iter().cloned();
+    let command = command.args(options.map(|option| describe(option, Some(&name))));
+
+    let mut after = render_examples(&name);
+    if let Some(notes) = command.get_after_help() {
+        after = format!("{notes}\n\n{after}");
+    }
+    let ignored: String = globals
+        .iter()
+        .filter(|option| !option_applies_to(option.get_id().as_str(), &name))
+        .map(option_synopsis)
+        .collect();
+    if !ignored.is_empty() {
+        after = format!("{after}\n\nAccepted but ignored:{ignored}");
+    }
+    command.after_help(after)
 }
 
 /// Reduces the help to one screen, for `-h`.
@@ -234,11 +240,10 @@ fn describe(option: Arg, command: Option<&str>) -> Arg {
 
 /// Returns a line break, and a line with the names and values of `option`.
 fn option_synopsis(option: &Arg) -> String {
-    let short = option.get_short().map(|short| format!("-{short},"));
-    let (short, long) = (
-        short.unwrap_or_default(),
-        option.get_long().unwrap_or_default(),
-    );
+    let short = option
+        .get_short()
+        .map_or(String::new(), |short| format!("-{short},"));
+    let long = option.get_long().unwrap_or_default();
     format!("\n  {short:3} --{long}{}", possible_values(option))
 }
 
@@ -274,8 +279,12 @@ fn overview(program: &Command, described: usize) -> String {
 }
 
 fn render_examples(command: &str) -> String {
-    let own = (EXAMPLES.iter()).filter(|example| example.split(' ').next() == Some(command));
-    let lines: Vec<String> = own.map(|example| format!("  rebound {example}")).collect();
+    let examples = EXAMPLES
+        .iter()
+        .filter(|example| example.split(' ').next() == Some(command));
+    let lines: Vec<String> = examples
+        .map(|example| format!("  rebound {example}"))
+        .collect();
     format!("{}\n{}", Style::Bold.apply("Examples:"), lines.join("\n"))
 }
 

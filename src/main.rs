@@ -24,10 +24,12 @@ fn main() -> ExitCode {
     if let Some(code) = rebound_conform::live::trampoline::exec_if_requested(print_message) {
         return code.into();
     }
+
     let cli = match cli::parse() {
         Ok(cli) => cli,
         Err(code) => return code,
     };
+
     panic::install_hook();
     let mut out = Output::new(&cli.global);
     let git_bisect = cli.global.git_bisect;
@@ -40,6 +42,7 @@ fn main() -> ExitCode {
         },
     )
     .and_then(|outcome| outcome);
+
     // Output printed before a failure is still useful.
     let flushed = out.finish(outcome.is_ok());
     let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {

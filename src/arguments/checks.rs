@@ -13,7 +13,9 @@ pub fn one_of<T: Copy + Send + Sync + 'static>(
     all: impl IntoIterator<Item = T>,
     describe: impl Fn(T) -> PossibleValue,
 ) -> impl TypedValueParser<Value = T> {
-    let (all, values): (Vec<_>, Vec<_>) = all.into_iter().map(|it| (it, describe(it))).unzip();
+    let all: Vec<T> = all.into_iter().collect();
+    let values: Vec<_> = all.iter().copied().map(describe).collect();
+
     PossibleValuesParser::new(values.clone()).map(move |name| {
         let index = values.iter().position(|value| value.matches(&name, false));
         all[index.expect("the name is a possible value")]

@@ -108,17 +108,23 @@ impl CiArguments {
         if !self.is_given() {
             return outcome;
         }
+
         let explained = ci_report.explain_problems();
         let outcome = outcome.and_then(|exit| explained.map(|()| exit));
         if let Err(failure) = &outcome {
             ci_report.record_failure(failure);
         }
+
         // Flush first, so that annotations follow the results in a terminal or a log.
         let flushed = out.flush();
         let written = self.write(&ci_report);
         let finished = flushed.and(written);
-        if let (Err(_), Err(second)) = (&outcome, &finished) {
-            print_message(&second.message);
+
+        // Only one failure can be returned, so the other is printed here.
+        if outcome.is_err()
+            && let Err(write_failure) = &finished
+        {
+            print_message(&write_failure.message);
         }
         outcome.and_then(|exit| finished.map(|()| exit))
     }

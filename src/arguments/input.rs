@@ -79,6 +79,7 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
     if session::is_session(path) {
         return Ok(ReportInput::Scenario);
     }
+
     let name = if piped {
         "standard input".to_owned()
     } else {
@@ -97,12 +98,14 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
     } else {
         read_and_recognise(path, piped, &name, expected)?
     };
+
     if let ReportInput::Document(document) = &found {
         warn_if_other_model(&name, document.model());
     }
     Ok(found)
 }
 
+/// Reads the file, or standard input if `piped`, and tells a report from a scenario.
 fn read_and_recognise(
     path: &Path,
     piped: bool,
@@ -113,19 +116,21 @@ fn read_and_recognise(
     let bytes = read_bytes(path, piped).map_err(unreadable)?;
     let text = decode_text(&bytes);
     let json = text.as_ref().map_or(&bytes[..], |text| text.as_bytes());
+
     if json != bytes {
         // The tokens of UTF-16 can be counted only after decoding.
         std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
     }
+
     detect_format(json, expected).or_else(|message| {
         // Results are strict JSON, so any other syntax is for the scenario's loader to judge.
-        let extension = path.extension().and_then(|it| it.to_str());
-        if matches!(extension, Some("jsonc" | "yaml" | "yml"))
-            || text.is_ok_and(|text| {
-                text.len() <= MAX_SCENARIO_BYTES
-                    && resembles_scenario(text.trim_start_matches('\u{feff}'))
-            })
-        {
+        let extension = path.extension().and_then(|extension| extension.to_str());
+        let has_scenario_extension = matches!(extension, Some("jsonc" | "yaml" | "yml"));
+        let looks_like_scenario = |text: &str| {
+            text.len() <= MAX_SCENARIO_BYTES
+                && resembles_scenario(text.trim_start_matches('\u{feff}'))
+        };
+        if has_scenario_extension || text.is_ok_and(|text| looks_like_scenario(&text)) {
             return Ok(ReportInput::Scenario);
         }
         Err(Failure::usage(format!("{name} {message}")))
@@ -160,11 +165,13 @@ fn detect_format(bytes: &[u8], expected: &str) -> Result<ReportInput, String> {
     if bytes.iter().all(u8::is_ascii_whitespace) {
         return Err(format!("is empty: {expected}"));
     }
+
     let syntax_error = |error| describe_syntax_error(bytes, &error, expected);
     if !bytes.trim_ascii_start().starts_with(b"{") {
         let value = serde_json::from_slice(bytes).map_err(syntax_error)?;
         return Err(format!("has {}: {expected}", describe_type(&value)));
     }
+
     let object: JsonFieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
     let header: JsonSchemaTag = serde_json::from_slice(bytes).map_err(syntax_error)?;
     match &header.schema {
@@ -189,12 +196,15 @@ fn detect_format(bytes: &[u8], expected: &str) -> Result<ReportInput, String> {
     }
 }
 
+/// Parses a report of the kind that `schema` names. Otherwise the error says whether the schema is
+/// of another version, of a document that is no report, or unknown.
 fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportInput, String> {
     let shown: String = schema.chars().take(80).collect();
     let (stem, version) = match schema.rsplit_once('/') {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
         None => (schema, None),
     };
+
     let is_named = |kind: &ReportPageKind| kind.schema().split('/').next() == Some(stem);
     if let Some(kind) = ReportPageKind::iter().find(is_named) {
         if schema == kind.schema() {
@@ -214,6 +224,7 @@ fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportI
             None => format!("has schema {shown:?}: expected {known:?}"),
         });
     }
+
     if let Some((_, what)) = OTHER_SCHEMAS.into_iter().find(|(known, _)| *known == stem) {
         let hint = match stem {
             "rebound.choices" => {
@@ -227,7 +238,8 @@ fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportI
         };
         return Err(format!("is {what}, schema {shown:?}: {expected}{hint}"));
     }
-    let names: Vec<_> = ReportPageKind::iter().map(|it| it.schema()).collect();
+
+    let names: Vec<_> = ReportPageKind::iter().map(|kind| kind.schema()).collect();
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
     Err(format!("has schema {shown:?}{near}: {expected}"))
@@ -282,7 +294,9 @@ fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error, expected: &str
     {
         return describe_replay_output(expected);
     }
-    let (line, column) = (error.line(), error.column());
+
+    let line = error.line();
+    let column = error.column();
     if first.is_some() {
         return format!("has trailing data at line {line}, column {column}: {expected}");
     }

@@ -57,26 +57,28 @@ pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
 /// # Errors
 /// A message that names the step.
 pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), Failure> {
-    if let Some(binaries) = behaviour.binaries() {
-        if plan.name == NO_SCENARIO {
-            return Err(Failure::usage(
-                "--server needs a scenario: name one, or let the program start its own servers",
-            ));
-        }
-        let builds = binaries.builds();
-        let defaults = builds.iter().filter(|it| it.node.is_none()).count();
-        match (defaults, plan.changes_versions()) {
-            (2.., false) => return Err(Failure::usage(super::servers::SEVERAL_SERVERS)),
-            (1, true) => print_message(&format!(
-                "warning: {} restarts with another version, but each process keeps its binary; \
-                 give --server once for each version",
-                plan.name
-            )),
-            _ => {}
-        }
-        return Ok(());
+    let Some(binaries) = behaviour.binaries() else {
+        return check_model_can_run(plan, behaviour, None);
+    };
+    if plan.name == NO_SCENARIO {
+        return Err(Failure::usage(
+            "--server needs a scenario: name one, or let the program start its own servers",
+        ));
     }
-    check_model_can_run(plan, behaviour, None)
+
+    // Several builds for all nodes are of use only to a scenario that changes versions.
+    let builds = binaries.builds();
+    let default_builds = builds.iter().filter(|build| build.node.is_none()).count();
+    match (default_builds, plan.changes_versions()) {
+        (2.., false) => return Err(Failure::usage(super::servers::SEVERAL_SERVERS)),
+        (1, true) => print_message(&format!(
+            "warning: {} restarts with another version, but each process keeps its binary; \
+             give --server once for each version",
+            plan.name
+        )),
+        _ => {}
+    }
+    Ok(())
 }
 
 /// Checks that the model has all that `plan` and its overrides need. A refusal advises `--server`,
@@ -125,6 +127,7 @@ impl ScenarioSource {
         if argument.exists() && !argument.is_dir() {
             return Ok(ScenarioSource::File(argument.to_owned()));
         }
+
         let (Some(name), Some(parent)) = (argument.file_name(), argument.parent()) else {
             return Ok(ScenarioSource::File(argument.to_owned()));
         };
@@ -146,9 +149,12 @@ impl ScenarioSource {
         if let Some(file) = files.find(|file| file.exists()) {
             return Ok(ScenarioSource::File(file));
         }
+
         if let Some(built_in) = argument.to_str().and_then(BuiltInScenario::find) {
             return Ok(ScenarioSource::BuiltIn(built_in));
         }
+
+        // Only a directory is left, and no scenario has its name.
         if argument.exists() {
             return Ok(ScenarioSource::File(argument.to_owned()));
         }

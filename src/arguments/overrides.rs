@@ -45,7 +45,8 @@ impl OverrideArguments {
             .iter()
             .filter_map(|text| Some((text.parse::<ScenarioOverride>().ok()?, text)));
         let (change, text) = parsed.rfind(|(change, _)| change.name() == "requirepass")?;
-        Some(text.split_once('=')?.1).filter(|_| change.value() == "yes")
+        let (_, password) = text.split_once('=')?;
+        (change.value() == "yes").then_some(password)
     }
 
     /// Returns the overrides in order.

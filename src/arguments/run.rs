@@ -98,13 +98,15 @@ impl RunArguments {
     /// Loads a session. Its seed and behaviour are fixed, but the options may repeat them, as
     /// printed replay commands do.
     fn load_session(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
-        let (behaviour, case) = (self.behaviour.find()?, session::read(&self.scenario)?);
+        let behaviour = self.behaviour.find()?;
+        let case = session::read(&self.scenario)?;
+
         if seed.is_some_and(|seed| seed != case.seed) {
             session::reject(&case, &format!("a seed other than {}", case.seed))?;
         }
         if behaviour.is_some_and(|other| other.name != case.behaviour.name) {
-            let own = case.behaviour.name;
-            session::reject(&case, &format!("a behaviour other than {own}"))?;
+            let recorded = case.behaviour.name;
+            session::reject(&case, &format!("a behaviour other than {recorded}"))?;
         }
         if self.behaviour.overrides.is_given() {
             session::reject(&case, "--set")?;

@@ -44,6 +44,7 @@ impl ScriptArguments {
     /// Reads the scripts, and adds them to `selection`.
     pub(super) fn add_to(&self, selection: &mut ServerBinarySelection) -> Result<(), Failure> {
         let variables = self.variables.parse()?;
+
         for (kind, text) in [
             (NodeScriptKind::Start, &self.start_script),
             (NodeScriptKind::PreStop, &self.pre_stop_script),
@@ -55,6 +56,7 @@ impl ScriptArguments {
                     "--{option} is empty: expected a command, such as ./script.sh"
                 )));
             }
+
             let text = variables.reveal(text);
             selection.scripts.push(NodeScript::new(
                 kind,
@@ -62,23 +64,20 @@ impl ScriptArguments {
                 resolve_command(&text, &variables)?,
             ));
         }
+
         if let Some(path) = &self.folder {
             let mut folder = ScriptFolder::load(path)
                 .map_err(|error| Failure::usage(format!("--scripts: {error}")))?;
-            folder.variables.extend(
-                variables
-                    .plain
-                    .iter()
-                    .map(|(name, value)| (name.into(), value.into())),
-            );
-            folder.variables.extend(
-                variables
-                    .secret
-                    .iter()
-                    .map(|(name, value)| (name.into(), value.clone())),
-            );
+            for (name, value) in &variables.plain {
+                folder.variables.insert(name.into(), value.into());
+            }
+            for (name, value) in &variables.secret {
+                folder.variables.insert(name.into(), value.clone());
+            }
             selection.script_folder = Some(Arc::new(folder));
         }
+
+        // The options that repeat the variables name a secret without its value.
         let secret = variables
             .secret
             .keys()

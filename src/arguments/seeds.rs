@@ -80,14 +80,20 @@ impl SeedRange {
         resume: Option<&Path>,
     ) -> Result<(Seeds, Option<Seeds>), Failure> {
         let whole = &self.seeds;
-        let why = match (shard, resume.filter(|path| path.exists())) {
+        let needs_fixed_range = match (shard, resume.filter(|path| path.exists())) {
             (Some(_), _) => Some("each shard would pick different seeds".to_owned()),
-            (None, path) => path.map(|it| format!("{} already has a seed range", it.display())),
+            (None, Some(checkpoint)) => {
+                Some(format!("{} already has a seed range", checkpoint.display()))
+            }
+            (None, None) => None,
         };
-        if let Some(why) = why.filter(|_| self.is_random) {
+        if self.is_random
+            && let Some(why) = needs_fixed_range
+        {
             let message = format!("--seeds random:N: {why}: expected A..B");
             return Err(Failure::usage(message));
         }
+
         match shard {
             None => Ok((whole.clone(), None)),
             Some(shard) => {
@@ -119,7 +125,7 @@ pub fn parse_shard(text: &str) -> Result<Shard, String> {
                 "this is not part of a job array: none of {slurm}, {kubernetes} and {aws} is set"
             ));
         }
-        [(one, _), (other, _), ..] => return Err(format!("both {one} and {other} are set")),
+        [(first, _), (second, _), ..] => return Err(format!("both {first} and {second} are set")),
     };
     let total: u64 = total
         .parse()

@@ -97,7 +97,11 @@ impl RealServerArguments {
     pub fn installed(name: &str) -> Result<Option<&'static Behaviour>, Failure> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let exists = std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
-        let servers = Vec::from_iter(exists.then(|| name.into()));
+        let servers = if exists {
+            vec![name.into()]
+        } else {
+            Vec::new()
+        };
         RealServerArguments {
             servers,
             ..RealServerArguments::default()
@@ -110,8 +114,10 @@ impl RealServerArguments {
         let plain = self
             .servers
             .iter()
-            .filter(|it| split_override(it).is_none());
-        plain.map(|it| it.to_string_lossy().into_owned()).collect()
+            .filter(|argument| split_override(argument).is_none());
+        plain
+            .map(|argument| argument.to_string_lossy().into_owned())
+            .collect()
     }
 
     /// Returns whether `--logs` was given.
@@ -144,17 +150,25 @@ impl RealServerArguments {
         if let Some(probed) = cache.get() {
             return Ok(probed.clone());
         }
-        let (overrides, defaults): (Vec<_>, Vec<_>) = (self.servers.iter())
-            .partition_map(|it| split_override(it).map_or(Either::Right(it), Either::Left));
+
+        let (overrides, defaults): (Vec<_>, Vec<_>) =
+            self.servers
+                .iter()
+                .partition_map(|argument| match split_override(argument) {
+                    Some(node_override) => Either::Left(node_override),
+                    None => Either::Right(argument),
+                });
         if let ([], [(node, _), ..]) = (&defaults[..], &overrides[..]) {
             return Err(Failure::usage(format!(
                 "--server {node}=… names the binary of one node: add --server PATH for the others"
             )));
         }
+
         if self.is_given() {
             interrupts::install_handler()?;
             warn_of_address_limits();
         }
+
         let mut behaviours = Vec::new();
         for (number, programs) in (1..).zip(defaults.chunks(group)) {
             let mut selection = ServerBinarySelection::new(programs[0]);
@@ -163,6 +177,7 @@ impl RealServerArguments {
             selection.modules.clone_from(&self.modules);
             self.scripts.add_to(&mut selection)?;
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
+            // With several behaviours, each logs to a folder of its own.
             selection.logs = self
                 .logs
                 .as_ref()
@@ -170,20 +185,26 @@ impl RealServerArguments {
                     1 => logs.clone(),
                     _ => logs.join(format!("server-{number}")),
                 });
-            selection.breakpoint = (self.stop_at).map(|at| {
+            selection.breakpoint = self.stop_at.map(|at| {
                 DebuggerAttachPoint::new(Time::ZERO + at, move |servers| {
                     wait_for_debugger(at, servers)
                 })
             });
             behaviours.push(selection.behaviour().map_err(Failure::usage)?);
         }
+
         self.warn_of_other_builds(&behaviours);
         Ok(cache.get_or_init(|| behaviours).clone())
     }
 
+    /// Warns of each binary, module and script whose hash is not the one that `--build` recorded.
     fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {
+        // The hashes are consumed in order: for each behaviour its builds, then its scripts.
         let mut recorded = self.build.iter().map(|hash| hash.to_ascii_lowercase());
-        for launcher in behaviours.iter().filter_map(|it| it.binaries()) {
+        for launcher in behaviours
+            .iter()
+            .filter_map(|behaviour| behaviour.binaries())
+        {
             for (build, expected) in launcher.builds().iter().zip(&mut recorded) {
                 if !build.hash.starts_with(&expected) {
                     print_message(&format!(
@@ -193,6 +214,7 @@ impl RealServerArguments {
                     ));
                 }
             }
+
             for (label, expected) in launcher.script_labels().iter().zip(&mut recorded) {
                 if !label.contains(&format!("@{expected}")) {
                     let kind = if label.starts_with("module@") {

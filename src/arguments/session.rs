@@ -28,7 +28,8 @@ pub fn is_session(path: &Path) -> bool {
 /// Converts a session into a run whose replay commands name `file`. Returns `None` if the servers
 /// do not repeat their recorded replies.
 pub fn to_case(session: RealClientRecording, file: &str) -> Option<(RunSpec, WireTrafficReport)> {
-    let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
+    let seed = session.setting.seed;
+    let behaviour = session.setting.behaviour;
     let (plan, wire) = session.judge(file)?;
     let case = RunSpec::new(plan, behaviour, seed);
     Some((case, wire))

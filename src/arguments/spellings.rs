@@ -15,32 +15,33 @@ const ALIASES: [(&str, &[&str]); 3] = [
 ];
 
 /// Adds the spellings to a subcommand.
-pub fn add(command: Command) -> Command {
-    let names = Vec::from_iter(
-        command
-            .get_arguments()
-            .filter_map(Arg::get_long)
-            .map(str::to_owned),
-    );
-    let is_free = |name: &&str| !names.iter().any(|own| own == name);
+pub fn add(mut command: Command) -> Command {
+    let long_names: Vec<String> = command
+        .get_arguments()
+        .filter_map(Arg::get_long)
+        .map(str::to_owned)
+        .collect();
+    let is_free = |name: &&str| !long_names.iter().any(|taken| taken == name);
+
     let is_interactive = matches!(command.get_name(), "tui" | "serve");
-    let redirect = Arg::new(REDIRECT)
-        .long("out")
-        .short('o')
-        .value_name("FILE")
-        .value_parser(value_parser!(PathBuf))
-        .help_heading(None)
-        .help("Write to this file instead of standard output");
-    command
-        .args((is_free(&"out") && !is_interactive).then_some(redirect))
-        .mut_args(|option| {
-            let own = ALIASES
-                .iter()
-                .find(|(name, _)| option.get_long() == Some(name));
-            option.aliases(
-                own.into_iter()
-                    .flat_map(|(_, aliases)| aliases.iter().copied())
-                    .filter(is_free),
-            )
-        })
+    if is_free(&"out") && !is_interactive {
+        let redirect = Arg::new(REDIRECT)
+            .long("out")
+            .short('o')
+            .value_name("FILE")
+            .value_parser(value_parser!(PathBuf))
+            .help_heading(None)
+            .help("Write to this file instead of standard output");
+        command = command.arg(redirect);
+    }
+
+    command.mut_args(|option| {
+        match ALIASES
+            .iter()
+            .find(|(name, _)| option.get_long() == Some(name))
+        {
+            Some((_, aliases)) => option.aliases(aliases.iter().copied().filter(is_free)),
+            None => option,
+        }
+    })
 }

@@ -37,18 +37,14 @@ impl FromArgMatches for ScriptVariableArguments {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         // A command may lack either set of options.
         let has_scripts = matches.try_contains_id(SCRIPT_OPTIONS).unwrap_or(false);
-        let [secret, plain] = ["variables", "plain_variables"].map(|id| {
-            let values = matches
-                .try_get_many::<OsString>(id)
-                .ok()
-                .flatten()
-                .filter(|_| has_scripts);
-            values.into_iter().flatten().cloned().collect()
-        });
+        let values_of = |id: &str| match matches.try_get_many::<OsString>(id) {
+            Ok(Some(values)) if has_scripts => values.cloned().collect(),
+            _ => Vec::new(),
+        };
         Ok(ScriptVariableArguments {
             has_scripts,
-            secret,
-            plain,
+            secret: values_of("variables"),
+            plain: values_of("plain_variables"),
         })
     }
 

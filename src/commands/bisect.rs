@@ -38,18 +38,21 @@ pub struct Arguments {
     jobs: JobsArgument,
 }
 
+/// Bisects the scenario's finding and prints the report. The exit code says whether there was one.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let named = arguments.behaviour.find()?;
     let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
     let behaviour = named.unwrap_or(plan.behaviour);
     let advice = "bisect runs only the model, but `rebound compare` can run several real builds";
     check_model_can_run(&plan, behaviour, Some(advice))?;
-    let version = named.map(|it| format!(" --behaviours {}", shell_word(it.name)));
+
+    let version = named.map(|behaviour| format!(" --behaviours {}", shell_word(behaviour.name)));
     let suggest = format!(
         "rebound compare {} --suggest{}",
         plan.arguments(),
         version.unwrap_or_default()
     );
+
     let title = plan.name.clone();
     let seeds = match arguments.seed {
         Some(u64::MAX) => return Err(Failure::usage("--seed: expected a seed below 2^64-1")),
@@ -63,8 +66,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         check: arguments.check,
         threads: arguments.jobs.threads(),
     };
+
     let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
     out.report(&report, |out| text(out, &report, &options.seeds, &suggest))?;
+
     Ok(match (&report.same, report.under.inconclusive) {
         (Some(_), _) => Exit::Flagged,
         (None, 0) => Exit::Clean,
@@ -82,6 +87,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
     if out.quiet() {
         return text;
     }
+
     let heading = |title: &str| format!("\n{}\n", out.paint(Style::Bold, title));
     text.push_str(&heading("Runs with the finding, by version"));
     text.push_str(&version_rows(&report.versions, report.seeds));
@@ -92,15 +98,16 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
         )));
         text.push_str(&describe_rules(turn, report.seeds));
     }
+
     let is_fix = |tried: &&BehaviourFindingRate| tried.runs == 0 && tried.inconclusive == 0;
-    let (fixes, others): (Vec<&BehaviourFindingRate>, Vec<&BehaviourFindingRate>) =
-        report.remedies.iter().partition(is_fix);
+    let (fixes, others): (Vec<_>, Vec<_>) = report.remedies.iter().partition(is_fix);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
         report.under.behaviour
     )));
     text.push_str(&wrapped_row("fix it", &remedy_names(&fixes)));
     text.push_str(&wrapped_row("do not", &remedy_names(&others)));
+
     if fixes.is_empty() && !report.versions.iter().any(|tried| is_fix(&tried)) {
         text.push_str(&format!(
             "\nNo version or remedy fixes it. Try other settings and procedures:\n  {suggest}\n"
@@ -112,7 +119,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
 fn remedy_names(tried: &[&BehaviourFindingRate]) -> String {
     let names = tried
         .iter()
-        .filter_map(|it| it.behaviour.rsplit('+').next());
+        .filter_map(|rate| rate.behaviour.rsplit('+').next());
     match tried {
         [] => "none".to_owned(),
         _ => names.format(", ").to_string(),
@@ -133,7 +140,8 @@ fn version_rows(tried: &[BehaviourFindingRate], seeds: u64) -> String {
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
 fn describe_rules(turn: &BisectedVersionPair, seeds: u64) -> String {
     let matters = |rule: &&BisectedRuleEffect| rule.runs_cured == 0 || rule.runs_broken > 0;
-    let (with, without) = (&turn.with, &turn.without);
+    let with = &turn.with;
+    let without = &turn.without;
     let describe = |rule: &BisectedRuleEffect| {
         let fixes = match rule.runs_cured {
             0 => format!("this change fixes {with}"),
@@ -146,6 +154,7 @@ fn describe_rules(turn: &BisectedVersionPair, seeds: u64) -> String {
         let change = describe_change(&rule.rule, with, without);
         wrap(&change, "  ") + &wrap(&format!("{fixes}; {breaks}"), "      ")
     };
+
     let mut text: String = turn.rules.iter().filter(matters).map(describe).collect();
     let others = turn.rules.iter().filter(|rule| !matters(rule)).count() as u64;
     if others > 0 {

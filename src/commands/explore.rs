@@ -68,6 +68,7 @@ fn supported_check_parser() -> impl TypedValueParser<Value = CheckId> {
     })
 }
 
+/// Explores the scenario and saves the counterexamples. With `--browse`, serves its states instead.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let target = &arguments.behaviour;
     let (plan, behaviour) = load(&arguments.scenario, target.find()?, &target.overrides)?;
@@ -86,13 +87,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         most_bytes: u64::from(arguments.memory) * 1_000_000,
         threads: arguments.jobs.threads(),
     };
+
     if let Some(port) = arguments.browse {
         let ready = || -> Result<(), Failure> {
             out.text(&format!("http://127.0.0.1:{port}/ until Ctrl-C\n"))?;
             out.flush()
         };
+        // `browse` returns only with an error.
         match browse(&options, port, ready)? {}
     }
+
     if let Some(folder) = &arguments.out {
         files::prepare_folder(folder)?;
     }
@@ -108,9 +112,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             }
         }
     }
+
     out.report(&report, |out| text(arguments, out, &report))?;
-    let broken = report.checks.iter().any(|check| check.broken.is_some());
-    Ok(match (broken, report.complete) {
+    let is_violated = report.checks.iter().any(|check| check.broken.is_some());
+    Ok(match (is_violated, report.complete) {
         (true, _) => Exit::Flagged,
         (false, true) => Exit::Clean,
         (false, false) => Exit::Inconclusive,
@@ -126,6 +131,7 @@ fn file_name(report: &ExploreReport, check: CheckId) -> String {
     )
 }
 
+/// Returns the bounds, the checks that hold, the counterexamples and what the search ignored.
 fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
     let mut text = format!(
         "{} under {}: {}\n",
@@ -133,8 +139,9 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         report.behaviour,
         describe_bounds(&report.bounds)
     );
+
     let holding = report.checks.iter().filter(|check| check.broken.is_none());
-    let holding: Vec<&str> = holding.map(|it| it.check.name()).collect();
+    let holding: Vec<&str> = holding.map(|verdict| verdict.check.name()).collect();
     let size = format!(
         "{} states, depth {}",
         grouped(report.states),
@@ -152,8 +159,13 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
     if let Some(stopped) = report.stopped {
         text.push_str(&wrap(&describe_stop(arguments, stopped), "  "));
     }
-    let broken = report.checks.iter();
-    text.extend(broken.filter_map(|it| describe_counterexample(arguments, out, report, it)));
+
+    for verdict in &report.checks {
+        if let Some(counterexample) = describe_counterexample(arguments, out, report, verdict) {
+            text.push_str(&counterexample);
+        }
+    }
+
     if !out.quiet() && !report.left_out.is_empty() {
         text.push_str(&format!("\n{}\n", out.paint(Style::Bold, "Ignored")));
         for item in &report.left_out {
@@ -212,7 +224,8 @@ fn describe_counterexample(
     report: &ExploreReport,
     verdict: &CheckVerdict,
 ) -> Option<String> {
-    let (check, counterexample) = (verdict.check, verdict.broken.as_ref()?);
+    let check = verdict.check;
+    let counterexample = verdict.broken.as_ref()?;
     let heading = format!(
         "{} is violated after {}",
         check.name(),
@@ -224,6 +237,7 @@ fn describe_counterexample(
             text.push_str(&wrap(&format!("{}. {step}", number + 1), "  "));
         }
     }
+
     text.push_str(&match (&counterexample.run, &arguments.out) {
         (None, _) => "  no timed run was found that reproduces it\n".to_owned(),
         (Some(_), None) => "  a run reproduces it: save that with --out FOLDER\n".to_owned(),

@@ -44,12 +44,16 @@ pub struct Arguments {
     formats: CiArguments,
 }
 
+/// Combines the shards, and prints the result as the command that made them does. An option that
+/// does not apply to that command is an error.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let formats = &arguments.formats;
     arguments.table.check(out)?;
     let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
+
     let merged = list_shards(arguments)
         .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
+    // The order of the arms matters: each guard rejects an option for all the kinds below it.
     let outcome = match merged {
         Err(failure) => Err(failure),
         Ok(ReportFromCheckpoints::Test(_))
@@ -89,6 +93,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
         Ok(_) => Err(unsupported()),
     };
+
     formats.finish(ci_report, outcome, out)
 }
 

@@ -120,7 +120,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             .collect(),
     };
     out.report(&report, |out| match chosen[..] {
-        [one] => render_detail(out, one),
+        [only] => render_detail(out, only),
         _ => list(out, &chosen),
     })?;
     Ok(Exit::Clean)

@@ -58,6 +58,8 @@ pub struct Arguments {
     fail_on: FailOnArgument,
 }
 
+/// Runs the scenario and prints the result. With `--fail-on`, only the findings of those owners
+/// decide the exit code.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
     let case = out.with_spinner(&case.title(), || case.recorded())?;
@@ -65,18 +67,22 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (explained, chart) =
         out.with_spinner(&case.title(), || execute(arguments, &case, has_body))?;
     let report = &explained.report;
+
     if out.json_wanted() {
         out.json(&explained)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
-        let hazard =
-            has_body.then(|| out.with_spinner(&case.title(), || recognize_hazard(&case, report)));
+        let hazard = if has_body {
+            out.with_spinner(&case.title(), || recognize_hazard(&case, report))?
+        } else {
+            None
+        };
         let context = RunOutputExtras {
             replay: &replay,
             next: next_command(&case, report, &replay),
             keep: command_line::to_keep(&case, report),
-            hazard: hazard.transpose()?.flatten(),
+            hazard,
             chart: chart.map_or(String::new(), |chart| chart::rows(&chart, MAX_CHART_NODES)),
             warnings: &warnings::of_run(&case, requested, report),
             first_warning: model_limits::warning(&case.plan, &[case.behaviour]),
@@ -90,6 +96,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let text = text(out, report, &context);
         out.text(&text)?;
     }
+
     Ok(match (Exit::of_run(report), arguments.fail_on.owners()) {
         (Exit::Flagged, Some(owners)) => report.verdict_for(owners).into(),
         (exit, _) => exit,
@@ -103,7 +110,10 @@ fn execute(
     case: &RunSpec,
     wants_chart: bool,
 ) -> Result<(ExplainedRunReport, Option<RunChart>), Failure> {
-    let mut history = (arguments.history.as_ref()).map(|_| OperationHistorySink::new(&case.plan));
+    let mut history = arguments
+        .history
+        .as_ref()
+        .map(|_| OperationHistorySink::new(&case.plan));
     let mut collector =
         ChartCollector::new(case, history.as_mut().map(|sink| sink as &mut dyn Sink));
     // The chart needs the trace, without which a run is faster.
@@ -113,6 +123,7 @@ fn execute(
         &mut collector.outages
     };
     let (report, extensions) = run_and_record(arguments, case, sink)?;
+
     // The explanation of an outage repeats the run, and compares the two. It only replays
     // the traffic of programs.
     let is_repeated = collector.outages.needs_second_run(&report) && case.plan.programs().is_none();
@@ -120,7 +131,10 @@ fn execute(
         case.reproduce(&report)?;
     }
     let (explanation, chart) = collector.finish(case, &report)?;
-    if let Some((path, history)) = arguments.history.as_ref().zip(history) {
+
+    if let Some(path) = &arguments.history
+        && let Some(history) = history
+    {
         writer::write_report(path, history.edn())?;
     }
     if let Some(path) = &arguments.html {
@@ -209,6 +223,7 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     let deciding = report.verdict_for(context.fail_on.unwrap_or(&Owner::ALL));
     let excuse = owners::excuse(context.fail_on, report.verdict, deciding);
     layout.required(format!("{}: {verdict}{excuse}\n", run_title(report)));
+
     // The figures of such a run describe another deployment.
     let lacks_setting = report.findings.iter().any(|finding| {
         [
@@ -222,15 +237,13 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     let has_body = !out.quiet() && (out.verbose() || !lacks_setting);
     if has_body {
         add_body(&mut layout, out, report, context);
-    } else if report.verdict == Verdict::Inconclusive {
-        let caveats = SummaryOpening::of_run(report).caveats;
-        layout.required(
-            caveats
-                .first()
-                .map_or(String::new(), |it| paragraph(it, "")),
-        );
+    } else if report.verdict == Verdict::Inconclusive
+        && let Some(caveat) = SummaryOpening::of_run(report).caveats.first()
+    {
+        layout.required(paragraph(caveat, ""));
     }
-    if let Some(next) = context.next.as_ref().filter(|_| has_body) {
+
+    if has_body && let Some(next) = &context.next {
         let keep = context
             .keep
             .as_ref()
@@ -240,6 +253,7 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
         let gap = if out.quiet() { "" } else { "\n" };
         layout.required(format!("{gap}{}\n", context.replay));
     }
+
     layout.fit(if out.verbose() {
         usize::MAX
     } else {
@@ -247,6 +261,8 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     })
 }
 
+/// Adds all that stands between the verdict and the next command: the opening, the findings, the
+/// programs' output, the warnings and the figures.
 fn add_body(
     layout: &mut OneScreenReport,
     out: &Output,
@@ -265,7 +281,7 @@ fn add_body(
     layout.required(
         opening
             .paragraphs()
-            .map(|it| paragraph(&context.names.apply(it), ""))
+            .map(|text| paragraph(&context.names.apply(text), ""))
             .collect::<String>(),
     );
     if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
@@ -277,6 +293,7 @@ fn add_body(
             ),
         );
     }
+
     if out.verbose() {
         add_outages(layout, out, context);
         layout.required(render_findings(out, report, context));
@@ -291,6 +308,7 @@ fn add_body(
         add_causes(layout, out, report, shown, context);
         layout.required(owners::folded_text(folded));
     }
+
     for message in context
         .extensions
         .traffic
@@ -309,20 +327,26 @@ fn add_body(
         }
         layout.optional(2, executions::output_tail(&name, execution, out.verbose()));
     }
+
     if let Some(title) = context.hazard {
         layout.required(format!(
             "\n{}",
             paragraph(&audit::hazard_sentence(title), "")
         ));
     }
-    let others = context.warnings.iter();
-    let mut others = (others.filter(|it| Some(*it) != context.first_warning.as_ref())).peekable();
+
+    let mut others = context
+        .warnings
+        .iter()
+        .filter(|warning| Some(*warning) != context.first_warning.as_ref())
+        .peekable();
     if others.peek().is_some() {
         layout.required("\n");
     }
     for warning in others {
         layout.optional(0, warnings::text(out, warning));
     }
+
     add_table(layout, out, report, context);
 }
 
@@ -342,6 +366,7 @@ fn add_table(
     layout.required(not_judged_row(report.real_servers.as_ref()));
     layout.required(programs::rows(&context.extensions.programs));
     layout.required(unused_choices_row(&report.unmet_choices));
+
     if out.verbose() {
         layout.required(programs::approximations_row(&context.extensions.programs));
         layout.required(programs::processor_row(&context.extensions.programs));
@@ -350,6 +375,7 @@ fn add_table(
         layout.optional(4, latency::outages(&report.groups));
     }
     layout.required(context.more);
+
     if out.verbose() {
         layout.required(format!("\n{}", row("scenario", &report.scenario_hash)));
     } else {
@@ -363,6 +389,7 @@ fn add_table(
             wrapped_row("more", &format!("--verbose prints details; {more}")),
         );
     }
+
     let reproduced = if context.verified || report.verdict == Verdict::Flagged {
         " (reproduced)"
     } else {
@@ -399,36 +426,42 @@ fn add_causes(
     let Some((main, others)) = causes.split_first() else {
         return add_outages(layout, out, context);
     };
+
     let explain = |finding| explain_in_run(out, finding, report, context);
     let finding = main.worst_first()[0];
     layout.required(final_state(report, context, finding).unwrap_or_default());
-    if finding.check.description().follows_outage {
+    let follows_outage = finding.check.description().follows_outage;
+    if follows_outage {
         add_outages(layout, out, context);
-    } else if let Some(cause) = context
-        .explanation
-        .outages
-        .first()
-        .and_then(outages::main_cause)
-    {
+        layout.required(truncate(&explain(finding)));
+    } else {
         // The phases come after the finding, and so not in the first lines.
-        layout.required(paragraph(&context.names.apply(&cause), ""));
-    }
-    layout.required(truncate(&explain(finding)));
-    if !finding.check.description().follows_outage {
+        if let Some(cause) = context
+            .explanation
+            .outages
+            .first()
+            .and_then(outages::main_cause)
+        {
+            layout.required(paragraph(&context.names.apply(&cause), ""));
+        }
+        layout.required(truncate(&explain(finding)));
         add_outages(layout, out, context);
     }
+
     let longest = outages::notable(&context.explanation).first();
     if let Some(text) = longest.and_then(|outage| owners::contrast(finding, outage)) {
         layout.optional(7, paragraph(&text, ""));
     }
+
     // Only `--verbose` lists the steps that each further finding depends on.
     let explain_briefly = |finding: &Finding| {
         let origin = context.explanation.origin_of(finding, report);
-        let origin = origin.map(|it| paragraph(&context.names.apply(&it.why), "  "));
+        let origin = origin.map(|origin| paragraph(&context.names.apply(&origin.why), "  "));
         self::explain(out, finding, &context.names) + &origin.unwrap_or_default()
     };
+
     let mut explained_checks = BTreeSet::from([finding.check]);
-    let mut others = Vec::from_iter(others);
+    let mut others: Vec<_> = others.iter().collect();
     // Lost writes matter whoever caused them, so only warnings outrank their explanation.
     if let Some(index) = others
         .iter()
@@ -437,6 +470,8 @@ fn add_causes(
     {
         layout.optional(1, truncate(&explain(others.remove(index).worst_first()[0])));
     }
+
+    // Each further cause is named, but only the first of each check is explained.
     let further = others.iter().map(|group| {
         let worst = group.worst_first()[0];
         let another = if worst.check == finding.check {
@@ -445,12 +480,8 @@ fn add_causes(
             ""
         };
         let name = format!("{another}{} ({})", worst.check.name(), worst.cause);
-        (
-            name,
-            explained_checks
-                .insert(worst.check)
-                .then(|| explain_briefly(worst)),
-        )
+        let is_new_check = explained_checks.insert(worst.check);
+        (name, is_new_check.then(|| explain_briefly(worst)))
     });
     layout.further_findings(5, further);
 }

@@ -58,6 +58,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
+/// Returns the summary and the story of the smallest run. They end with the command that replays
+/// the saved scenario, or with the scenario itself if there is no `--out`.
 fn text(arguments: &Arguments, case: &RunSpec, report: &ShrinkReport, quiet: bool) -> String {
     let mut text = String::new();
     if !quiet {
@@ -80,6 +82,7 @@ fn text(arguments: &Arguments, case: &RunSpec, report: &ShrinkReport, quiet: boo
         text.push_str(&story_lines(&report.story, "  "));
         text.push('\n');
     }
+
     match &arguments.out {
         Some(path) => {
             let path = case.plan.arguments_of_variant(path);

@@ -135,14 +135,14 @@ fn load_scenario(line: &RejectedLine<'_>, words: &[String]) -> Option<Plan> {
 
 /// Suggests the related command that accepts the whole line, if need be with a range for its seed.
 fn in_related_command(line: &RejectedLine<'_>, option: &TypedOption<'_>) -> Option<String> {
-    let own = line.command.get_name();
-    if !RELATED_COMMANDS.contains(&own) {
+    let current = line.command.get_name();
+    if !RELATED_COMMANDS.contains(&current) {
         return None;
     }
 
     let switch = |mut words: Vec<String>| {
         // Neither of the others compares anything.
-        if own == "compare" {
+        if current == "compare" {
             return None;
         }
         let other = RELATED_COMMANDS.into_iter().find(|other| {
@@ -150,7 +150,7 @@ fn in_related_command(line: &RejectedLine<'_>, option: &TypedOption<'_>) -> Opti
             line.parse(&words).is_ok()
         })?;
         Some(format!(
-            "for --{}, replace `rebound {own}` with `rebound {other}`",
+            "for --{}, replace `rebound {current}` with `rebound {other}`",
             option.name
         ))
     };

@@ -258,8 +258,11 @@ fn messages_have_color() -> bool {
 /// Masks the passwords of the command line. Any message may quote an argument that was misplaced.
 pub fn mask_passwords(message: &str) -> String {
     static MASK: LazyLock<PasswordMask> = LazyLock::new(|| {
-        let words = std::env::args_os().map(|word| word.display().to_string());
-        PasswordMask::of_words(&Vec::from_iter(words.skip(1)))
+        let words: Vec<_> = std::env::args_os()
+            .skip(1)
+            .map(|word| word.display().to_string())
+            .collect();
+        PasswordMask::of_words(&words)
     });
     MASK.apply(message)
 }
@@ -275,13 +278,14 @@ fn print_error(escaped: &str) {
 
 /// Prints an error of the argument parser. A line loses its colours if it must be masked, escaped or shortened.
 pub fn print_usage_error(error: &StyledStr) {
-    let (plain, styled) = (error.to_string(), error.ansi().to_string());
+    let plain = error.to_string();
+    let styled = error.ansi().to_string();
     let render = |(plain, styled)| match sanitize::message(&mask_passwords(plain)) {
         safe if safe == plain && messages_have_color() => sanitize::lines(styled, &STYLE_CODES),
         safe => safe.into(),
     };
-    let lines = plain.lines().zip(styled.lines()).map(render);
-    let text = Vec::from_iter(lines).join("\n");
+    let lines: Vec<_> = plain.lines().zip(styled.lines()).map(render).collect();
+    let text = lines.join("\n");
     print_error(text.strip_prefix("error: ").unwrap_or(&text).trim_end());
 }
 

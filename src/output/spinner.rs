@@ -24,7 +24,9 @@ impl Output {
         if self.quiet() || !std::io::stderr().is_terminal() {
             return work();
         }
-        let (mut work, mut result) = (Some(work), None);
+
+        let mut work = Some(work);
+        let mut result = None;
         show_during(label, &mut || result = work.take().map(|work| work()));
         result.expect("the work is called once")
     }
@@ -42,18 +44,25 @@ fn show_during(label: &str, work: &mut dyn FnMut()) {
     });
 }
 
+/// Updates the display on every tick until `finished` is closed. Nothing appears for short work,
+/// and only a run that itself takes a while gets a bar.
 fn show(label: &str, progress: &RunProgress, finished: &Receiver<Infallible>) {
     let mut shown: Option<ProgressBar> = None;
-    let (mut ticks, mut run, mut run_ticks) = (0, 0, 0);
+    let mut ticks = 0;
+    let mut run = 0;
+    let mut run_ticks = 0;
+
     while finished.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
         ticks += 1;
         if run != progress.runs_started() {
-            (run, run_ticks) = (progress.runs_started(), 0);
+            run = progress.runs_started();
+            run_ticks = 0;
         }
         run_ticks += 1;
         if ticks < DELAY_TICKS {
             continue;
         }
+
         let bar = shown.get_or_insert_with(ProgressBar::new_spinner);
         if run > 0 && run_ticks >= DELAY_TICKS {
             show_run(bar, label, progress);
@@ -65,6 +74,7 @@ fn show(label: &str, progress: &RunProgress, finished: &Receiver<Infallible>) {
         }
         bar.tick();
     }
+
     if let Some(bar) = shown {
         bar.finish_and_clear();
     }

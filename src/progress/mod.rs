@@ -59,6 +59,8 @@ pub fn swarm(
 pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let began = std::time::Instant::now();
+
+    // The bar counts seeds if there is a range of them, and otherwise seconds.
     let seconds = options.max_time.map_or(0, |time| time.as_secs());
     let length = options.seeds.as_ref().map_or(seconds, Seeds::count);
     let lines = MinutelyLines::new(out);
@@ -69,6 +71,7 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
             bar.set_message(STATUS);
             return (0, 0);
         }
+
         let found = match progress.regressions.first() {
             Some(symptom) => format!("worse: {symptom}"),
             None => "nothing confirmed yet".to_owned(),
@@ -82,11 +85,13 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
         } else {
             format!("ETA {:#}  {status}", HumanDuration(bar.eta()))
         });
+
         match options.seeds {
             Some(_) => (progress.resumed, progress.seeds),
             None => (0, progress.elapsed.as_secs().min(seconds)),
         }
     };
+
     let bar = out.progress(length, "{bar:24} {percent}%  {wide_msg}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
     Ok(rebound_batch::audit::audit(options, &mut observer)?)
@@ -120,22 +125,23 @@ pub fn benchmark(
     out: &Output,
 ) -> Result<(BenchmarkReport, Result<(), rebound_batch::Error>), Failure> {
     interrupts::enable_graceful_stop()?;
-    let (lines, total) = (
-        MinutelyLines::new(out),
-        options.seeds.count() as f64 * options.cases.len() as f64,
-    );
+    let lines = MinutelyLines::new(out);
+    let total_runs = options.seeds.count() as f64 * options.cases.len() as f64;
+
     let show = |bar: &ProgressBar, seeds: &u64| {
         let status = format!("{} on each build", count(*seeds, "run"));
         lines.update(bar.elapsed(), &status);
         bar.set_message(status);
-        let time = options
+
+        // The benchmark ends with its time or its seeds, so the bar shows whichever is further.
+        let share_of_time = options
             .max_time
-            .map_or(0.0, |it| bar.elapsed().div_duration_f64(it));
-        (
-            0,
-            (100.0 * time.max(*seeds as f64 / total)).min(100.0) as u64,
-        )
+            .map_or(0.0, |limit| bar.elapsed().div_duration_f64(limit));
+        let share_of_runs = *seeds as f64 / total_runs;
+        let percent = (100.0 * share_of_time.max(share_of_runs)).min(100.0);
+        (0, percent as u64)
     };
+
     let mut observer =
         ProgressBarUpdater::new(out.progress(100, "{bar:24} {percent}%  {msg}"), &show);
     Ok(rebound_batch::benchmark::benchmark(options, &mut observer))
@@ -266,12 +272,15 @@ impl<P> ProgressListener<P> for ProgressBarUpdater<'_, P> {
         {
             title_bar::show((resumed + done) as u128 * 100 / length as u128);
         }
+
+        // Resumed work took no time, so it must not count towards the estimate.
         if !self.started {
             self.started = true;
             self.bar.set_position(resumed);
             self.bar.reset_eta();
         }
         self.bar.set_position(resumed + done);
+
         if interrupts::interrupted() {
             ControlFlow::Break(())
         } else {

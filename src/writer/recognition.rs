@@ -136,7 +136,7 @@ fn by_text(text: &str) -> Option<FileContent> {
         Some(FileContent::Program)
     } else if BuiltInScenario::texts()
         .iter()
-        .any(|(_, own)| own.trim() == text)
+        .any(|(_, known)| known.trim() == text)
     {
         Some(FileContent::BuiltInScenario)
     } else {

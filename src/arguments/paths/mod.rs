@@ -206,11 +206,11 @@ fn split_words(value: &OsStr) -> Vec<PathBuf> {
 }
 
 /// Returns whether two paths lead to one regular file, which need not exist yet.
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    if let (Ok(one), Ok(other)) = (one.metadata(), other.metadata()) {
-        return one.is_file() && one.dev() == other.dev() && one.ino() == other.ino();
+fn is_same_file(first: &Path, second: &Path) -> bool {
+    if let (Ok(first), Ok(second)) = (first.metadata(), second.metadata()) {
+        return first.is_file() && first.dev() == second.dev() && first.ino() == second.ino();
     }
 
     let folder = |path: &Path| Path::new(".").join(path).with_file_name("");
-    one.file_name() == other.file_name() && files::are_same(&folder(one), &folder(other))
+    first.file_name() == second.file_name() && files::are_same(&folder(first), &folder(second))
 }

@@ -8,28 +8,29 @@ use crate::render::text::audit as wording;
 use crate::render::text::summary::Abbreviations;
 
 pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
-    let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
-    ci_report.heading = format!("{}: {word}", wording::subject(report));
+    let verdict = wording::verdict(report).0;
+    let headline = wording::headline(report);
+    ci_report.heading = format!("{}: {headline}", wording::subject(report));
+
+    let figures = &mut ci_report.figures;
     let others = [
         ("unconfirmed", &report.unconfirmed),
         ("known", &report.known),
         ("improvement", &report.improvements),
     ];
     for (label, findings) in others {
-        let titles = findings
-            .iter()
-            .map(|finding| (label, wording::title(finding)));
-        ci_report.figures.extend(titles);
+        for finding in findings {
+            figures.push((label, wording::title(finding)));
+        }
     }
-    let figures = &mut ci_report.figures;
-    figures.extend(
-        report
-            .changed_replies
-            .values()
-            .map(|example| ("changed", example.clone())),
-    );
-    figures.extend(wording::caveat(report).map(|caveat| ("warning", caveat)));
+    for example in report.changed_replies.values() {
+        figures.push(("changed", example.clone()));
+    }
+    if let Some(caveat) = wording::caveat(report) {
+        figures.push(("warning", caveat));
+    }
     figures.extend(wording::coverage_rows(report, false));
+
     let document = ReportDocument::Audit(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
 
@@ -39,7 +40,7 @@ pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
         seeds: Some(format!("seeds {}", report.seeds)),
         status: verdict.into(),
         expected: "no regression".to_owned(),
-        ..CiCase::broken(CiAssertionKind::Verdict, place, word)
+        ..CiCase::broken(CiAssertionKind::Verdict, place, headline)
     };
     let regressions = report.regressions.iter();
     let cases = regressions.map(|finding| regression_case(finding, &overall));

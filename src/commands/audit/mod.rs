@@ -87,6 +87,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
+/// Runs the audit and prints its report, also if an error cut the audit short.
 fn audit_and_print(
     arguments: &Arguments,
     ci_report: &mut CiReport,
@@ -95,6 +96,7 @@ fn audit_and_print(
     let options = audit_options(arguments)?;
     let result = progress::audit(&options, out)?;
     let mut report = result.report;
+
     let coverage = &report.coverage;
     if let Some(why) = &coverage.first_error
         && coverage.errors == coverage.runs
@@ -102,10 +104,15 @@ fn audit_and_print(
     {
         return Err(Failure::usage(format!("no run had a result: {why}")));
     }
+
     // A shard's scenarios are in its checkpoint, and `merge` saves them.
-    let default = (arguments.shard.is_none()).then_some(Path::new(DEFAULT_FOLDER));
-    let folder = arguments.keep.as_deref().or(default);
+    let folder = match (&arguments.keep, arguments.shard) {
+        (Some(folder), _) => Some(folder.as_path()),
+        (None, None) => Some(Path::new(DEFAULT_FOLDER)),
+        (None, Some(_)) => None,
+    };
     let exit = print(&mut report, folder, ci_report, out)?;
+
     match result.error {
         Some(error) => Err(error.into()),
         None if exit == Exit::Flagged && arguments.exit_zero_on_findings => {
@@ -122,32 +129,47 @@ fn audit_and_print(
     }
 }
 
+/// Converts the arguments to options, and checks the scenarios and the output folder.
 fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
     let resume = arguments.resume.as_deref();
     let seeds = arguments.seeds.as_ref();
     let seeds = seeds.map(|seeds| seeds.resolve(arguments.shard, resume));
     let (seeds, part_of) = seeds.transpose()?.unzip();
-    let scenarios = arguments.scenarios.iter();
-    let scenarios = scenarios.map(|path| load_plan(path, &OverrideArguments::default()));
-    let scenarios = scenarios.collect::<Result<Vec<_>, _>>()?;
+
+    let scenarios = arguments
+        .scenarios
+        .iter()
+        .map(|path| load_plan(path, &OverrideArguments::default()))
+        .collect::<Result<Vec<_>, _>>()?;
+
     if let Some(folder) = &arguments.keep {
         files::prepare_folder(folder)?;
     }
+
     let mut options = arguments.builds.options()?;
     for plan in &scenarios {
         check_runnable(plan, options.server)?;
     }
+
     if scenarios.is_empty() {
         let library = BuiltInScenario::all().filter_map(|scenario| scenario.load().ok());
         options.library = library.map(Arc::new).collect();
     }
     options.scenarios = scenarios;
-    options.max_time = (arguments.max_time).or(seeds.is_none().then_some(DEFAULT_TIME));
-    (options.seeds, options.part_of) = (seeds, part_of.flatten());
+
+    // An audit without a seed range needs a time limit in order to end.
+    options.max_time = arguments.max_time;
+    if options.max_time.is_none() && seeds.is_none() {
+        options.max_time = Some(DEFAULT_TIME);
+    }
+    options.seeds = seeds;
+    options.part_of = part_of.flatten();
     if arguments.suite_only {
+        // An empty range leaves only the suite to run.
         let first = options.seeds.as_ref().map_or(0, |seeds| seeds.0.start);
         options.seeds = Some(Seeds(first..first));
     }
+
     options.suite.clone_from(&arguments.suite);
     options.corpus.clone_from(&arguments.corpus);
     options.fail_fast = arguments.fail_fast;

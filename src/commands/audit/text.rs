@@ -15,32 +15,41 @@ use crate::render::text::width;
 /// symptoms, and the most serious ones come first.
 const IN_FULL: usize = 3;
 
+/// Returns the verdict, the findings and the coverage. Quiet output has only the verdict, its
+/// caveat and the commands that replay the regressions.
 pub fn text(out: &Output, report: &AuditReport) -> String {
-    let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
-    let word = in_verdict_colour(out, verdict, &escape(&word));
-    let mut text = format!("{}: {word}\n", wording::subject(report));
-    text.extend(wording::caveat(report).map(|caveat| wrap(&caveat, "")));
+    let verdict = wording::verdict(report).0;
+    let headline = in_verdict_colour(out, verdict, &escape(&wording::headline(report)));
+    let mut text = format!("{}: {headline}\n", wording::subject(report));
+    if let Some(caveat) = wording::caveat(report) {
+        text += &wrap(&caveat, "");
+    }
+
     if out.quiet() {
         let replays = report
             .regressions
             .iter()
-            .filter_map(|it| it.replay.as_ref());
+            .filter_map(|regression| regression.replay.as_ref());
         text.extend(replays.map(|replay| format!("{replay}\n")));
         return text;
     }
-    let mut in_full = report.regressions.len().min(IN_FULL);
+
+    // Unless the output is verbose, only the first regressions are shown with their evidence.
+    let mut left_in_full = report.regressions.len().min(IN_FULL);
     for (heading, findings) in wording::sections(report) {
         text += &format!("\n{heading}\n");
         for finding in findings {
-            text += &describe(out, finding, in_full > 0 || out.verbose());
-            in_full = in_full.saturating_sub(1);
+            text += &describe(out, finding, left_in_full > 0 || out.verbose());
+            left_in_full = left_in_full.saturating_sub(1);
         }
     }
+
     if !report.changed_replies.is_empty() {
         text += &format!("\n{}\n", wording::CHANGED_HEADING);
         let examples = report.changed_replies.values();
         text.extend(examples.map(|example| wrap(&escape(example), "  ")));
     }
+
     text += "\nCovered\n";
     for (label, value) in wording::coverage_rows(report, out.verbose()) {
         text += &wrapped_row(label, &escape(&value));
@@ -62,19 +71,23 @@ fn side_by_side(stories: &BuildStories) -> String {
     text
 }
 
+/// Describes a finding and how to replay it. `in_full` adds its evidence.
 fn describe(out: &Output, finding: &AuditFinding, in_full: bool) -> String {
     let evidence = &finding.evidence;
     let mut text = format!("\n{}\n", out.paint(Style::Bold, &wording::title(finding)));
     text += &wrap(&Abbreviations::default().apply(&evidence.why), "  ");
+
     if in_full {
         text += &wrapped_row("seen", &wording::frequency(finding));
         text += &wrapped_row("scenario", &wording::steps(finding));
         for (index, lines) in evidence.recent_lines.iter().enumerate() {
             text += &row(if index == 0 { "ran before" } else { "" }, &escape(lines));
         }
+
         let mut log = &evidence.log[..];
         if let Some(stories) = &evidence.stories {
             text += &side_by_side(stories);
+            // The log is left out if the two stories already show all of it.
             let is_shown = |line| stories.server.contains(line) || stories.baseline.contains(line);
             if log.iter().all(is_shown) {
                 log = &[];
@@ -84,6 +97,7 @@ fn describe(out: &Output, finding: &AuditFinding, in_full: bool) -> String {
             text += &row(if index == 0 { "log" } else { "" }, &escape(line));
         }
     }
+
     match &finding.replay {
         Some(replay) => text += &format!("  {replay}\n"),
         None if in_full => {

@@ -153,7 +153,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         None => BEHAVIOURS.iter().collect(),
     };
     let remedies: Vec<Remedy> = match chosen[..] {
-        [one] => one.remedies.iter().collect(),
+        [only] => only.remedies.iter().collect(),
         _ => Remedy::ALL.to_vec(),
     };
     let report = BehaviourList {
@@ -162,8 +162,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         remedies: remedies.iter().copied().map(RemedyEntry::from).collect(),
     };
     out.report(&report, |out| match chosen[..] {
-        [one] if remedies.is_empty() => render_detail(out, one),
-        [one] => render_detail(out, one) + &remedies::text(out, "Its remedies:", &remedies),
+        [only] if remedies.is_empty() => render_detail(out, only),
+        [only] => render_detail(out, only) + &remedies::text(out, "Its remedies:", &remedies),
         _ => render_table(out, &chosen) + &remedies::text(out, HEADING, &remedies),
     })?;
     Ok(Exit::Clean)
@@ -173,14 +173,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn gate_rows(behaviours: &[&Behaviour]) -> Vec<Gate> {
     let longest = behaviours.iter().rev().max_by_key(|b| b.gates.len());
     let all = longest.into_iter().chain(behaviours);
-    all.flat_map(|it| it.gates)
+    all.flat_map(|behaviour| behaviour.gates)
         .copied()
         .unique_by(|gate| gate.name())
         .collect()
 }
 
+/// Renders the tables of standalone, cluster and Redis rules, and then describes each behaviour.
 fn render_table(out: &Output, behaviours: &[&Behaviour]) -> String {
     let mut standalone = new_table(behaviours);
+    // A gate's cell is its position in that behaviour's order, counted from 1.
     for gate in gate_rows(behaviours) {
         let positions = behaviours.iter().map(|behaviour| {
             let index = behaviour.gates.iter().position(|other| *other == gate);
@@ -189,12 +191,14 @@ fn render_table(out: &Output, behaviours: &[&Behaviour]) -> String {
         standalone.push(once(gate.name().to_owned()).chain(positions));
     }
     standalone.push([""]);
+
     // Each distinct set of cluster rules is listed under its last version, and each distinct set
     // of Redis rules under its first.
-    let (mut cluster, mut redis): (Vec<&Behaviour>, Vec<&Behaviour>) = (Vec::new(), Vec::new());
+    let mut cluster: Vec<&Behaviour> = Vec::new();
+    let mut redis: Vec<&Behaviour> = Vec::new();
     for version in behaviours
         .iter()
-        .filter(|b| b.remedies == FailoverRemedySet::NONE)
+        .filter(|behaviour| behaviour.remedies == FailoverRemedySet::NONE)
     {
         cluster.retain(|other| other.cluster != version.cluster);
         cluster.push(version);
@@ -202,6 +206,7 @@ fn render_table(out: &Output, behaviours: &[&Behaviour]) -> String {
             redis.push(version);
         }
     }
+
     let section = |heading: &str,
                    mut table: AlignedTable,
                    rules: &[BehaviourRuleRow],
@@ -233,7 +238,12 @@ fn render_table(out: &Output, behaviours: &[&Behaviour]) -> String {
             &redis,
         ),
     ];
-    sections.extend(behaviours.iter().map(|b| description(out, b)));
+
+    sections.extend(
+        behaviours
+            .iter()
+            .map(|behaviour| description(out, behaviour)),
+    );
     sections.join("\n")
 }
 

@@ -79,7 +79,8 @@ impl BehaviourRuleRow {
 /// words of the first row that shows it.
 pub fn describe_change(name: &str, from: &str, to: &str) -> String {
     let in_rows = || {
-        let (from, to) = (Behaviour::named(from)?, Behaviour::named(to)?);
+        let from = Behaviour::named(from)?;
+        let to = Behaviour::named(to)?;
         let changed = BehaviourRuleAccessor::between(from, to)
             .find(|rule| rule.name == name)?
             .swap_in(from, to);

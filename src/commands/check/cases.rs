@@ -79,6 +79,16 @@ pub fn add_skipped(ci_report: &mut CiReport, files: &[SkippedFile]) {
 fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
     let found = &judged.item;
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
+    let reproducer = match judged.seed {
+        Some(seed) if differs => Some(Reproducer {
+            seed,
+            plan: Arc::clone(&item.plan),
+            behaviour: item.behaviour,
+            checks: forbidden_checks(item),
+        }),
+        _ => None,
+    };
+
     CiCase {
         status: match found.outcome {
             CheckOutcome::Passed => CiCaseStatus::Passed,
@@ -92,12 +102,7 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
         expected: found.expected.clone(),
         found: found.found.clone(),
         details: kept_test_details(item, judged),
-        reproducer: judged.seed.filter(|_| differs).map(|seed| Reproducer {
-            seed,
-            plan: Arc::clone(&item.plan),
-            behaviour: item.behaviour,
-            checks: forbidden_checks(item),
-        }),
+        reproducer,
         ..pending_case(item)
     }
 }

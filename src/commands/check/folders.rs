@@ -13,34 +13,34 @@ use crate::exit::Failure;
 pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, Failure> {
     let default = arguments.default_folder();
     let mut folders = BTreeMap::<PathBuf, Vec<PathBuf>>::new();
-    let mut whole = Vec::from_iter(arguments.paths.is_empty().then_some(default));
-    let kept = Path::new(crate::commands::test::DEFAULT_FOLDER);
-    if !whole.is_empty() && arguments.scenarios.is_none() && regression_file(kept).exists() {
-        whole.retain(|folder| folder.exists());
-        // Blessing a folder keeps every failure in it, so that must not be a side effect.
-        whole.extend((whole.is_empty() || !arguments.bless).then_some(kept));
-    }
+    let mut whole = if arguments.paths.is_empty() {
+        implied_folders(arguments)
+    } else {
+        Vec::new()
+    };
+
     let keeps_seeds = !arguments.seeds_to_keep.is_empty();
     for path in &arguments.paths {
         let source = ScenarioSource::resolve_scenario(path)?;
         // As in the run whose seed is kept, a folder does not shadow a scenario of its name.
-        if path.is_dir()
-            && (!keeps_seeds || matches!(&source, ScenarioSource::File(file) if file == path))
-        {
+        let is_folder = path.is_dir()
+            && (!keeps_seeds || matches!(&source, ScenarioSource::File(file) if file == path));
+        if is_folder {
             whole.push(path);
             continue;
         }
+
         let (folder, scenario) = match source {
             ScenarioSource::File(file) => {
-                let own = file
+                let parent = file
                     .parent()
                     .filter(|parent| *parent != Path::new(""))
                     .unwrap_or(Path::new("."));
                 // The scenarios that `test` and `audit` save are blessed in place, without --seed.
                 let has_entries =
-                    regression_file(own).exists() || (arguments.bless && !keeps_seeds);
+                    regression_file(parent).exists() || (arguments.bless && !keeps_seeds);
                 let folder = if has_entries && arguments.scenarios.is_none() {
-                    own
+                    parent
                 } else {
                     default
                 };
@@ -58,6 +58,7 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
             named.push(scenario);
         }
     }
+
     let changes_run = arguments.target.behaviour.is_some()
         || (arguments.bless && arguments.target.overrides.is_given());
     if changes_run && !(keeps_seeds && whole.is_empty()) {
@@ -66,10 +67,28 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
              `rebound check SCENARIO --bless --seed N`",
         ));
     }
-    folders.extend(
-        whole
-            .into_iter()
-            .map(|folder| (folder.to_owned(), Vec::new())),
-    );
+
+    for folder in whole {
+        folders.insert(folder.to_owned(), Vec::new());
+    }
     Ok(folders)
+}
+
+/// Returns the folders to check if no path is given: the default one, and the one in which
+/// `rebound test` keeps its seeds.
+fn implied_folders(arguments: &Arguments) -> Vec<&Path> {
+    let default = arguments.default_folder();
+    let test_folder = Path::new(crate::commands::test::DEFAULT_FOLDER);
+    if arguments.scenarios.is_some() || !regression_file(test_folder).exists() {
+        return vec![default];
+    }
+
+    if !default.exists() {
+        vec![test_folder]
+    } else if arguments.bless {
+        // Blessing a folder keeps every failure in it, so that must not be a side effect.
+        vec![default]
+    } else {
+        vec![default, test_folder]
+    }
 }

@@ -101,6 +101,7 @@ fn check_folder(
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
     };
+
     let target = &arguments.target;
     let mut servers = target.servers.together()?;
     // `test` takes its server from PATH, so its seeds need no --server either.
@@ -109,8 +110,9 @@ fn check_folder(
     {
         servers = target
             .find_or_installed()?
-            .filter(|it| it.binaries().is_some());
+            .filter(|behaviour| behaviour.binaries().is_some());
     }
+
     let overrides = match servers {
         Some(_) => target.overrides.parse()?,
         None => target.overrides.parse_modelled()?,
@@ -132,6 +134,7 @@ fn check_folder(
         seeds_to_keep: &arguments.seeds_to_keep,
         fail_on: arguments.fail_on.owners(),
     };
+
     let (checks, omissions) = match progress::check(&options, &subject, out) {
         Ok(checks) => checks,
         Err(error) => {
@@ -144,6 +147,7 @@ fn check_folder(
             ));
         }
     };
+
     for entry in &checks.blessed {
         print_message(&format!(
             "blessed {} under {}, seed {}: {} (before: {})",
@@ -164,12 +168,15 @@ fn check_folder(
             file.display()
         ));
     }
+
     print_warnings(arguments, &checks);
     cases::add(ci_report, &checks.items, &omissions.warnings);
     cases::add_skipped(ci_report, &omissions.skipped);
     Ok((checks.report, omissions))
 }
 
+/// Checks each folder with its named scenarios, prints one report for all, and returns the exit
+/// code of the worst outcome.
 fn check_and_print(
     arguments: &Arguments,
     folders: BTreeMap<PathBuf, Vec<PathBuf>>,
@@ -184,6 +191,7 @@ fn check_and_print(
         omissions.skipped.extend(omitted.skipped);
         omissions.warnings.extend(omitted.warnings);
     }
+
     let all = ScenarioTestReport {
         schema: ScenarioTestReport::SCHEMA.to_owned(),
         model: MODEL.to_owned(),
@@ -191,10 +199,12 @@ fn check_and_print(
         items,
     };
     let report = CheckReport::new(all, omissions);
+
     ci_report.heading = check_totals(&report.totals);
     let document = ReportDocument::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(&report, |out| text::text(out, &report, arguments.passed))?;
+
     if report.items.is_empty() {
         let folder = match &arguments.paths[..] {
             [] => arguments.default_folder().display().to_string(),
@@ -214,6 +224,7 @@ fn check_and_print(
         ci_report.record_failure(&nothing);
         return Ok(nothing.exit);
     }
+
     Ok(if report.totals.failed > 0 {
         Exit::Flagged
     } else if report.items.iter().any(text::is_untested) {

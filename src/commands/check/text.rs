@@ -33,6 +33,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
         let word = out.paint(Style::Warning, "warning");
         text.push_str(&format!("{word}  {}\n", escape(&warning.to_string())));
     }
+
     for item in &report.items {
         let (style, word) = match item.outcome {
             CheckOutcome::Passed if out.quiet() || !passed => continue,
@@ -67,13 +68,15 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             }
         }
     }
-    let untested = report.items.iter().filter(|it| is_untested(it)).count();
+
+    let untested = report.items.iter().filter(|item| is_untested(item)).count();
     if report.totals.not_judged > untested as u64 && !out.quiet() {
         let seeds = RegressionCheckOptions::SEEDS_PER_SCENARIO;
         text.push_str(&format!(
             "Shares and min_max_chain are judged only with --seeds-per-scenario {seeds} or more.\n"
         ));
     }
+
     text.push_str(&check_totals(&report.totals));
     text.push('\n');
     let still_flagged = report.items.iter().filter(|item| is_still_flagged(item));
@@ -88,10 +91,10 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
 /// Lists each reason once, followed by its files.
 fn list_skipped_files(out: &Output, files: &[SkippedFile]) -> String {
     let mut text = String::new();
-    for reason in files.iter().map(|it| &it.reason).unique() {
+    for reason in files.iter().map(|skipped| &skipped.reason).unique() {
         let word = out.paint(Style::Warning, "skipped");
         text.push_str(&format!("{word}  {}\n", escape(reason)));
-        for skipped in files.iter().filter(|it| it.reason == *reason) {
+        for skipped in files.iter().filter(|skipped| skipped.reason == *reason) {
             text.push_str(&format!("         {}\n", escape(&skipped.file)));
         }
     }

@@ -139,6 +139,7 @@ impl HistoryReport {
                 (HistoryVerdict::Undecided, Vec::new(), Some(why))
             }
         };
+
         let counts = history.counts;
         HistoryReport {
             file: path.display().to_string(),

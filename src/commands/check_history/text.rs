@@ -41,12 +41,13 @@ fn render_heading(out: &Output, history: &HistoryReport) -> String {
     format!("{file}: {}\n", out.paint(style, verdict))
 }
 
+/// Returns the model, the counts of operations, and the first violations.
 fn render_details(history: &HistoryReport) -> String {
     let guessed = if history.guessed { " (guessed)" } else { "" };
-    let initial = history.initial.as_ref();
-    let initial = initial.map_or(String::new(), |value| {
-        format!(", initially {}", escape(value))
-    });
+    let initial = match &history.initial {
+        Some(value) => format!(", initially {}", escape(value)),
+        None => String::new(),
+    };
     let operations = &history.operations;
     let mut text = row("model", &format!("{}{guessed}{initial}", history.model));
     text.push_str(&row(
@@ -59,6 +60,7 @@ fn render_details(history: &HistoryReport) -> String {
             grouped(operations.unknown)
         ),
     ));
+
     if let Some(why) = &history.why {
         text.push_str(&wrap(&format!("Undecided: {why}."), "  "));
     }
@@ -73,8 +75,9 @@ fn render_details(history: &HistoryReport) -> String {
     text
 }
 
+/// Describes an operation that no order explains, with the values that it could have returned.
 fn explain(violation: &NonLinearizableOperation) -> String {
-    let on = match &violation.keys[..] {
+    let on_keys = match &violation.keys[..] {
         [] => String::new(),
         [key] => format!(" on key {key}"),
         keys => format!(" on keys {}", keys.join(", ")),
@@ -83,14 +86,15 @@ fn explain(violation: &NonLinearizableOperation) -> String {
         Some(ends) => format!("lines {} to {ends}", violation.begins),
         None => format!("line {}", violation.begins),
     };
-    let ended = match &violation.returned {
+    let outcome = match &violation.returned {
         Some(value) => format!("returned {value}"),
         None => "took effect".to_owned(),
     };
     let mut text = format!(
-        "{}{on} by process {} ({lines}) {ended}, and no order explains that.",
+        "{}{on_keys} by process {} ({lines}) {outcome}, and no order explains that.",
         violation.operation, violation.process,
     );
+
     if violation.before > 0 {
         let before = count(violation.before, "operation");
         text.push_str(&format!(

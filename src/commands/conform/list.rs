@@ -48,6 +48,7 @@ impl From<LiveRunObstacle> for LiveUnsupportedFeature {
     }
 }
 
+/// Prints for each scenario whether it is marked as live, could be, or has steps that prevent it.
 pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, Failure> {
     let plans = load_all(named, folder)?;
     let listed = plans.iter().map(|plan| ScenarioLiveSupport {
@@ -62,10 +63,12 @@ pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, F
         schema: "rebound.conform-list/1".to_owned(),
         scenarios: listed.collect(),
     };
+
     if out.json_wanted() {
         out.json(&list)?;
         return Ok(Exit::Clean);
     }
+
     for scenario in &list.scenarios {
         let (style, word) = match (scenario.live, scenario.cannot.is_empty()) {
             (true, _) => (Style::Good, "live  "),

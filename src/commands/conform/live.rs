@@ -56,31 +56,21 @@ pub fn run(
     for plan in &plans {
         check_supported(plan, arguments.seed)?;
     }
+
     let timeout = Duration::from_secs(arguments.timeout);
     if let Some(seeds) = &arguments.random {
         if let Some(folder) = &arguments.out {
             random::save_all(seeds, folder)?;
         }
-        // Seeds are the outer loop, so that the lowest seeds finish first on all servers.
-        let items = seeds.0.clone().flat_map(|seed| {
-            binaries.iter().map(move |binary| LiveRandomScenarioJob {
-                binary,
-                seed,
-                timeout,
-                tries: arguments.tries,
-            })
-        });
-        let items: Vec<LiveRandomScenarioJob<'_>> = items.collect();
-        let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
-            let name = || format!("while running {}", random::name(item.seed));
-            catch(name, || item.run(arguments.out.as_deref()))?
-        });
-        return Ok(ConformResults {
-            runs,
-            failure,
-            ..ConformResults::default()
-        });
+        return Ok(run_random(
+            arguments,
+            seeds.0.clone(),
+            binaries,
+            timeout,
+            out,
+        ));
     }
+
     let mut items = Vec::new();
     for binary in binaries {
         for plan in &plans {
@@ -94,6 +84,7 @@ pub fn run(
             }));
         }
     }
+
     let envelopes = ModelRunCache::default();
     let repeats = RepeatedRunCollector::new(arguments.repeat, arguments.seed);
     let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
@@ -102,15 +93,48 @@ pub fn run(
             item.run_job(arguments, timeout, &envelopes, &repeats)
         })?
     });
-    let pairs = items.iter().filter(|item| item.n == 1);
+
+    // The repeats of one scenario on one server have a single comparison of distributions.
+    let first_repeats = items.iter().filter(|item| item.n == 1);
     Ok(ConformResults {
         runs,
-        together: pairs
+        together: first_repeats
             .filter_map(|item| repeats.take(item.binary, item.plan))
             .collect(),
         failure,
         ..ConformResults::default()
     })
+}
+
+/// Runs the random scenario of each seed on every binary.
+fn run_random(
+    arguments: &Arguments,
+    seeds: std::ops::Range<u64>,
+    binaries: &[ServerBinary],
+    timeout: Duration,
+    out: &Output,
+) -> ConformResults {
+    // Seeds are the outer loop, so that the lowest seeds finish first on all servers.
+    let jobs: Vec<LiveRandomScenarioJob<'_>> = seeds
+        .flat_map(|seed| {
+            binaries.iter().map(move |binary| LiveRandomScenarioJob {
+                binary,
+                seed,
+                timeout,
+                tries: arguments.tries,
+            })
+        })
+        .collect();
+
+    let (runs, failure) = run_all(&jobs, arguments.jobs, out, |job| {
+        let name = || format!("while running {}", random::name(job.seed));
+        catch(name, || job.run(arguments.out.as_deref()))?
+    });
+    ConformResults {
+        runs,
+        failure,
+        ..ConformResults::default()
+    }
 }
 
 /// Calls `work` on `jobs` threads. Returns the runs in the order of `items`, and the first failure.
@@ -160,6 +184,7 @@ fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
 }
 
 impl LiveRunJob<'_> {
+    /// Runs the scenario once on live servers, and compares that run with the model's runs.
     fn run_job(
         &self,
         arguments: &Arguments,
@@ -176,6 +201,8 @@ impl LiveRunJob<'_> {
         };
         let LagFreeLiveRun { run, thrown_away } = trial.drive(self.n)?;
         repeats.add(self.binary, &self.driven, run.measured(&self.driven));
+
+        // The model's runs are shared by all jobs with this scenario and behaviour.
         let behaviour = self.binary.behaviour;
         let key = (self.plan.path.clone(), behaviour.name);
         let envelope = lock(envelopes)
@@ -183,6 +210,8 @@ impl LiveRunJob<'_> {
             .or_insert_with(|| Arc::new(Mutex::new(trial.envelope())))
             .clone();
         let agreement = trial.compare(&run, self.n, &mut lock(&envelope));
+
+        // With `--seed`, the live run also confirms or refutes the model's findings for that seed.
         let findings = match arguments.seed {
             Some(seed) => {
                 let model =
@@ -191,10 +220,12 @@ impl LiveRunJob<'_> {
             }
             None => Vec::new(),
         };
+
         let recording = match &arguments.record {
             Some(folder) => Some(save_recording(folder, self, &run.lines)?),
             None => None,
         };
+
         let not_judged = CheckId::ALL.into_iter().filter_map(|check| {
             Some(LiveUnsupportedFeature {
                 place: check.name().to_owned(),

@@ -95,10 +95,12 @@ pub struct Arguments {
     overrides: OverrideArguments,
 }
 
+/// Lists the scenarios, compares recordings or runs servers, as the options ask.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.list {
         return list::run(&arguments.scenarios, &arguments.folder, out);
     }
+
     let forced = arguments.behaviour.iter().map(|name| behaviour_named(name));
     let forced = forced.collect::<Result<Vec<_>, _>>()?;
     let mut results = if arguments.recording.is_empty() {
@@ -109,12 +111,15 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             ..ConformResults::default()
         }
     };
+
+    // The runs that were completed are printed before a failure is returned.
     let failure = results.failure.take();
     let report = ConformReport::new(results);
     out.report(&report, |out| report.text(out))?;
     if let Some(failure) = failure {
         return Err(failure);
     }
+
     if report.runs.is_empty() {
         print_message(if report.skipped.is_empty() {
             "nothing to compare: no scenario says \"live\": true"
@@ -142,11 +147,14 @@ fn run_servers(
         };
         std::fs::create_dir_all(folder).map_err(failed)?;
     }
+
     let paths = arguments.server.iter().map(|given| locate_server(given));
     let paths = paths.collect::<Result<Vec<_>, _>>()?;
-    let binaries = paths.iter();
-    let binaries = binaries.map(|path| ServerBinary::find(path, forced.first().copied()));
-    let binaries = binaries.collect::<Result<Vec<_>, _>>()?;
+    let binaries = paths
+        .iter()
+        .map(|path| ServerBinary::find(path, forced.first().copied()))
+        .collect::<Result<Vec<_>, _>>()?;
+
     if !arguments.real_time && arguments.record.is_none() {
         let needs_virtual_time = arguments.all
             || arguments.defects
@@ -162,6 +170,7 @@ fn run_servers(
             )),
         }
     }
+
     single_behaviour(forced)?;
     end_servers_on_signals(|| {
         print_message("stopped: the servers were shut down and their folders removed");

@@ -116,8 +116,10 @@ impl LiveRandomScenarioJob<'_> {
                 ..ConformRun::new(&self.binary.path, first.last_run.agreement)
             });
         }
+
+        // A smaller scenario is accepted only if it keeps one of the original differences.
         let wanted = first.persistent.clone();
-        let mut best = first;
+        let mut confirmed = first;
         let scenario = rebound_generate::smallest(scenario, self.tries, |smaller| {
             let smaller = plan(smaller, self.seed)?;
             if !rebound_sim::scenario::live_obstacles(&smaller).is_empty() {
@@ -127,23 +129,25 @@ impl LiveRandomScenarioJob<'_> {
             thrown_away += attempts.thrown_away;
             let differs = !attempts.persistent.is_empty();
             if differs {
-                best = attempts;
+                confirmed = attempts;
             }
             Ok::<_, Failure>(differs)
         })?;
+
         let mut smallest = MinimisedMismatchScenario {
             stories: LiveAndModelEvents::collect(
                 &plan(&scenario, self.seed)?,
                 self.binary.behaviour,
-                best.last_run.run.as_ref(),
+                confirmed.last_run.run.as_ref(),
             ),
             scenario,
             file: None,
         };
         if let Some(folder) = folder {
             let stem = format!("random-{}-{}", self.seed, self.binary.label);
-            smallest.save(folder, &stem, &best.last_run.agreement.table())?;
+            smallest.save(folder, &stem, &confirmed.last_run.agreement.table())?;
         }
+
         Ok(ConformRun {
             thrown_away,
             random: Some(RandomScenarioResult {
@@ -151,7 +155,7 @@ impl LiveRandomScenarioJob<'_> {
                 once: Vec::new(),
                 smallest: Some(smallest),
             }),
-            ..ConformRun::new(&self.binary.path, best.last_run.agreement)
+            ..ConformRun::new(&self.binary.path, confirmed.last_run.agreement)
         })
     }
 
@@ -173,6 +177,7 @@ impl LiveRandomScenarioJob<'_> {
         let mut thrown_away = last.thrown_away;
         let mut observed = differing_observations(&last.agreement);
         let mut persistent = wanted.map_or_else(|| observed.clone(), |wanted| wanted & &observed);
+
         for n in 2..=CONFIRMATIONS {
             if persistent.is_empty() {
                 break;
@@ -183,6 +188,7 @@ impl LiveRandomScenarioJob<'_> {
             persistent = &persistent & &differing;
             observed.extend(differing);
         }
+
         Ok(RepeatedLiveRunMismatches {
             persistent,
             observed,

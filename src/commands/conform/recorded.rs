@@ -43,6 +43,8 @@ pub fn run(
             )));
         }
     }
+
+    // Consecutive cluster recordings also form a series, whose result goes to its last run.
     let mut runs: Vec<ConformRun> = Vec::new();
     let mut series = ClusterRecordingGroup::default();
     for file in files {
@@ -96,7 +98,8 @@ impl ClusterRecordingGroup {
     /// series.
     fn compare(&mut self, last: Option<&mut ConformRun>) {
         let recordings = std::mem::take(&mut self.recordings);
-        if let (Some((_, _, behaviour)), Some(last)) = (self.key.take(), last)
+        if let Some((_, _, behaviour)) = self.key.take()
+            && let Some(last) = last
             && recordings.len() > 1
             && let Ok(observed) = cluster::compare_recordings(&recordings, behaviour)
         {
@@ -142,11 +145,13 @@ fn collect_files(
         });
         return Ok(());
     }
+
     let mut entries = Vec::new();
     for entry in std::fs::read_dir(path).map_err(failed)? {
         entries.push(entry.map_err(failed)?.path());
     }
     entries.sort_unstable();
+
     for child in entries {
         let name = child.to_string_lossy().into_owned();
         let is_recording = name.ends_with(".jsonl") || name.ends_with(".jsonl.gz");

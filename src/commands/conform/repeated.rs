@@ -58,7 +58,7 @@ impl LiveVsModelStatistics {
 
     pub fn verdict(&self) -> LiveVsModelStatsVerdict {
         let mut all = self.observations.iter();
-        let agrees = all.any(|one| one.outcome == ConformanceOutcome::Agrees);
+        let agrees = all.any(|observation| observation.outcome == ConformanceOutcome::Agrees);
         if self.observations.iter().any(ComparedAspect::differs) {
             LiveVsModelStatsVerdict::Differs
         } else if agrees {
@@ -75,13 +75,19 @@ impl LiveVsModelStatistics {
             LiveVsModelStatsVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
             LiveVsModelStatsVerdict::NotCompared => out.paint(Style::Warning, "not compared"),
         };
-        let (label, scenario, runs) = (&self.label, &self.scenario, self.runs);
-        let title = format!("{word}  {label} {DRIVEN}-{scenario}, {runs} runs together");
-        let title = format!("{title}, against {}", self.behaviour);
+        let title = format!(
+            "{word}  {} {DRIVEN}-{}, {} runs together, against {}",
+            self.label, self.scenario, self.runs, self.behaviour
+        );
+
         if full || self.verdict() != LiveVsModelStatsVerdict::Agrees {
             return format!("{title}\n{}", format_observations(&self.observations));
         }
-        let compared: u32 = self.observations.iter().map(|o| o.compared).sum();
+        let compared: u32 = self
+            .observations
+            .iter()
+            .map(|observation| observation.compared)
+            .sum();
         format!("{title}: {compared} distributions\n")
     }
 }
@@ -114,6 +120,8 @@ impl RepeatedRunCollector {
         if self.repeat == 1 {
             return;
         }
+
+        // The lock is released before the comparison.
         let key = (binary.path.clone(), plan.path.clone());
         let runs = {
             let mut measured = lock(&self.measured);
@@ -124,6 +132,7 @@ impl RepeatedRunCollector {
             }
             std::mem::take(runs)
         };
+
         let observations = match self.seed {
             None => compare(plan, binary.behaviour, &runs),
             Some(_) => {

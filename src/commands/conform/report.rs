@@ -134,7 +134,8 @@ impl ConformReport {
 
     fn count(&self, verdict: LiveVsModelStatsVerdict) -> u64 {
         let all = self.together.iter();
-        all.filter(|one| one.verdict() == verdict).count() as u64
+        all.filter(|statistics| statistics.verdict() == verdict)
+            .count() as u64
     }
 
     /// Returns the text output. Among several runs, those that agree get one line each.
@@ -154,23 +155,31 @@ impl ConformReport {
                 ));
             }
         }
+
         // In virtual time, `together` only repeats the runs.
         let is_live = self.runs.iter().all(|run| run.distributions.is_none());
-        for together in self.together.iter().filter(|_| is_live) {
+        if is_live {
             let full = self.together.len() == 1 && !out.quiet();
-            if full || !out.quiet() || together.verdict() == LiveVsModelStatsVerdict::Differs {
-                text.push_str(&together.text(full, out));
+            for together in &self.together {
+                if !out.quiet() || together.verdict() == LiveVsModelStatsVerdict::Differs {
+                    text.push_str(&together.text(full, out));
+                }
             }
         }
         text.push_str(&self.render_lists(out));
-        let (agree, differ) = (grouped(self.agree), grouped(self.differ));
-        text += &format!("{agree} agree, {differ} differ\n");
+
+        text += &format!(
+            "{} agree, {} differ\n",
+            grouped(self.agree),
+            grouped(self.differ)
+        );
+
         let randoms = self.runs.iter().filter_map(|run| run.random.as_ref());
-        let once = randoms.filter(|random| !random.once.is_empty()).count();
-        if once > 0 {
-            let once = grouped(once as u64);
+        let intermittent = randoms.filter(|random| !random.once.is_empty()).count();
+        if intermittent > 0 {
+            let intermittent = grouped(intermittent as u64);
             text.push_str(&format!(
-                "{once} of those that agree differed intermittently\n"
+                "{intermittent} of those that agree differed intermittently\n"
             ));
         }
         if self.thrown_away > 0 {
@@ -194,9 +203,11 @@ impl ConformReport {
     fn render_lists(&self, out: &Output) -> String {
         let mut text = String::new();
         for LiveUnsupportedFeature { place, why } in &self.skipped {
-            let (word, why) = (out.paint(Style::Warning, "skipped"), escape(why));
+            let word = out.paint(Style::Warning, "skipped");
+            let why = escape(why);
             text.push_str(&format!("{word}  {place}: {why}\n"));
         }
+
         for kind in &self.kinds {
             text.push_str(&format!(
                 "kind  {} against {}, {}: --random seeds {}\n",
@@ -206,21 +217,26 @@ impl ConformReport {
                 kind.seeds.iter().join(", ")
             ));
         }
-        let same_model = |one: &InjectedDefectResult, other: &InjectedDefectResult| {
-            (&one.label, one.behaviour) == (&other.label, other.behaviour)
+
+        let same_model = |left: &InjectedDefectResult, right: &InjectedDefectResult| {
+            left.label == right.label && left.behaviour == right.behaviour
         };
         for defects in self.defects.chunk_by(same_model) {
             let mut table = AlignedTable::new(2, [Left, Left]).min_widths(&[27]);
-            for one in defects {
-                let result = match (&one.scenario, &one.row) {
+            for detection in defects {
+                let result = match (&detection.scenario, &detection.row) {
                     (Some(_), _) if out.quiet() => continue,
                     (Some(scenario), Some(row)) => format!("{scenario}, {}", row.what()),
                     _ => out.paint(Style::Warning, "not detected"),
                 };
-                table.push([one.defect, &result]);
+                table.push([detection.defect, &result]);
             }
             text += &table.render();
-            let detected = defects.iter().filter(|one| one.row.is_some()).count();
+
+            let detected = defects
+                .iter()
+                .filter(|detection| detection.row.is_some())
+                .count();
             text.push_str(&format!(
                 "{} detects {detected} of {} in {}\n",
                 defects[0].label,
@@ -256,6 +272,7 @@ impl ConformRun {
         }
     }
 
+    /// Returns the run's table, followed by its findings and by what was left out or not judged.
     fn text(&self, all_rows: bool, out: &Output) -> String {
         let word = if self.agrees() {
             out.paint(Style::Good, "agrees")
@@ -266,6 +283,7 @@ impl ConformRun {
         for step in &self.left_out {
             text += &field("left out", &format!("{}: {}", step.place, step.why));
         }
+
         for finding in &self.findings {
             let (style, word) = match finding.verdict {
                 FindingConfirmation::Confirmed => (Style::Good, "confirmed"),
@@ -278,14 +296,19 @@ impl ConformRun {
                 finding.model, finding.seen
             );
         }
+
         if !self.not_judged.is_empty() {
-            let names = self.not_judged.iter().map(|it| &it.place).join(", ");
+            let names = self.not_judged.iter().map(|check| &check.place).join(", ");
             text += &format!("  not judged from outside: {names}\n");
         }
         if let Some(recording) = &self.recording {
             text += &field("recording", &escape(recording));
         }
-        if let Some(smallest) = self.random.as_ref().and_then(|r| r.smallest.as_ref()) {
+        if let Some(smallest) = self
+            .random
+            .as_ref()
+            .and_then(|random| random.smallest.as_ref())
+        {
             text.push_str(&smallest.text());
         }
         text

@@ -17,7 +17,9 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     let files = if !named.is_empty() {
         named.to_vec()
     } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {
-        BuiltInScenario::all().map(|it| it.name.into()).collect()
+        BuiltInScenario::all()
+            .map(|scenario| scenario.name.into())
+            .collect()
     } else {
         scenario_files(folder)?
     };

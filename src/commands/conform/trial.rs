@@ -67,8 +67,13 @@ impl LiveScenarioRunner<'_> {
         let cluster = self.plan.cluster.as_ref();
         let story = cluster.map(|_| live_history(self.plan, &run.lines));
         let watched = run.sentinels(self.plan);
-        let (story, watched) = (story.as_ref(), watched.as_ref());
-        let compared = envelope.compare(&run.seen, &run.judged, &run.missed, story, watched);
+        let compared = envelope.compare(
+            &run.seen,
+            &run.judged,
+            &run.missed,
+            story.as_ref(),
+            watched.as_ref(),
+        );
         observations.extend(compared);
         self.agreement(n, observations)
     }

@@ -63,8 +63,10 @@ fn measure(
     let outcome = DrillOutcome::measure(drill, positions, arguments.seeds, arguments.limits());
     let is_real = positions
         .iter()
-        .any(|it| it.1.behaviour.binaries().is_some());
-    match (outcome, installed.filter(|_| is_real)) {
+        .any(|(_, trial)| trial.behaviour.binaries().is_some());
+    let used_server = if is_real { installed } else { None };
+
+    match (outcome, used_server) {
         (Ok(mut outcome), Some(server)) if outcome.figures.is_some() => {
             outcome.notes.push(format!(
                 "It needs real servers, and ran on {} from PATH. If yours differ, pass --server.",
@@ -106,6 +108,8 @@ pub fn run(
         .map(|(drill, _)| rehearsal.positions(*drill, &[]))
         .collect_vec();
     let installed = rehearsal.installed.get().copied().flatten();
+
+    // What a checkpoint must have in common with this command in order to be resumed.
     let inputs = [
         (
             "--seeds and --position",
@@ -113,7 +117,7 @@ pub fn run(
         ),
         (
             "--drill",
-            drills.iter().map(|it| it.0.drill_name()).join(","),
+            drills.iter().map(|(drill, _)| drill.drill_name()).join(","),
         ),
         ("deployment", format!("{hash:032x}")),
         ("limits", serde_json::json!(limits).to_string()),
@@ -122,7 +126,7 @@ pub fn run(
             rehearsal
                 .servers
                 .or(installed)
-                .map_or("of the model", |it| it.name)
+                .map_or("of the model", |servers| servers.name)
                 .into(),
         ),
     ];
@@ -144,7 +148,10 @@ pub fn run(
             Err(DrillError::DoesNotFit(_, why)) => skip(drill, None, why),
             Err(DrillError::Input(why)) => skip(drill, None, why),
             Ok(_)
-                if is_upgrade_optional && positions[index].iter().any(|it| it.1.lacks_binary()) =>
+                if is_upgrade_optional
+                    && positions[index]
+                        .iter()
+                        .any(|(_, trial)| trial.lacks_binary()) =>
             {
                 skip(drill, None, "needs --server once for each version")
             }
@@ -156,15 +163,14 @@ pub fn run(
             }
         })
     };
-    let (threads, resume) = (arguments.jobs.threads(), arguments.resume.as_deref());
+
+    let threads = arguments.jobs.threads();
+    let resume = arguments.resume.as_deref();
     let (TrialBatch { mut trials, .. }, ended) = progress::trials("drills", out, |listener| {
         batch.run(threads, resume, |_| true, work, listener)
     })??;
-    for (row, positions) in trials
-        .iter_mut()
-        .map(|row| &mut row.outcome)
-        .zip(&positions)
-    {
+
+    for (DrillRow { outcome: row }, positions) in trials.iter_mut().zip(&positions) {
         let Some((_, trial)) = positions.first() else {
             continue;
         };
@@ -172,12 +178,17 @@ pub fn run(
             evidence.run = evidence.load(row.failover.drill_name(), trial.behaviour);
         }
     }
-    let is_finished = (trials.len() == drills.len()).then_some(());
+
+    let finished = if trials.len() == drills.len() {
+        Ok(())
+    } else {
+        Err(Error::Stopped)
+    };
     for (drill, _) in &drills[trials.len()..] {
         let why = "Rebound stopped before this drill had finished. --resume keeps finished drills.";
         trials.push(skip(*drill, Some(TrialResult::NotTested), why));
     }
 
     let outcomes = trials.into_iter().map(|row| row.outcome).collect();
-    Ok((outcomes, ended.and(is_finished.ok_or(Error::Stopped))))
+    Ok((outcomes, ended.and(finished)))
 }

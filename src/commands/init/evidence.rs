@@ -113,12 +113,12 @@ impl DrillEvidence {
 
         let evidence = indices.into_iter().map(|index| {
             let run = &measured.runs[index];
-            let own = distinct
+            let of_run = distinct
                 .iter()
                 .copied()
                 .filter(|remark| remark.reason.run() == index);
             DrillEvidence {
-                reasons: own.map(DrillReason::new).collect(),
+                reasons: of_run.map(DrillReason::new).collect(),
                 outage: run
                     .outages
                     .iter()

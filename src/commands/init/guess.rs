@@ -62,13 +62,13 @@ pub fn discount(
     if prompt.is_empty() {
         return Ok(row);
     }
-    let mut own = measure(&prompt)?;
-    let Some(own_harm) = own.harm() else {
+    let mut prompt_row = measure(&prompt)?;
+    let Some(prompt_harm) = prompt_row.harm() else {
         return Ok(row);
     };
 
-    let decides_result = failing_other.is_some() || has_failed(&own) != has_failed(&row);
-    if !decides_result && !own_harm.recovers_clearly_before(guessed_harm) {
+    let decides_result = failing_other.is_some() || has_failed(&prompt_row) != has_failed(&row);
+    if !decides_result && !prompt_harm.recovers_clearly_before(guessed_harm) {
         return Ok(row);
     }
 
@@ -76,14 +76,14 @@ pub fn discount(
         Some(other) => (OTHER_LIBRARY, other),
         None => (guess, &row),
     };
-    own.keep_client_findings(&row);
-    own.depend_on_library(LibraryDependence {
+    prompt_row.keep_client_findings(&row);
+    prompt_row.depend_on_library(LibraryDependence {
         library: library.to_owned(),
         summary: example.summary.clone(),
         guessed_harm,
         decides_result,
     });
-    Ok(own)
+    Ok(prompt_row)
 }
 
 /// Names the guess in `scenario`, if it has one, and the drills that depend on it.

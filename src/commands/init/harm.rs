@@ -64,13 +64,18 @@ impl DrillHarm {
     /// Returns whether its outage is shorter by more than a fifth, and by more than a second.
     pub fn recovers_clearly_before(self, other: DrillHarm) -> bool {
         match (self.outage(), other.outage().known_ns()) {
-            (OutageLength::Ns(own), Some(other)) => own + SECOND.max(other / 5) < other,
-            (own, _) => own.ends(),
+            (OutageLength::Ns(length), Some(other)) => length + SECOND.max(other / 5) < other,
+            (length, _) => length.ends(),
         }
     }
 
     pub fn agrees_on_loss(self, other: DrillHarm) -> bool {
-        let kind = |it: DrillHarm| (it.loss().map(|lost| lost > 0), it.measured.loses_old_data);
+        let kind = |harm: DrillHarm| {
+            (
+                harm.loss().map(|lost| lost > 0),
+                harm.measured.loses_old_data,
+            )
+        };
         kind(self) == kind(other)
     }
 

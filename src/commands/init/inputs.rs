@@ -27,6 +27,7 @@ fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
     if arguments.commands().next().is_none() {
         return Ok(None);
     }
+
     // The command may hold a password, so no message quotes it.
     let refuse = |error| {
         Failure::usage(format!(
@@ -39,10 +40,12 @@ fn ask_servers(arguments: &Arguments) -> Result<Option<InputText>, Failure> {
         .map(CliCommand::parse)
         .try_collect()
         .map_err(|error| Failure::usage(format!("--cli or URL: {error}")))?;
+
     let replies = collect(&commands, arguments.service.as_deref(), &|server| {
         print_message(&format!("asking {server}"))
     })
     .map_err(refuse)?;
+
     if let Some(path) = &arguments.save {
         writer::write(path, OutputKind::SavedReplies, &replies)?;
     }
@@ -86,6 +89,7 @@ fn read_input(path: &Path) -> Result<InputText, String> {
     InputText::decode(path, bytes)
 }
 
+/// Reads the files and the servers' replies into one deployment. It fails with all errors at once.
 pub fn read_deployment(
     arguments: &Arguments,
     options: &ImportOptions,
@@ -96,6 +100,7 @@ pub fn read_deployment(
         .paths()
         .filter_map(|path| notes.accept(read_input(path)))
         .collect();
+
     if let Some(replies) = ask_servers(arguments)? {
         notes.input(
             &source::display_name(&replies.path),
@@ -103,21 +108,26 @@ pub fn read_deployment(
         );
         texts.push(replies);
     }
+
     let inputs = InitInputs::parse(texts, &mut notes);
     let deployment = ImportedDeployment::collect(inputs, options, &mut notes);
     notes.remove_repetitions();
+
     if !notes.errors.is_empty() {
         let omitted = notes.errors.len().saturating_sub(MAX_ERRORS);
-        let last = (omitted > 0).then(|| format!("and {omitted} more"));
-        return Err(report_all(
-            notes.errors.into_iter().take(MAX_ERRORS).chain(last),
-        ));
+        let mut messages: Vec<_> = notes.errors.into_iter().take(MAX_ERRORS).collect();
+        if omitted > 0 {
+            messages.push(format!("and {omitted} more"));
+        }
+        return Err(report_all(messages.into_iter()));
     }
+
+    // List the inputs in the order of the command line, and any others last.
     let names: Vec<String> = arguments.paths().map(source::display_name).collect();
     notes.inputs.sort_by_key(|input| {
         names
             .iter()
-            .position(|it| *it == input.file)
+            .position(|name| *name == input.file)
             .unwrap_or(names.len())
     });
     Ok((deployment, notes))

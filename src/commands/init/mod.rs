@@ -42,13 +42,15 @@ pub use report::InitReport;
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let selection = arguments.drill().map_err(Failure::usage)?;
     check_outputs(arguments)?;
+
     // A mistyped input may hold a password.
     let input = arguments
         .paths()
-        .find(|it| it.exists())
+        .find(|path| path.exists())
         .unwrap_or(".".as_ref());
     let mut ci_report = CiReport::new("rebound init", input);
     let outcome = build(selection, arguments, out).and_then(|(report, ended)| {
+        // Without a single row, there is nothing to print before the error.
         if ended.is_err() && report.drills.is_empty() {
             ended.clone()?;
         }
@@ -60,19 +62,24 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             Err(error) => Err(error.into()),
         }
     });
+
     arguments.formats.finish(ci_report, outcome, out)
 }
 
 fn print(report: &InitReport, arguments: &Arguments, out: &mut Output) -> Result<(), Failure> {
     let scenario = rebound_batch::shrink::text(&report.scenario);
-    if let (Some(path), Some(_)) = (&arguments.out, &report.file) {
+    if let Some(path) = &arguments.out
+        && report.file.is_some()
+    {
         writer::write(path, OutputKind::Scenario, &scenario)?;
     }
+
     if out.json_wanted() {
         out.json(report)?;
     } else if arguments.out.is_some() || !report.drills.is_empty() {
         out.text(&report.text(out))?;
     } else {
+        // The scenario takes standard output, so the summary goes to standard error.
         out.text(&scenario)?;
         out.flush()?;
         let summary = report.text(out);
@@ -114,26 +121,38 @@ fn build(
         notes: &notes.clone(),
         servers,
         installed: OnceLock::new(),
-        pinned: FailoverKind::all_of(Init)
-            .find(|it| arguments.position.is_some() && selection == Some(DrillSelection::One(*it))),
+        pinned: FailoverKind::all_of(Init).find(|drill| {
+            arguments.position.is_some() && selection == Some(DrillSelection::One(*drill))
+        }),
     };
-    let (mut script_files, mut fixed_assumptions) = (None, Vec::new());
+
+    // Preparing a drill also collects its notes, its assumptions and the exported scripts.
+    let mut script_files = None;
+    let mut fixed_assumptions = Vec::new();
     let mut prepare = |drill: FailoverKind| -> Result<_, DrillError> {
-        let (mut built, mut own) = rehearsal.build(drill, &[])?;
+        let (mut built, mut drill_notes) = rehearsal.build(drill, &[])?;
         if options.has_scripts {
             let scripted = rebound_import::scripts::export(&deployment, &built)?;
-            (built.plan, script_files) = (scripted.plan, Some(scripted.files));
+            built.plan = scripted.plan;
+            script_files = Some(scripted.files);
         }
-        let mut ranges = std::mem::take(&mut own.ranges);
-        let fixed = own
-            .assumptions
-            .iter()
-            .filter(|text| ranges.iter().all(|it| it.text != **text));
-        fixed_assumptions.extend(fixed.map(|text| (text.clone(), drill.drill_name())));
-        ranges.retain(|_| !arguments.no_variations);
-        notes.merge(own);
+
+        // An assumption without a range of values cannot be varied.
+        let mut ranges = std::mem::take(&mut drill_notes.ranges);
+        for text in &drill_notes.assumptions {
+            if ranges.iter().all(|range| range.text != *text) {
+                fixed_assumptions.push((text.clone(), drill.drill_name()));
+            }
+        }
+        if arguments.no_variations {
+            ranges.clear();
+        }
+
+        notes.merge(drill_notes);
         Ok((rehearsal.prepare(built), ranges))
     };
+
+    // The first drill supplies the report's scenario, so it must fit the deployment.
     let offered = FailoverKind::all_of(Init)
         .filter(|drill| *drill != FailoverKind::PlannedReadonly || deployment.platform.is_some());
     let (first, selected) = match selection {
@@ -152,12 +171,16 @@ fn build(
             Err(_) => (prepare(FailoverKind::Crash), vec![FailoverKind::Crash]),
         },
     };
+
     let refuse = |error: DrillError| Failure::usage(error.to_string());
     let plan = first.map_err(refuse)?.0.plan;
     if arguments.to.is_some() {
         prepare(FailoverKind::RollingUpgrade).map_err(refuse)?;
     }
-    let prepared = Vec::from_iter(selected.into_iter().map(|it| (it, prepare(it))));
+    let prepared: Vec<_> = selected
+        .into_iter()
+        .map(|drill| (drill, prepare(drill)))
+        .collect();
     keep_relevant(&mut notes, &prepared, selection, arguments);
 
     let (drills, ended) = if prepared.len() > 1 || arguments.wants_results() {
@@ -169,6 +192,11 @@ fn build(
         (Vec::new(), Ok(()))
     };
 
+    let needs_real_servers = if drills.is_empty() && plan.describe_known_problems().is_none() {
+        why_real_servers(&plan)
+    } else {
+        None
+    };
     let export = arguments.export_scripts.as_ref().zip(script_files);
     let mut report = InitReport {
         script_instructions: export
@@ -182,8 +210,7 @@ fn build(
         assumptions: name_drills(notes.assumptions, &fixed_assumptions),
         scenario: Value::clone(&plan.written),
         platform: PlatformReport::of(&plan),
-        needs_real_servers: why_real_servers(&plan)
-            .filter(|_| drills.is_empty() && plan.describe_known_problems().is_none()),
+        needs_real_servers,
         drills,
         left_out: left_out(&rehearsal, &prepared),
         varied: Vec::new(),
@@ -271,8 +298,8 @@ fn warnings(notes: &ImportNotes) -> Vec<String> {
 fn name_drills(mut assumptions: Vec<String>, uses: &[(String, &str)]) -> Vec<String> {
     let total = uses.iter().unique_by(|(_, drill)| drill).count();
     for text in &mut assumptions {
-        let own = uses.iter().filter(|(used, _)| used == text);
-        let drills = own.map(|(_, drill)| *drill).unique().collect_vec();
+        let uses_of_text = uses.iter().filter(|(used, _)| used == text);
+        let drills = uses_of_text.map(|(_, drill)| *drill).unique().collect_vec();
         if (1..total).contains(&drills.len()) {
             *text = format!("{}: {text}", drills.join(", "));
         }

@@ -168,11 +168,15 @@ impl Arguments {
     /// If another option does not fit it.
     pub(super) fn drill(&self) -> Result<Option<DrillSelection>, &'static str> {
         const UPGRADE: DrillSelection = DrillSelection::One(FailoverKind::RollingUpgrade);
-        match self
-            .drill
-            .or(self.to.as_ref().map(|_| UPGRADE))
-            .or(self.wants_results().then_some(DrillSelection::All))
-        {
+        let implied = if self.to.is_some() {
+            Some(UPGRADE)
+        } else if self.wants_results() {
+            Some(DrillSelection::All)
+        } else {
+            None
+        };
+
+        match self.drill.or(implied) {
             _ if self.save.is_some() && self.commands().next().is_none() => {
                 Err("--save keeps the replies of running servers: pass --cli or a URL")
             }

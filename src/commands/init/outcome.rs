@@ -35,14 +35,19 @@ pub const COLUMNS: [&str; 5] = [
 
 /// Returns the exit code of the worst result. Without limits, any finding of a run gives 1 as well.
 pub fn exit_code(drills: &[DrillOutcome], limits: HarmLimits) -> Exit {
-    let worst = drills.iter().map(|drill| drill.result).max();
-    if !limits.is_given() && drills.iter().any(|it| it.verdict == Some(Verdict::Flagged)) {
+    if !limits.is_given()
+        && drills
+            .iter()
+            .any(|drill| drill.verdict == Some(Verdict::Flagged))
+    {
         return Exit::Flagged;
     }
-    // If no drill fits, nothing was tested.
-    worst.map_or(Exit::Clean, |it| {
-        it.unwrap_or(TrialResult::NotTested).verdict().into()
-    })
+
+    match drills.iter().map(|drill| drill.result).max() {
+        // If no drill fits, nothing was tested.
+        Some(worst) => worst.unwrap_or(TrialResult::NotTested).verdict().into(),
+        None => Exit::Clean,
+    }
 }
 
 /// The result of one drill.
@@ -120,21 +125,27 @@ pub struct DrillFigures {
 
 impl DrillFigures {
     fn new(measured: &MeasuredTrial, judgement: &TrialJudgement) -> DrillFigures {
-        let (run, figures) = (&measured.runs[0], measured.figures);
+        let run = &measured.runs[0];
+        let figures = measured.figures;
+
         let mut owners = BTreeMap::<String, Vec<String>>::new();
-        let findings = run
+        let owned_checks = run
             .report
             .findings
             .iter()
-            .filter(|it| !it.check.is_inconclusive());
-        for (owner, check) in findings
-            .map(|it| (it.owner().name(), it.check.name()))
-            .unique()
-        {
+            .filter(|finding| !finding.check.is_inconclusive())
+            .map(|finding| (finding.owner().name(), finding.check.name()))
+            .unique();
+        for (owner, check) in owned_checks {
             owners.entry(owner.into()).or_default().push(check.into());
         }
-        let outages = measured.runs.iter().flat_map(|run| &run.outages);
-        let mut longest = outages.filter(|it| it.length_ns() == figures.outage_ns);
+
+        // Recovery is counted from the start of the drill to the end of the longest outage.
+        let recovery_ns = figures.recovered.then(|| {
+            let mut outages = measured.runs.iter().flat_map(|run| &run.outages);
+            let longest = outages.find(|outage| outage.length_ns() == figures.outage_ns);
+            longest.map_or(0, |outage| outage.until_ns.saturating_sub(START * SECOND))
+        });
 
         let mut exceeds = Vec::new();
         for reason in judgement.reasons(TrialResult::Failed) {
@@ -150,11 +161,7 @@ impl DrillFigures {
 
         DrillFigures {
             outage_ns: figures.outage_ns,
-            recovery_ns: figures.recovered.then(|| {
-                longest
-                    .next()
-                    .map_or(0, |it| it.until_ns.saturating_sub(START * SECOND))
-            }),
+            recovery_ns,
             harm: figures.into(),
             findings: run.report.found().map(str::to_owned).collect(),
             owners,
@@ -163,7 +170,7 @@ impl DrillFigures {
                 .report
                 .causes
                 .values()
-                .any(|it| it.contains_key(Cause::UnknownInput.name())),
+                .any(|causes| causes.contains_key(Cause::UnknownInput.name())),
             knows_lost_writes: figures.lost_writes.is_some(),
             is_conclusive,
             exceeds,
@@ -234,15 +241,19 @@ impl DrillOutcome {
         if let Some(why) = positions.iter().find_map(|(_, trial)| trial.obstacle()) {
             return Ok(Self::not_run(drill, Some(TrialResult::Inconclusive), &why));
         }
+
         let mut runs = Vec::new();
         let sample = DrillSample::take(drill, positions, seeds, |measured| {
             runs.push((Self::of_run(drill, &measured, limits), measured));
             true
         })?;
+
         let trials = runs
             .iter()
             .map(|(row, run)| (&row.evidence[..], run.figures.into()));
         let evidence = DrillEvidence::decisive(&trials.collect_vec());
+
+        // The worst run represents the drill. `rev` makes that the first among equals.
         let worst = runs.iter_mut().rev().max_by_key(|(row, run)| {
             (
                 row.result,
@@ -255,21 +266,26 @@ impl DrillOutcome {
             .expect("a drill that fits has a position");
         worst.figures = harm.measured;
         let mut row = Self::of_run(drill, worst, limits);
+
+        // The row is flagged, incomplete or inconclusive if any run is.
         for (other, _) in runs {
-            row.verdict = other
-                .verdict
-                .filter(|it| *it == Verdict::Flagged)
-                .or(row.verdict);
+            if other.verdict == Some(Verdict::Flagged) {
+                row.verdict = other.verdict;
+            }
             row.reason = row.reason.or(other.reason);
-            if let Some((all, own)) = row.figures.as_mut().zip(other.figures) {
-                all.is_complete &= own.is_complete;
-                all.is_conclusive &= own.is_conclusive;
-                if own.outage_ns == all.outage_ns {
-                    all.recovery_ns = all.recovery_ns.and(own.recovery_ns);
+            if let Some(merged) = &mut row.figures
+                && let Some(figures) = other.figures
+            {
+                merged.is_complete &= figures.is_complete;
+                merged.is_conclusive &= figures.is_conclusive;
+                if figures.outage_ns == merged.outage_ns {
+                    merged.recovery_ns = merged.recovery_ns.and(figures.recovery_ns);
                 }
             }
         }
-        (row.notes, row.sample) = (sample.describe(), sample);
+
+        row.notes = sample.describe();
+        row.sample = sample;
         row.evidence = evidence;
         Ok(row)
     }
@@ -315,11 +331,11 @@ impl DrillOutcome {
     /// Lists the checks that the guessed library failed, although they decide nothing in this row.
     pub fn keep_client_findings(&mut self, guessed: &DrillOutcome) {
         let client = Owner::Client.name();
-        if let Some((own, guessed)) = self.figures.as_mut().zip(guessed.figures.as_ref())
+        if let Some((figures, guessed)) = self.figures.as_mut().zip(guessed.figures.as_ref())
             && let Some(checks) = guessed.owners.get(client)
         {
-            own.owners.insert(client.to_owned(), checks.clone());
-            own.findings = own
+            figures.owners.insert(client.to_owned(), checks.clone());
+            figures.findings = figures
                 .findings
                 .iter()
                 .chain(checks)
@@ -374,7 +390,11 @@ impl DrillOutcome {
 
     /// Returns whether the drill fits, but has no conclusive answer.
     pub fn is_open(&self) -> bool {
-        self.verdict.is_some() && !self.figures.as_ref().is_some_and(|it| it.is_conclusive)
+        self.verdict.is_some()
+            && !self
+                .figures
+                .as_ref()
+                .is_some_and(|figures| figures.is_conclusive)
     }
 
     /// Returns a cell for each of the [`COLUMNS`].

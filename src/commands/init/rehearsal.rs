@@ -36,17 +36,17 @@ impl Rehearsal<'_> {
         drill: FailoverKind,
         variations: &[Variation],
     ) -> Result<(ImportedDrill, ImportNotes), DrillError> {
-        let (mut options, mut notes) = (self.options.clone(), self.notes.clone());
+        let mut options = self.options.clone();
+        let mut notes = self.notes.clone();
         if self.pinned != Some(drill) {
             options.position = 0;
         }
-        variations
-            .iter()
-            .for_each(|variation| variation.apply(&mut options));
-        Ok((
-            drill::build(self.deployment, drill, &options, &mut notes)?,
-            notes,
-        ))
+        for variation in variations {
+            variation.apply(&mut options);
+        }
+
+        let built = drill::build(self.deployment, drill, &options, &mut notes)?;
+        Ok((built, notes))
     }
 
     pub fn prepare(&self, drill: ImportedDrill) -> Trial {
@@ -68,35 +68,44 @@ impl Rehearsal<'_> {
 
     /// Returns a varied drill in each of its positions, on real servers if it needs them.
     pub fn positions(&self, drill: FailoverKind, variations: &[Variation]) -> Vec<(usize, Trial)> {
-        let total = self.build(drill, variations).map_or(0, |it| it.0.positions);
-        let wanted =
-            (0..total).filter(|it| self.pinned != Some(drill) || *it == self.options.position);
-        Vec::from_iter(wanted.filter_map(|position| {
+        let total = self
+            .build(drill, variations)
+            .map_or(0, |(built, _)| built.positions);
+        let wanted = (0..total)
+            .filter(|position| self.pinned != Some(drill) || *position == self.options.position);
+
+        let build_at = |position| {
             let variations = [variations, &[Variation::Position(position)]].concat();
             let (mut built, _) = self.build(drill, &variations).ok()?;
             if self.options.has_scripts {
                 built.plan = scripts::export(self.deployment, &built).ok()?.plan;
             }
+
             let mut trial = self.prepare(built);
             if self.servers.is_none() && why_real_servers(&trial.plan).is_some() {
                 // A server that cannot be hosted leaves the drill inconclusive.
                 trial.behaviour = self.real_servers().unwrap_or(trial.behaviour);
             }
             Some((position, trial))
-        }))
+        };
+        wanted.filter_map(build_at).collect()
     }
 
     /// Returns whether the `variations` give `init` something new to warn about.
     pub fn warns_about(&self, drill: FailoverKind, variations: &[Variation]) -> bool {
-        let [before, after] = [&[], variations].map(|variations| {
-            let mut notes = self
+        let warnings_with = |variations: &[Variation]| {
+            let notes = self
                 .build(drill, variations)
-                .map(|it| it.1)
+                .map(|(_, notes)| notes)
                 .unwrap_or_default();
-            (notes.warnings).extend(notes.problems.into_iter().map(|it| it.text));
-            (notes.warnings).extend(notes.unknowns.into_iter().map(|it| it.text));
-            notes.warnings
-        });
+            let mut warnings = notes.warnings;
+            warnings.extend(notes.problems.into_iter().map(|problem| problem.text));
+            warnings.extend(notes.unknowns.into_iter().map(|unknown| unknown.text));
+            warnings
+        };
+
+        let before = warnings_with(&[]);
+        let after = warnings_with(variations);
         after.iter().any(|warning| !before.contains(warning))
     }
 

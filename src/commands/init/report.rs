@@ -124,20 +124,17 @@ impl InitReport {
     /// the advice and the settings that are left out.
     pub(super) fn text(&self, out: &Output) -> String {
         let mut text = self.results(out);
-        text.extend(
-            self.warnings
-                .iter()
-                .map(|it| labelled("warning:", 9, &escape(it))),
-        );
+        for warning in &self.warnings {
+            text += &labelled("warning:", 9, &escape(warning));
+        }
         if !out.quiet() {
             text += &wrap(&self.summary(), "");
         }
+
         let is_brief = out.quiet() || self.is_brief(out);
-        text.extend(
-            self.inputs
-                .iter()
-                .map(|input| describe_input(input, is_brief, out)),
-        );
+        for input in &self.inputs {
+            text += &describe_input(input, is_brief, out);
+        }
         if !is_brief && !self.assumptions.is_empty() {
             text += &format!(
                 "\nAssumed:\n{}",
@@ -149,6 +146,7 @@ impl InitReport {
                 "--verbose adds further findings, the settings that were read, and {assumptions}.\n"
             );
         }
+
         if self.drills.is_empty() {
             text += &bullets(&self.caveats());
         }
@@ -159,6 +157,7 @@ impl InitReport {
             return text;
         }
 
+        // Repeat the headline if it has scrolled off the screen.
         if self.opening(out).lines().count() + text.lines().count() > trial::SCREEN_LINES {
             text += &format!(
                 "\n{}\n",
@@ -210,15 +209,19 @@ impl InitReport {
     /// Returns whether the exit code is 1 although no drill has failed.
     fn is_only_flagged(&self) -> bool {
         exit_code(&self.drills, self.limits) == Exit::Flagged
-            && (self.drills.iter()).all(|it| it.result != Some(TrialResult::Failed))
+            && self
+                .drills
+                .iter()
+                .all(|drill| drill.result != Some(TrialResult::Failed))
     }
 
     /// Describes the rows whose names could stand for other faults.
     fn legend(&self) -> Vec<String> {
-        let rows = self.drills.iter().filter(|it| it.failover.is_ambiguous());
-        Vec::from_iter(
-            rows.filter_map(|it| Some(format!("{}: {}", it.drill, it.description.as_ref()?))),
-        )
+        self.drills
+            .iter()
+            .filter(|row| row.failover.is_ambiguous())
+            .filter_map(|row| Some(format!("{}: {}", row.drill, row.description.as_ref()?)))
+            .collect()
     }
 
     /// Saves the scenarios that the rows' replay commands name.
@@ -231,6 +234,7 @@ impl InitReport {
         replay_files::save_or_warn(runs.map(|run| (run.plan.path.as_str(), &*run.plan.written)));
     }
 
+    /// Fills `ci_report` with the table, its explanations and one case for each drill.
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
         let table = self.table(false);
         let notes = chain!(
@@ -266,13 +270,17 @@ impl InitReport {
             }
             ci_report.cases.push(case);
         }
+
+        // CI must show a failed case whenever the exit code is 1.
         if self.is_only_flagged() {
-            let (place, why) = (ci_report.default_location.clone(), ONLY_FLAGGED.to_owned());
+            let place = ci_report.default_location.clone();
+            let why = ONLY_FLAGGED.to_owned();
             ci_report.cases.push(CiCase {
                 status: CiCaseStatus::Failed,
                 ..CiCase::broken(CiAssertionKind::Verdict, place, why)
             });
         }
+
         let report = self.clone();
         ci_report.page = Some(Box::new(move || report.page()));
     }
@@ -284,12 +292,20 @@ impl InitReport {
             .iter()
             .filter(|varied| varied.changes.is_empty())
             .collect_vec();
-        let open = self.assumptions.iter().filter(|text| {
-            is_verbose
-                || !harmless.iter().any(|varied| {
-                    varied.untried_drills.is_empty() && varied.assumptions.contains(*text)
-                })
-        });
+
+        // An assumption stays open unless it was varied in every drill without changing an answer.
+        let is_settled = |text: &String| {
+            harmless
+                .iter()
+                .any(|varied| varied.untried_drills.is_empty() && varied.assumptions.contains(text))
+        };
+        let mut lines: Vec<String> = self
+            .assumptions
+            .iter()
+            .filter(|text| is_verbose || !is_settled(text))
+            .cloned()
+            .collect();
+
         let subjects = harmless.iter().map(|varied| &varied.subject).join(", ");
         let untried = harmless
             .iter()
@@ -297,16 +313,16 @@ impl InitReport {
             .unique()
             .join(", ");
         let exception = if untried.is_empty() {
-            untried
+            String::new()
         } else {
             format!(", but not all of them could be tried in {untried}")
         };
-        open.cloned()
-            .chain(
-                (!subjects.is_empty())
-                    .then(|| format!("The results do not depend on {subjects}{exception}.")),
-            )
-            .collect()
+        if !subjects.is_empty() {
+            lines.push(format!(
+                "The results do not depend on {subjects}{exception}."
+            ));
+        }
+        lines
     }
 
     /// Returns the reasons why drills have no result, and the assumptions on which results depend.
@@ -390,12 +406,16 @@ impl InitReport {
     }
 
     fn worst_harm(&self) -> Option<String> {
+        if self.drills.len() <= 1 {
+            return None;
+        }
+
         let rows = self
             .drills
             .iter()
-            .filter_map(|it| Some((it.drill.clone(), it.figures.as_ref()?.harm.measured)));
-        let fitting = self.drills.iter().filter(|it| it.result.is_some());
-        trial::worst_harm(&rows.collect_vec(), fitting.count()).filter(|_| self.drills.len() > 1)
+            .filter_map(|row| Some((row.drill.clone(), row.figures.as_ref()?.harm.measured)));
+        let fitting = self.drills.iter().filter(|row| row.result.is_some());
+        trial::worst_harm(&rows.collect_vec(), fitting.count())
     }
 
     /// Returns the explanations of the table and the caveats, if any drill was run.
@@ -403,11 +423,12 @@ impl InitReport {
         if self.drills.is_empty() {
             return String::new();
         }
+
         let mut table = self.table(out.verbose());
         let conclusion = self
             .conclusion()
             .into_iter()
-            .map(|it| labelled("*", 2, &it));
+            .map(|sentence| labelled("*", 2, &sentence));
         let mut remarks = conclusion.collect::<String>() + &bullets(&self.caveats());
         if !remarks.is_empty() {
             remarks.push('\n');
@@ -448,13 +469,16 @@ impl InitReport {
         assets::page(TITLE, parts, None)
     }
 
+    /// Returns the line that names the scenario, its servers and its clients.
     fn summary(&self) -> String {
         let scenario = &self.scenario;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let nodes = scenario["nodes"].as_array().map_or(0, Vec::len) as u64;
         let sentinels = scenario["sentinel"]["count"].as_u64();
-        let sentinels =
-            sentinels.map_or(String::new(), |it| format!(", {}", count(it, "Sentinel")));
+        let sentinels = sentinels.map_or(String::new(), |number| {
+            format!(", {}", count(number, "Sentinel"))
+        });
+
         let groups = scenario["clients"]
             .as_array()
             .map_or(&[][..], Vec::as_slice);
@@ -470,6 +494,7 @@ impl InitReport {
                 )
             })
             .join(" and ");
+
         let (name, description) = if self.drills.len() <= 1 {
             (text(&scenario["name"]), text(&scenario["description"]))
         } else {
@@ -493,34 +518,45 @@ fn bullets(items: &[String]) -> String {
 }
 
 fn describe_input(input: &InitInputFileEntry, is_brief: bool, out: &Output) -> String {
-    let rows = SettingTreatment::VARIANTS
+    let needs_attention = |treatment: &SettingTreatment| {
+        matches!(
+            treatment,
+            SettingTreatment::Unsupported | SettingTreatment::Unknown
+        )
+    };
+    let rows: String = SettingTreatment::VARIANTS
         .iter()
-        .filter(|it| {
-            !is_brief
-                || matches!(
-                    it,
-                    SettingTreatment::Unsupported | SettingTreatment::Unknown
-                )
-        })
-        .map(|it| render_rows(input, *it, out));
-    let rows: String = rows.collect();
+        .filter(|treatment| !is_brief || needs_attention(treatment))
+        .map(|treatment| render_rows(input, *treatment, out))
+        .collect();
     if rows.is_empty() && is_brief {
         return rows;
     }
     format!("\n{} ({})\n{rows}", escape(&input.file), input.format)
 }
 
+/// Lists the input's settings with this treatment. Each unsupported one has a row with its reason.
 fn render_rows(input: &InitInputFileEntry, treatment: SettingTreatment, out: &Output) -> String {
     use SettingTreatment::{Default, Irrelevant, Unsupported};
-    let settings = input.settings.iter().filter(|it| it.treatment == treatment);
-    let settings = settings.unique_by(|it| &it.name);
+    let settings = input
+        .settings
+        .iter()
+        .filter(|setting| setting.treatment == treatment);
+    let settings = settings.unique_by(|setting| &setting.name);
     let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
+
     if treatment == Unsupported {
-        let reason =
-            |it: &SettingImportReport| row(&format!("{} {}", it.name, it.reason.unwrap_or("")));
+        let reason = |setting: &SettingImportReport| {
+            row(&format!(
+                "{} {}",
+                setting.name,
+                setting.reason.unwrap_or("")
+            ))
+        };
         return settings.map(reason).collect();
     }
-    let names: Vec<&str> = settings.map(|it| &*it.name).collect();
+
+    let names: Vec<&str> = settings.map(|setting| &*setting.name).collect();
     let is_short = matches!(treatment, Default | Irrelevant) && !out.verbose();
     match names.split_at_checked(SHORT_LIST) {
         Some((shown, rest)) if is_short && rest.len() > 1 => row(&format!(

@@ -48,14 +48,14 @@ pub fn row(drill: &DrillOutcome, advice: &[DrillAdvice], verbose: bool) -> Trial
 /// Puts each piece of advice beside the run that shows its harm.
 fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advice: &[DrillAdvice]) {
     let runs = || drill.evidence.iter();
-    for own in advice.iter().filter(|advice| advice.drill == drill.drill) {
-        let index = if own.is_for_loss() {
+    for advice in advice.iter().filter(|advice| advice.drill == drill.drill) {
+        let index = if advice.is_for_loss() {
             runs().position(DrillEvidence::shows_loss)
         } else {
             runs().position_max_by_key(|run| run.outage.as_ref().map(ExplainedOutage::length_ns))
         };
         if let Some(explanation) = explanations.get_mut(index.unwrap_or(0)) {
-            explanation.remedies.push(own.describe());
+            explanation.remedies.push(advice.describe());
         }
 
         // A prolonged run only shows more of the first run's outage.
@@ -64,7 +64,7 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
             && let Some(first) = explanations.first_mut()
             && first.remedies.is_empty()
         {
-            first.remedies.push(own.describe());
+            first.remedies.push(advice.describe());
         }
     }
 

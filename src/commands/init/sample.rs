@@ -51,24 +51,30 @@ impl DrillSample {
         seeds: Option<u64>,
         mut visit: impl FnMut(MeasuredTrial) -> bool,
     ) -> Result<DrillSample, Error> {
-        let (mut sample, mut events) = (DrillSample::default(), 0);
-        let most = if drill.is_rolling() {
+        let mut sample = DrillSample::default();
+        let mut events = 0;
+        let default_seeds = if drill.is_rolling() {
             ROLLOUT_SEEDS
         } else {
             MORE_SEEDS
         };
-        for done in 0..seeds.unwrap_or(most) {
+
+        for done in 0..seeds.unwrap_or(default_seeds) {
+            // Without `--seeds`, stop once the seed has proved irrelevant or the work is used up.
             let is_settled = done >= FEW_SEEDS && !drill.is_rolling() && !sample.depends_on_seed();
             if seeds.is_none() && (is_settled || events >= MAX_EVENTS) {
                 sample.is_limited = !is_settled;
                 break;
             }
+
             for &(position, ref trial) in positions {
                 if interrupted() {
                     return Err(Error::Stopped);
                 }
                 let seed = RunArguments::DEFAULT_SEED + done;
                 let measured = trials::measure(trial, seed)?;
+
+                // Real servers add a cost for each process and virtual second, expressed in events.
                 let processes = (trial.plan.nodes.len() + trial.plan.sentinels().count()) as u64;
                 let rate = trial
                     .behaviour
@@ -77,6 +83,7 @@ impl DrillSample {
                 for run in &measured.runs {
                     events += run.report.events + run.report.virtual_ns / SECOND * rate;
                 }
+
                 let harm = measured.figures.into();
                 sample.runs.push(DrillRun {
                     position,
@@ -94,7 +101,7 @@ impl DrillSample {
     fn depends_on_seed(&self) -> bool {
         let mut pairs = self.runs.iter().tuple_combinations();
         pairs
-            .any(|(one, other)| one.position == other.position && one.harm.differs_from(other.harm))
+            .any(|(run, other)| run.position == other.position && run.harm.differs_from(other.harm))
     }
 
     pub fn worst(&self) -> Option<DrillHarm> {
@@ -106,36 +113,39 @@ impl DrillSample {
 
     /// Says how often the worst figures occur, unless all runs agree, and whether seeds are missing.
     pub fn describe(&self) -> Vec<String> {
-        let (runs, total) = (|| self.runs.iter().rev(), self.runs.len());
-        let sentence = |hits: usize, predicate: &str, worst: &DrillRun| {
-            let position =
-                (worst.position > 0).then(|| format!(" and --position {}", worst.position));
-            let (seed, position) = (worst.seed, position.unwrap_or_default());
-            (1..total).contains(&hits).then(|| {
-                format!(
-                    "{predicate} in {hits} of {total} runs, at worst with seed {seed}{position}."
-                )
-            })
+        let total = self.runs.len();
+        // Reversed, so that `max_by_key` picks the first among equals.
+        let runs = || self.runs.iter().rev();
+        let mut sentences = Vec::new();
+        let mut add_frequency = |predicate: &str, hits: usize, worst: &DrillRun| {
+            if hits == 0 || hits == total {
+                return;
+            }
+            let seed = worst.seed;
+            let position = match worst.position {
+                0 => String::new(),
+                position => format!(" and --position {position}"),
+            };
+            sentences.push(format!(
+                "{predicate} in {hits} of {total} runs, at worst with seed {seed}{position}."
+            ));
         };
-        let loss = runs().max_by_key(|it| it.harm.loss()).and_then(|worst| {
-            sentence(
-                runs().filter(|it| it.harm.loss() > Some(0)).count(),
-                "Writes are lost",
-                worst,
-            )
-        });
-        let outage = runs()
-            .max_by_key(|it| it.harm.outage().severity())
-            .and_then(|worst| {
-                let hits = runs().filter(|it| !it.harm.recovers_clearly_before(worst.harm));
-                sentence(hits.count(), "The outage is about that long", worst)
-            });
-        let limit = self.is_limited.then(|| {
-            format!(
+
+        if let Some(worst) = runs().max_by_key(|run| run.harm.loss()) {
+            let hits = runs().filter(|run| run.harm.loss() > Some(0));
+            add_frequency("Writes are lost", hits.count(), worst);
+        }
+        if let Some(worst) = runs().max_by_key(|run| run.harm.outage().severity()) {
+            let hits = runs().filter(|run| !run.harm.recovers_clearly_before(worst.harm));
+            add_frequency("The outage is about that long", hits.count(), worst);
+        }
+
+        if self.is_limited {
+            sentences.push(format!(
                 "The limit on work allowed only {} (--seeds).",
                 count(total as u64, "run")
-            )
-        });
-        [loss, outage, limit].into_iter().flatten().collect()
+            ));
+        }
+        sentences
     }
 }

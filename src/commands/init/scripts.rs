@@ -29,6 +29,7 @@ pub(super) fn write_folder(
             folder.display()
         )));
     }
+
     fs::create_dir_all(folder.join(IMAGE_DIRECTORY)).map_err(failed)?;
     for (name, contents) in files {
         let path = folder.join(name);
@@ -36,6 +37,7 @@ pub(super) fn write_folder(
             .and_then(|()| fs::write(&path, contents))
             .map_err(failed)?;
     }
+
     let word = |path: &Path| shell_path(&path.display().to_string());
     let command = match &arguments.out {
         Some(scenario) => format!("run {}", word(scenario)),

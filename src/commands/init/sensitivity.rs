@@ -67,6 +67,7 @@ impl VariedAssumption {
                     .severity(),
             )
         })?;
+
         let others = self
             .changes
             .iter()
@@ -75,10 +76,11 @@ impl VariedAssumption {
             .unique()
             .join(", ");
         let others = if others.is_empty() {
-            others
+            String::new()
         } else {
             format!(" It also changes {others}.")
         };
+
         Some(format!(
             "The answer depends on {}. As assumed, {} {}. With {}, it {}.{others}",
             self.subject,
@@ -108,7 +110,7 @@ pub fn vary_all(
 fn merge(entries: impl Iterator<Item = VariedAssumption>) -> Vec<VariedAssumption> {
     let mut all = Vec::<VariedAssumption>::new();
     for entry in entries {
-        let Some(known) = all.iter_mut().find(|it| it.subject == entry.subject) else {
+        let Some(known) = all.iter_mut().find(|known| known.subject == entry.subject) else {
             all.push(entry);
             continue;
         };

@@ -9,15 +9,17 @@ use crate::render::text::format::{count, labelled, wrap};
 
 /// Returns the details for a single scenario, or a summary by defect for several.
 pub fn text(out: &Output, report: &MutateReport) -> String {
-    let (passing, others): (Vec<&ScenarioMutationResults>, Vec<&ScenarioMutationResults>) =
-        (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
+    let (passing, others): (Vec<_>, Vec<_>) = report
+        .scenarios
+        .iter()
+        .partition(|scenario| scenario.unexpected.is_none());
     let mut text: String = others
         .iter()
         .map(|scenario| describe_unmutated_failure(out, scenario, &report.seeds))
         .collect();
     match (&passing[..], report.scenarios.len()) {
         ([], _) => {}
-        ([one], 1) => text.push_str(&single_scenario(out, one, &report.seeds)),
+        ([only], 1) => text.push_str(&single_scenario(out, only, &report.seeds)),
         (all, _) => text.push_str(&many_scenarios(out, all, &report.seeds)),
     }
     text
@@ -29,18 +31,18 @@ fn describe_unmutated_failure(
     scenario: &ScenarioMutationResults,
     seeds: &str,
 ) -> String {
-    let (expected, found) = (&scenario.expected, &scenario.unexpected);
     let words = |words: &Option<String>| words.as_deref().unwrap_or_default().to_owned();
     format!(
         "{} under {}, seeds {seeds}: {}\n{}{}",
         scenario.scenario,
         scenario.behaviour,
         out.paint(Style::Bad, "fails its expectations without any defect"),
-        wrap(&format!("expected {}", words(expected)), "  "),
-        wrap(&format!("found {}", words(found)), "  ")
+        wrap(&format!("expected {}", words(&scenario.expected)), "  "),
+        wrap(&format!("found {}", words(&scenario.unexpected)), "  ")
     )
 }
 
+/// Lists the defects by what the scenario made of them.
 fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str) -> String {
     let number = |outcome| scenario.with(outcome).count();
     let mut text = format!(
@@ -54,21 +56,24 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
     if out.quiet() {
         return text;
     }
+
     if scenario.expected.is_none() {
         let how = "The scenario has no expectations, so any finding that only the mutant has counts as \
              a detection.";
         text.push_str(&wrap(how, "  "));
     }
-    let detected = |tried: &MutantResult| {
+
+    let describe_detection = |tried: &MutantResult| {
         let by = tried.by.as_deref().unwrap_or_default();
         let seed = tried.seed.as_deref().unwrap_or_default();
         render_entry(&tried.defect, &format!("{by}, seed {seed}"))
     };
     let detected: String = scenario
         .with(MutantOutcome::Noticed)
-        .map(detected)
+        .map(describe_detection)
         .collect();
     text.push_str(&render_section(out, "Detected by", &detected));
+
     let names = |outcome| -> Vec<&str> {
         let with = scenario.with(outcome);
         with.map(|tried| tried.defect.as_str()).collect()
@@ -106,9 +111,13 @@ fn list_undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> Str
     )
 }
 
+/// Lists each defect under the best outcome that any scenario has for it.
 fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &str) -> String {
-    let (mut detected, mut survived, mut not_reached) = (String::new(), Vec::new(), Vec::new());
-    let (mut tried, mut number) = (0, 0);
+    let mut detected = String::new();
+    let mut survived = Vec::new();
+    let mut not_reached = Vec::new();
+    let mut tried = 0;
+    let mut detected_count = 0;
     for defect in InjectedDefect::ALL.map(InjectedDefect::name) {
         let with = |outcome: MutantOutcome| {
             let has = move |scenario: &&&ScenarioMutationResults| {
@@ -116,24 +125,28 @@ fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &
             };
             scenarios.iter().filter(has)
         };
+
         let by = with(MutantOutcome::Noticed).count() as u64;
         if let Some(first) = with(MutantOutcome::Noticed).next() {
-            number += 1;
+            detected_count += 1;
             detected += &render_entry(defect, &format!("{by}, {}", first.scenario));
         } else if with(MutantOutcome::Unseen).next().is_some() {
             survived.push(defect);
         } else if with(MutantOutcome::NotReached).next().is_some() {
             not_reached.push(defect);
         } else {
+            // The defect applies to no scenario, so it does not count as tried.
             continue;
         }
         tried += 1;
     }
+
     let mut text = format!(
-        "{}, seeds {seeds}: {number} of {} detected\n",
+        "{}, seeds {seeds}: {detected_count} of {} detected\n",
         count(scenarios.len() as u64, "scenario"),
         count(tried, "defect")
     );
+
     let insensitive = scenarios.iter().filter(|scenario| !scenario.can_fail());
     let insensitive: Vec<&str> = insensitive
         .map(|scenario| scenario.scenario.as_str())

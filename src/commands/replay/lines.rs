@@ -62,6 +62,7 @@ pub(super) fn append_json(line: &StoryLine, json: &mut String) {
         words,
     } = line;
     let mut digits = itoa::Buffer::new();
+
     json.push_str(r#"{"at_ns":"#);
     json.push_str(digits.format(*at_ns));
     json.push_str(r#","kind":""#);
@@ -73,6 +74,7 @@ pub(super) fn append_json(line: &StoryLine, json: &mut String) {
         Some(other) => append_string(other, json),
         None => json.push_str("null"),
     }
+
     json.push_str(r#","command":"#);
     json.push_str(command.map_or("null", |number| digits.format(number)));
     if *bounce {

@@ -104,18 +104,23 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.chart {
         return print_chart(&case, out);
     }
+
     let mut filter = story_filter(arguments, &case)?;
-    let drawn = match out.format() {
+    let is_drawn = match out.format() {
         OutputFormat::Text | OutputFormat::Json => arguments.diagram,
         OutputFormat::Mermaid | OutputFormat::Svg => true,
     };
-    let is_chosen = arguments.all || !arguments.client.is_empty();
-    if is_chosen && !drawn && !arguments.state {
+    let has_chosen_clients = arguments.all || !arguments.client.is_empty();
+
+    // Nothing depends on the result of a first run, so both runs can proceed in parallel.
+    if has_chosen_clients && !is_drawn && !arguments.state {
         let compare = case.reproduce_ahead();
         return print_story(arguments, &case, (&filter, None), out, |printed| {
             Ok(compare(printed)?)
         });
     }
+
+    // A first run selects the client and the nodes to show.
     let mut first = ReplayFocusSelector {
         troubled: DiagramClientPicker::default(),
         focus: ClusterFocus::new(&case.plan),
@@ -128,8 +133,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if let Some(focus) = &mut focus {
         focus.rank(&report);
     }
+
     if arguments.state {
-        if drawn {
+        if is_drawn {
             return Err(Failure::usage(
                 "--state has text and JSON output: leave out --format, or --state",
             ));
@@ -137,14 +143,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         state::show(&case, &report, (&filter, focus.as_ref()), out)?;
         return Ok(Exit::of_run(&report));
     }
-    if !is_chosen {
+
+    if !has_chosen_clients {
         let mut chosen = diagram::explained_client(&case, &report);
-        if drawn {
+        if is_drawn {
             chosen = chosen.or_else(|| troubled.client(&case));
         }
         filter.clients = Some(chosen.into_iter().collect());
     }
-    if drawn {
+
+    if is_drawn {
         let drawing = DiagramOptions {
             width: arguments.width,
             ascii: arguments.ascii,
@@ -153,6 +161,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         diagram::print(&case, (filter, focus.as_ref()), &report, drawing, out)?;
         return Ok(Exit::of_run(&report));
     }
+
     print_story(
         arguments,
         &case,
@@ -222,11 +231,16 @@ fn print_story(
         failure: None,
         out,
     };
+
     let mut sink =
         NarratingSink::with_focus(&case.plan, case.behaviour, filter.clone(), focus, printer);
     let report = case.run(&mut sink);
-    let summarized = sink.focus().filter(|_| filter.nodes.is_none());
-    let summarized = summarized.map(ClusterFocus::name_others);
+    let summarized = match sink.focus() {
+        Some(focus) if filter.nodes.is_none() => Some(focus.name_others()),
+        _ => None,
+    };
+
+    // The lines so far are printed even if the run failed.
     let mut printer = if report.is_ok() {
         let mut printer = sink.finish();
         printer.print_marks(u64::MAX);
@@ -235,11 +249,14 @@ fn print_story(
         sink.output
     };
     printer.flush();
-    let (report, printed, omitted) = (report?, printer.printed, printer.omitted);
+    let report = report?;
+    let printed = printer.printed;
+    let omitted = printer.omitted;
     if let Some(failure) = printer.failure {
         return Err(failure);
     }
     verify(&report)?;
+
     if !out.json_wanted() && !out.quiet() {
         let mut text = render_footer(out, &report, printed, omitted);
         if let Some(others) = summarized {
@@ -255,7 +272,8 @@ fn print_story(
 
 /// Returns the width of the name column, in which the summaries of a large cluster must fit.
 fn name_width(case: &RunSpec, filter: &StoryFilter) -> usize {
-    let (names, nodes) = (case.names().width(), case.plan.nodes.len() as u64);
+    let names = case.names().width();
+    let nodes = case.plan.nodes.len() as u64;
     if filter.condensed && ClusterFocus::new(&case.plan).is_some() {
         names.max(count(nodes, "other node").len())
     } else {

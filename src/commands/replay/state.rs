@@ -35,6 +35,7 @@ pub fn show(
     };
     let again = out.with_spinner(&case.title(), || case.run(&mut sink))?;
     check_identical(case.seed, report, &again)?;
+
     let chosen = filter.clients.as_deref().unwrap_or_default();
     let clients: Vec<ClientId> = if chosen.is_empty() {
         (0..case.plan.clients()).map(ClientId).collect()
@@ -52,13 +53,20 @@ pub fn show(
     if !case.names().has_servers() {
         state.nodes.clear();
     }
+
+    // Without `--node`, the text shows only the nodes in focus, and summarises the others.
     let mut summary = None;
-    if let Some(focus) = focus.filter(|_| filter.nodes.is_none() && !out.json_wanted()) {
+    if let Some(focus) = focus
+        && filter.nodes.is_none()
+        && !out.json_wanted()
+    {
         let nodes = focus.nodes().iter();
         state.nodes = nodes.map(|node| sink.run.node_state(*node)).collect();
-        let (others, roles) = (focus.name_others(), focus.describe_others(&sink.run));
+        let others = focus.name_others();
+        let roles = focus.describe_others(&sink.run);
         summary = Some(format!("{others}: {roles}; --node NAME shows one\n"));
     }
+
     out.report(&state, |out| {
         text(out, &state, report, chosen.is_empty()) + summary.as_deref().unwrap_or_default()
     })
@@ -78,6 +86,8 @@ impl Sink for StateSnapshotSink {
     }
 }
 
+/// Returns a line for each node and client. If `all` clients were asked for, only those with a
+/// finding get a line, and the others are summarised.
 fn text(out: &Output, state: &RunStateReport, report: &RunReport, all: bool) -> String {
     let mut text = String::new();
     if !out.quiet() {
@@ -91,17 +101,21 @@ fn text(out: &Output, state: &RunStateReport, report: &RunReport, all: bool) -> 
             crate::render::text::format::verdict(out, report.verdict)
         ));
     }
+
     let flagged: BTreeSet<&str> = match report.verdict {
         Verdict::Clean => BTreeSet::new(),
         Verdict::Flagged | Verdict::Inconclusive => {
             let named = report.findings.iter();
-            named.filter_map(|f| f.client.as_deref()).collect()
+            named
+                .filter_map(|finding| finding.client.as_deref())
+                .collect()
         }
     };
     let (listed, others): (Vec<_>, Vec<_>) = state
         .clients
         .iter()
         .partition(|client| !all || flagged.contains(&*client.client));
+
     let mut table = AlignedTable::new(0, [Left, Left]);
     for node in &state.nodes {
         let state = match node_style(node) {
@@ -135,7 +149,8 @@ fn node_style(node: &NodeStateReport) -> Option<Style> {
 /// Summarises the clients that are not listed individually.
 fn summarize_clients(others: &[&ClientStateReport], none_listed: bool) -> String {
     let mut by_nodes: BTreeMap<String, u64> = BTreeMap::new();
-    let (mut disconnected, mut open) = (0, 0);
+    let mut disconnected = 0;
+    let mut open = 0;
     for client in others {
         open += client.open.len() as u64;
         match client.connected_to.as_slice() {
@@ -143,9 +158,10 @@ fn summarize_clients(others: &[&ClientStateReport], none_listed: bool) -> String
             nodes => *by_nodes.entry(join_or_count(nodes, " and ")).or_default() += 1,
         }
     }
+
     let mut parts: Vec<String> = by_nodes
         .into_iter()
-        .map(|(nodes, n)| format!("{} connected to {nodes}", grouped(n)))
+        .map(|(nodes, clients)| format!("{} connected to {nodes}", grouped(clients)))
         .collect();
     if disconnected > 0 {
         parts.push(format!("{} not connected", grouped(disconnected)));

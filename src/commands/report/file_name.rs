@@ -16,21 +16,25 @@ pub fn default_stem(document: &ReportDocument) -> String {
             format!("{}-{}-seed-{}", run.scenario, run.behaviour, run.seed)
         }
         ReportDocument::SideBySide(beside) => {
-            let mut runs = beside.runs.iter().map(|run| &run.report.behaviour);
-            let of = &beside.runs[0].report;
-            format!("{}-{}-seed-{}", of.scenario, runs.join("-"), of.seed)
+            let behaviours = beside
+                .runs
+                .iter()
+                .map(|run| &run.report.behaviour)
+                .join("-");
+            let first = &beside.runs[0].report;
+            format!("{}-{behaviours}-seed-{}", first.scenario, first.seed)
         }
         ReportDocument::Sweep(sweep, ..) => format!(
             "{}-{}-seeds-{}-{}",
             sweep.scenario, sweep.behaviour, sweep.seeds.from, sweep.seeds.to
         ),
         ReportDocument::Compare(compare) => {
-            let of = match &compare.scenarios[..] {
-                [one] => format!("{}-", one.scenario),
+            let prefix = match &compare.scenarios[..] {
+                [only] => format!("{}-", only.scenario),
                 _ => String::new(),
             };
             format!(
-                "{of}comparison-seeds-{}-{}",
+                "{prefix}comparison-seeds-{}-{}",
                 compare.seeds.from, compare.seeds.to
             )
         }

@@ -27,13 +27,20 @@ const HEAD_BYTES: u64 = 64 << 10;
 pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, String)>, Failure> {
     let shown = folder.display();
     let failed = |error| Failure::usage(format!("cannot read folder {shown}: {error}"));
+
+    // Of the scenarios and JSON results, only the last by name is kept, for the error messages.
     let mut pages = Vec::new();
-    let (mut scenario, mut report) = (None, None);
+    let mut scenario = None;
+    let mut report = None;
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         match path.extension().and_then(|extension| extension.to_str()) {
             _ if files::is_special(&path) || is_unrelated_file(&path) => {}
-            Some("html") => pages.extend(read_entry(&path)),
+            Some("html") => {
+                if let Some(page) = read_entry(&path) {
+                    pages.push(page);
+                }
+            }
             Some("json") if path == regression_file(folder) => {}
             Some("json") if is_report(&path) => report = report.max(Some(path)),
             Some(other) if SCENARIO_EXTENSIONS.contains(&other) => {
@@ -42,6 +49,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
             _ => {}
         }
     }
+
     if pages.is_empty() {
         return match (scenario, report) {
             (None, Some(report)) => Err(Failure::usage(format!(
@@ -66,6 +74,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
              out, or name the scenario"
         )));
     }
+
     let path = index_path(arguments.out.as_deref(), folder)?;
     pages.compact_sort_by(|a, b| (&a.title, &a.file).cmp(&(&b.title, &b.file)));
     Ok(Some((path, page(&pages))))

@@ -121,6 +121,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             "--open launches a browser: leave it out with --format json",
         ));
     }
+
     if let [folder] = &arguments.inputs[..]
         && folder.is_dir()
         && let Some((path, page)) = index::build(arguments, folder)?
@@ -128,6 +129,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         writer::write_report(&path, &page)?;
         return announce(arguments, KIND, &path, "", &[], out);
     }
+
     let (document, statuses) = read(arguments, out)?;
     let path = match &arguments.out {
         Some(path) => path.clone(),
@@ -140,6 +142,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
     };
     writer::write_report(&path, page(&document, &statuses))?;
+
     let remark = document.no_diagram_reason().map_or(String::new(), |why| {
         format!(", without a diagram: {}", sanitize::message(why))
     });
@@ -235,6 +238,7 @@ fn read(
             ReportInput::Document(document) => documents.push((path, document)),
         }
     }
+
     let Some((path, last)) = documents.pop() else {
         return Ok((simulate::run(arguments, scenarios, out)?, Vec::new()));
     };
@@ -243,9 +247,10 @@ fn read(
         Vec::new()
     } else {
         let now = findings_of(&last, &path)?;
-        let earlier = documents.iter();
-        let earlier = earlier.map(|(path, entry)| findings_of(entry, path));
-        let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
+        let earlier = documents
+            .iter()
+            .map(|(path, entry)| findings_of(entry, path))
+            .collect::<Result<Vec<_>, Failure>>()?;
         check_scenario(&earlier, now.scenario())?;
         follow(&earlier, &now)
     };

@@ -39,10 +39,12 @@ pub fn redraw(
             report.scenario_hash
         ))
     };
+
     let plan = match named {
         Some(path) => {
             let (plan, _) = load(path, None, overrides)?;
-            if !has_stored_hash(&plan) && built_in.is_none_or(|own| own.hash != plan.hash) {
+            if !has_stored_hash(&plan) && built_in.is_none_or(|built_in| built_in.hash != plan.hash)
+            {
                 return Err(other_scenario(path, &plan));
             }
             Some(plan)
@@ -55,6 +57,8 @@ pub fn redraw(
             .or(built_in.filter(|plan| plan.needs_real_servers().is_none()))
             .map(Arc::new),
     };
+
+    // `details` is the diagram's data, or else the reason why the page has no diagram.
     let behaviour = behaviour_named(&report.behaviour);
     let not_found = format!(
         "The scenario ({}.json, hash {}) was found neither next to the report nor in \
@@ -72,14 +76,13 @@ pub fn redraw(
             let case = RunSpec::new(plan, behaviour, seed);
             let again = capture(&case, window)?;
             let is_original = has_stored_hash(&case.plan);
-            if again.report.trace_hash == report.trace_hash
-                && (is_original || again.report.causes == report.causes)
-            {
+            let is_same_run = again.report.trace_hash == report.trace_hash
+                && (is_original || again.report.causes == report.causes);
+            if is_same_run {
                 // JSON does not store how long a finding's state lasted.
                 for (old, new) in stored.report.findings.iter_mut().zip(again.report.findings) {
-                    old.data = new
-                        .data
-                        .filter(|_| (old.check, old.at_ns) == (new.check, new.at_ns));
+                    let is_same_finding = old.check == new.check && old.at_ns == new.at_ns;
+                    old.data = if is_same_finding { new.data } else { None };
                 }
                 stored.explanation = again.explanation;
                 if stored.extensions.bounced_clients.is_none()
@@ -117,7 +120,9 @@ fn candidate_paths(name: &str, source: &Path) -> Vec<PathBuf> {
         return Vec::new();
     }
     let folders = source.parent().into_iter().chain([Path::new("scenarios")]);
-    let files = |folder: &Path| SCENARIO_EXTENSIONS.map(|it| folder.join(format!("{name}.{it}")));
+    let files = |folder: &Path| {
+        SCENARIO_EXTENSIONS.map(|extension| folder.join(format!("{name}.{extension}")))
+    };
     folders
         .flat_map(files)
         .filter(|path| path.is_file())

@@ -129,6 +129,7 @@ pub fn check(
              leave it out, or name the scenario"
         )));
     }
+
     let seeds_per_scenario = match arguments.seeds.as_ref().map(|range| &range.seeds) {
         None => RegressionCheckOptions::SEEDS_PER_SCENARIO,
         Some(Seeds(seeds)) if seeds.start == 0 => seeds.end,
@@ -140,6 +141,7 @@ pub fn check(
             )));
         }
     };
+
     let options = RegressionCheckOptions {
         seeds_per_scenario,
         threads: arguments.jobs.threads(),
@@ -155,6 +157,7 @@ pub fn check(
     };
     let (checks, omissions) =
         progress::check(&options, &subject, out).map_err(|error| error.error)?;
+
     let report = CheckReport::new(checks.report, omissions);
     if report.items.is_empty() {
         let message = format!(

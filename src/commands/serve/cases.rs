@@ -10,6 +10,7 @@ use crate::render::ci::{
 };
 use crate::render::text::format::{RunOrSweepMetrics, count, judged_checks};
 
+/// Adds the cases of the session's run. Each case that did not pass gets a reproducer.
 pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) {
     let verdict = report.verdict.name();
     ci_report.heading = format!(
@@ -17,6 +18,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         report.scenario, report.behaviour
     );
     ci_report.figures = RunOrSweepMetrics::of_run(report).named();
+
     let place = SourceLocation::of(&run.plan.path);
     let base = CiCase::pending(
         CiAssertionKind::Verdict,
@@ -33,12 +35,14 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         });
         ci_report.cases.push(CiCase { reproducer, ..case });
     };
+
     let checks = judged_checks(report.real_servers.as_ref(), false);
     for check in checks.filter(|check| run.plan.is_check_enabled(*check)) {
         let findings = report.findings_total.get(check.name());
         let found = findings.map(|total| count(*total, "finding"));
         push(base.for_check(check, found), &[check]);
     }
+
     let overall = CiCase {
         status: report.verdict.into(),
         expected: "clean".to_owned(),

@@ -127,7 +127,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// Returns a test for whether a signal has arrived or the parent process has exited. A second
 /// signal exits immediately.
 fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
-    let (requested, parent) = (Arc::new(AtomicBool::new(false)), parent_id());
+    let requested = Arc::new(AtomicBool::new(false));
+    let parent = parent_id();
     for signal in [SIGINT, SIGTERM, SIGHUP] {
         flag::register(signal, Arc::clone(&requested))
             .map_err(|error| Failure::usage(format!("cannot listen for signals: {error}")))?;
@@ -154,7 +155,9 @@ fn serve(
     };
     let setting = setting.map_err(Failure::usage)?;
     let server = SimServersOnLoopback::bind(setting, options).map_err(Failure::usage)?;
-    let (addresses, is_narrating) = (server.addresses(), !out.quiet() && !out.json_wanted());
+
+    let addresses = server.addresses();
+    let is_narrating = !out.quiet() && !out.json_wanted();
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;
     } else if arguments.program.is_empty() || is_narrating {
@@ -162,6 +165,8 @@ fn serve(
         out.text(&text::addresses(&title, &addresses))?;
     }
     out.flush()?;
+
+    // The session also ends when the program exits.
     let mut program = ChildProgram::start(&arguments.program, &plan, &addresses, out)?;
     let mut status = None;
     let mut poll_end = || {
@@ -171,7 +176,10 @@ fn serve(
         status = program.as_mut()?.status();
         status.map(|_| ServeEndReason::Left)
     };
-    let (width, printing) = (plan.names().width().max(10), RefCell::new((out, Ok(()))));
+
+    // `print_line` cannot return an error, so it keeps the first one and then prints no more.
+    let width = plan.names().width().max(10);
+    let printing = RefCell::new((out, Ok(())));
     let print_line = |line| {
         let (out, printed) = &mut *printing.borrow_mut();
         if is_narrating && printed.is_ok() {
@@ -179,15 +187,23 @@ fn serve(
             *printed = out.text(&text).and_then(|()| out.flush());
         }
     };
-    let served = (server.serve(&mut poll_end, &print_line)).map_err(Failure::usage)?;
-    printing.into_inner().1?;
+
+    let served = server
+        .serve(&mut poll_end, &print_line)
+        .map_err(Failure::usage)?;
+    let (_, printed) = printing.into_inner();
+    printed?;
+
     let program_failure = match status {
-        Some(status) => (!status.success())
-            .then(|| Failure::new(Exit::Flagged, format!("the program failed ({status})"))),
-        None => (program.is_some() && !is_stopped()).then(|| {
+        Some(status) if !status.success() => Some(Failure::new(
+            Exit::Flagged,
+            format!("the program failed ({status})"),
+        )),
+        None if program.is_some() && !is_stopped() => {
             let message = "the program was still running when the session ended, and was killed";
-            Failure::new(Exit::Inconclusive, message)
-        }),
+            Some(Failure::new(Exit::Inconclusive, message))
+        }
+        Some(_) | None => None,
     };
     Ok((served, program_failure))
 }
@@ -200,16 +216,19 @@ fn report_session(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
+    // A failure to save is returned only after the result is printed.
     let record = arguments.record.as_deref();
     let saved = record.map_or(Ok(()), |path| {
         writer::write(path, OutputKind::Recording, served.session.json())
     });
+
     let file = record.map_or(NO_FILE.into(), |path| path.to_string_lossy());
     let (case, wire) = session::to_case(served.session, &file).ok_or_else(|| {
         let message = "the servers gave different replies when the session was run again. This is a bug in Rebound.";
 Failure::new(Exit::Nondeterminism, message)
     })?;
     let (run, extensions) = case.run_extended(&mut NoTrace)?;
+
     if run
         .findings_total
         .contains_key(CheckId::NotSimulated.name())
@@ -226,11 +245,13 @@ Failure::new(Exit::Nondeterminism, message)
         return Err(Failure::new(Exit::NothingRan, message));
     }
     case.reproduce(&run)?;
+
     cases::add(ci_report, &case, &run);
     if arguments.formats.has_page() {
         let document = report::of_run(&case)?;
         ci_report.page = Some(Box::new(move || report::page(&document, &[])));
     }
+
     let report = ServeReport {
         schema: "rebound.serve/1",
         run,

@@ -30,9 +30,12 @@ impl ChildProgram {
         let name = Path::new(name);
         let failed = |error| Failure::usage(format!("cannot start {}: {error}", name.display()));
         let folders = std::env::var_os("PATH").unwrap_or_default();
-        if !name.is_file() && !std::env::split_paths(&folders).any(|it| it.join(name).is_file()) {
+        if !name.is_file()
+            && !std::env::split_paths(&folders).any(|folder| folder.join(name).is_file())
+        {
             return Err(failed(io::Error::other("there is no such program")));
         }
+
         let mut command = trampoline::command(name, arguments).map_err(failed)?;
         command.envs(addresses.variables(plan));
         if out.json_wanted() {

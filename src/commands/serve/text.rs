@@ -30,13 +30,10 @@ pub fn addresses(title: &str, addresses: &ServerAddresses) -> String {
 /// Describes each client's traffic, and anything that limits the verdict.
 pub fn wire(report: &ServeReport) -> String {
     let mut text = "\n".to_owned();
-    text.extend(
-        report
-            .wire
-            .clients
-            .iter()
-            .map(|it| wrap(&describe_client(it), "  ")),
-    );
+    for client in &report.wire.clients {
+        text += &wrap(&describe_client(client), "  ");
+    }
+
     if !report.wire.unknown_commands.is_empty() {
         text += &wrapped_row("unknown", &counts(&report.wire.unknown_commands));
     }
@@ -77,6 +74,7 @@ fn describe_client(client: &RealClientStats) -> String {
             short_span(gap)
         ),
     };
+
     format!(
         "{}{library} got {redirects}. It sent {} over {}. Error replies: {}.{gap}",
         client.name,

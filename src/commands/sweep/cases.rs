@@ -17,6 +17,7 @@ use crate::render::text::summary::model_limits;
 use crate::render::text::summary::warnings::default_version;
 use crate::render::text::summary::{step_count, worst_seed};
 
+/// Adds the sweep's heading, figures, page and cases to `ci_report`.
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report.heading = format!(
         "{} under {}, seeds {}: {}",
@@ -29,30 +30,32 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     let warning = finished
         .plan
         .and_then(|plan| model_limits::warning(plan, &[finished.behaviour]));
-    ci_report
-        .figures
-        .splice(..0, warning.map(|warning| ("warning", warning)));
+    if let Some(warning) = warning {
+        ci_report.figures.insert(0, ("warning", warning));
+    }
+
     let report = ReportDocument::Sweep(
         Box::new(finished.report.clone()),
         Box::new(finished.extensions.clone()),
         finished
             .plan
-            .and_then(|it| default_version(it, finished.versions())),
+            .and_then(|plan| default_version(plan, finished.versions())),
     );
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
+
     let checks = judged_checks(
         finished.report.real_servers.as_ref(),
         finished.has_programs(),
     );
-    let checks = checks.filter(|check| {
-        finished
+    for check in checks {
+        if finished
             .plan
-            .is_none_or(|plan| plan.is_check_enabled(*check))
-    });
-    ci_report
-        .cases
-        .extend(checks.map(|check| finished.check_case(check)));
+            .is_none_or(|plan| plan.is_check_enabled(check))
+        {
+            ci_report.cases.push(finished.check_case(check));
+        }
+    }
     ci_report.cases.push(finished.verdict_case());
 }
 
@@ -79,25 +82,31 @@ fn summary_metrics(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> 
 }
 
 impl FinishedSweep<'_> {
+    /// Returns the case of one check. Findings that `--fail-on` excuses do not fail it.
     fn check_case(&self, check: CheckId) -> CiCase {
-        let of = |counts: &BTreeMap<String, u64>| counts.get(check.name()).copied().unwrap_or(0);
+        let count_in =
+            |counts: &BTreeMap<String, u64>| counts.get(check.name()).copied().unwrap_or(0);
         let findings = if self.counts(check.name(), None) {
-            of(&self.report.findings)
+            count_in(&self.report.findings)
         } else {
             0
         };
+
+        // The reproducer is the worst seed, or else the first that counts under `--fail-on`.
         let deciding = self.extensions.owners.iter().find(|found| {
             found.check == check
                 && self
                     .fail_on
                     .is_some_and(|owners| found.owner.may_be_among(owners))
         });
-        let first = deciding
+        let first_seed = deciding
             .map(|found| &found.first_seed)
             .or(self.report.finding_first.get(check.name()));
-        let first = first.and_then(|seed| seed.parse().ok());
+        let first_seed = first_seed.and_then(|seed| seed.parse().ok());
         let worst_seed = worst_seed::of_check(check, self.extensions, self.fail_on);
-        let (flagged, runs) = (of(&self.report.finding_seeds), self.report.seeds.done);
+
+        let flagged = count_in(&self.report.finding_seeds);
+        let runs = self.report.seeds.done;
         let found = (findings > 0).then(|| {
             format!(
                 "{} in {} of {} ({})",
@@ -107,16 +116,19 @@ impl FinishedSweep<'_> {
                 share(flagged, runs)
             )
         });
+
         let mut case = self.pending_case().for_check(check, found);
         if findings > 0 {
-            if matches!(check, CheckId::Bounce | CheckId::StaleRedirect) {
-                case.details
-                    .extend(worst(self.report).map(|it| ("worst", it)));
+            if matches!(check, CheckId::Bounce | CheckId::StaleRedirect)
+                && let Some(worst) = worst(self.report)
+            {
+                case.details.push(("worst", worst));
             }
             case.reproducer = worst_seed
-                .or(first)
+                .or(first_seed)
                 .and_then(|seed| self.reproducer(seed, vec![check]));
         }
+
         let followed = self
             .followed
             .iter()
@@ -130,7 +142,14 @@ impl FinishedSweep<'_> {
 
     fn verdict_case(&self) -> CiCase {
         let seed = seed_to_inspect(self);
-        let failed_steps = self.report.steps.iter().filter(|step| step.failed > 0);
+        let mut details = Vec::new();
+        if let Some(worst) = worst(self.report) {
+            details.push(("worst", worst));
+        }
+        for step in self.report.steps.iter().filter(|step| step.failed > 0) {
+            details.push(("step", step_count(step)));
+        }
+
         CiCase {
             status: self.deciding_verdict().into(),
             expected: "every run clean".to_owned(),
@@ -139,9 +158,7 @@ impl FinishedSweep<'_> {
                 seeds_done(self.report, self.seeds),
                 verdicts(self.report)
             ),
-            details: (worst(self.report).map(|it| ("worst", it)).into_iter())
-                .chain(failed_steps.map(|step| ("step", step_count(step))))
-                .collect(),
+            details,
             reproducer: seed.and_then(|seed| self.reproducer(seed, CheckId::ALL.to_vec())),
             ..self.pending_case()
         }

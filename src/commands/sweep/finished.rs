@@ -106,7 +106,7 @@ impl<'a> FinishedSweep<'a> {
     /// Returns whether programs took part.
     pub fn has_programs(&self) -> bool {
         let mut overrides = self.report.overrides.iter();
-        overrides.any(|it| split_program_option(it).is_some())
+        overrides.any(|option| split_program_option(option).is_some())
     }
 
     /// Describes the programs that this process has run.
@@ -138,17 +138,16 @@ impl<'a> FinishedSweep<'a> {
             self.behaviour.name
         );
         cases::add(ci_report, self);
-        let mut timed = PrintedSweepReport::new(
+
+        let mut printed = PrintedSweepReport::new(
             self.report,
             self.extensions,
-            self.progress.filter(|_| self.timing),
+            if self.timing { self.progress } else { None },
         );
-        timed.unsupported_calls.extend(
-            self.programs()
-                .into_iter()
-                .flat_map(|it| it.unsupported_calls),
-        );
-        out.report(&timed, |out| text::text(out, self))?;
+        for program in self.programs() {
+            printed.unsupported_calls.extend(program.unsupported_calls);
+        }
+        out.report(&printed, |out| text::text(out, self))?;
         out.flush()
     }
 
@@ -208,10 +207,13 @@ impl<'a> FinishedSweep<'a> {
         if self.report.verdicts.total() == idle_runs {
             return Exit::NothingRan;
         }
+
         let verdict = self.deciding_verdict();
         let mut statuses = self.followed.clone();
         statuses.retain(|status| self.counts(status.same.check.name(), Some(&status.same.cause)));
-        if verdict == Verdict::Flagged && !baseline.fails(statuses.iter().map(|it| it.course)) {
+        if verdict == Verdict::Flagged
+            && !baseline.fails(statuses.iter().map(|status| status.course))
+        {
             self.verdict_ignoring_findings().into()
         } else {
             verdict.into()

@@ -79,6 +79,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
+/// Runs the sweep and prints its result, even if its checkpoint could not be saved.
 fn sweep_and_print(
     arguments: &Arguments,
     ci_report: &mut CiReport,
@@ -100,6 +101,7 @@ fn sweep_and_print(
             || (arguments.formats.has_page() && arguments.seeds.resume.is_none()),
         max_time: arguments.max_time,
     };
+
     let (result, extensions) = progress::sweep(&options, out)?;
     let finished = FinishedSweep {
         timing: arguments.timing,
@@ -130,11 +132,14 @@ fn load(
         ci_report.cases.push(case);
         message
     };
+
     let file = SourceLocation::of(&arguments.scenario);
     let source = ScenarioSource::resolve_scenario(&arguments.scenario)
         .map_err(|failure| Failure::usage(broken(file, failure.message)))?;
-    let locate = |it: ScenarioError| broken((&FileLocation::of_error(&it)).into(), it.to_string());
+    let locate =
+        |error: ScenarioError| broken((&FileLocation::of_error(&error)).into(), error.to_string());
     let plan = (source.load()).map_err(|errors| report_all(errors.into_iter().map(locate)))?;
+
     let plan = arguments.behaviour.overrides.apply(&plan)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     crate::arguments::check_runnable(&plan, behaviour)?;

@@ -60,6 +60,7 @@ pub struct PrintedSearchReport<'a> {
     owners: &'a OwnerTally,
 }
 
+/// Runs the search, saves its findings, and prints them with the figures of a sweep.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
     let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
@@ -69,6 +70,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if let Some(folder) = &swarm.keep {
         files::prepare_folder(folder)?;
     }
+
     let (seeds, _) = arguments.seeds.resolve()?;
     let options = FaultSearchOptions {
         behaviour,
@@ -80,11 +82,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
         max_time: arguments.max_time,
     };
+
     let (result, owners, failure) = progress::swarm(&options, out)?;
     let report = &result.report;
     if let Some(folder) = &swarm.keep {
         save_finds(&report.finds, folder)?;
     }
+
     let mut sweep = SweepOptions::new(options.plan.clone(), options.seeds.clone());
     sweep.behaviour = options.behaviour;
     if result.complete {
@@ -106,6 +110,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             &earlier,
         )
     };
+
+    // A failure of the search takes precedence, but the seeds before it are still reported.
     let printed = if failure.is_some() && report.sweep.seeds.done == 0 {
         Ok(())
     } else {
@@ -195,6 +201,7 @@ fn reject_sweep_options(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
+/// Returns the verdict, the findings in order of owner and harm, the figures and the coverage.
 fn text(
     out: &Output,
     arguments: &Arguments,
@@ -208,6 +215,7 @@ fn text(
         finished.seeds,
         verdict(out, finished.verdict())
     );
+
     let owner_of = |find: &FaultSearchFinding| {
         finished
             .extensions
@@ -227,6 +235,7 @@ fn text(
     text.push_str(&folded_text(
         folded.iter().map(|(_, find)| find.same.check.name()),
     ));
+
     if !out.quiet() {
         text.push_str(&crate::render::text::baseline::text(&finished.followed));
         text.push_str(&render_warnings(out, finished));
@@ -315,7 +324,8 @@ fn render_commands(
         None => {
             text.push_str("To save a scenario for each finding:\n");
             let path = scenario_arguments(&finished.path(), &finished.report.overrides);
-            let (behaviour, budget) = (finished.behaviour.options(), arguments.swarm.budget);
+            let behaviour = finished.behaviour.options();
+            let budget = arguments.swarm.budget;
             text.push_str(&format!(
                 "rebound sweep {path} {behaviour} --swarm --budget {budget} --seeds {} \
                  --keep finds\n",

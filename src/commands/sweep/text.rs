@@ -67,15 +67,22 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         let done = seeds_done(report, finished.seeds);
         text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
     }
+
     let featured = FeaturedRun::of(finished);
     let outage = featured.as_ref().and_then(|run| run.outage.as_ref());
     let opening = SummaryOpening::of_explained_sweep(report, outage);
-    text.extend(opening.paragraphs().map(|it| paragraph(it, "")));
+    for sentences in opening.paragraphs() {
+        text += &paragraph(sentences, "");
+    }
     let names =
-        current_plan(finished).map_or_else(Abbreviations::default, |it| Abbreviations::of(it));
-    text.extend(featured.map(|run| run.text(out, &names)));
+        current_plan(finished).map_or_else(Abbreviations::default, |plan| Abbreviations::of(plan));
+    if let Some(run) = featured {
+        text += &run.text(out, &names);
+    }
+
     if let (Some(seed), Some(plan)) = (seed_to_inspect(finished), current_plan(finished)) {
-        let (scenario, options) = (plan.arguments(), finished.behaviour.options());
+        let scenario = plan.arguments();
+        let options = finished.behaviour.options();
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {scenario} --seed {seed} {options}\n"
         );
@@ -85,9 +92,11 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
             text += &format!("Keep it for CI:\n  {keep}\n");
         }
     }
+
     text += &render_warnings(out, finished);
     text += &render_findings(out, report, finished.extensions);
     text += &baseline::text(&finished.followed);
+
     text.push('\n');
     text += &render_metrics(out, finished);
     if out.verbose() {
@@ -121,7 +130,11 @@ pub fn render_warnings(out: &Output, finished: &FinishedSweep<'_>) -> String {
 
 /// Returns the scenario if this build can reproduce the sweep's runs.
 pub fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
-    finished.plan.filter(|_| finished.report.model == MODEL)
+    if finished.report.model == MODEL {
+        finished.plan
+    } else {
+        None
+    }
 }
 
 /// The run that stands for a flagged sweep.
@@ -153,12 +166,14 @@ impl FeaturedRun {
             !finding.check.is_inconclusive()
                 && (out.verbose() || !is_folded(finding.check.name(), finding.owner()))
         });
-        let outranks_outage = finding.is_some_and(|it| !it.check.description().follows_outage);
-        let finding = finding.map_or(String::new(), |it| run::explain(out, it, names));
+        let outranks_outage =
+            finding.is_some_and(|finding| !finding.check.description().follows_outage);
+        let finding = finding.map_or(String::new(), |finding| run::explain(out, finding, names));
         let outage = self.outage.as_ref().map_or(String::new(), |outage| {
             let headline = format!("Seed {}: {}", self.seed, outages::headline(outage));
             outages::text_below(&headline, outage, out.verbose(), names)
         });
+
         if outranks_outage {
             finding + &outage
         } else {
@@ -173,7 +188,8 @@ pub fn summary(out: &Output, finished: &FinishedSweep<'_>) -> String {
 }
 
 fn render_metrics(out: &Output, finished: &FinishedSweep<'_>) -> String {
-    let (report, seeds) = (finished.report, finished.seeds);
+    let report = finished.report;
+    let seeds = finished.seeds;
     let mut done = seeds_done(report, seeds);
     if report.seeds.done < seeds.count() {
         done = out.paint(Style::Warning, &done);
@@ -181,10 +197,12 @@ fn render_metrics(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let speed = finished.progress.filter(|progress| progress.seeds > 0);
     let figures = RunOrSweepMetrics::of_sweep(report);
     let steps = report.steps.iter().map(|step| {
-        let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
+        let applied = grouped(step.applied);
+        let runs = count(step.runs, "seed");
         let text = format!("{}: took effect in {applied} of {runs}", step.action);
         wrapped_row(&format!("timeline[{}]", step.index), &text)
     });
+
     [
         row("seeds", &done),
         wrapped_row("verdicts", &verdicts(report)),
@@ -256,7 +274,19 @@ pub fn worst(report: &SweepReport) -> Option<String> {
     Some(format!("{worst}: seed (longest chain)"))
 }
 
+/// Returns the table of findings by check and cause, and the seeds that are worth a look.
 fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensions) -> String {
+    let mut text = findings_table(out, report, extensions);
+    let lists = seed_lists(out, report, extensions);
+    if !lists.is_empty() {
+        text.push('\n');
+        text.push_str(&lists);
+    }
+    text
+}
+
+/// Returns a row for each check and each of its causes. Folded checks are only named.
+fn findings_table(out: &Output, report: &SweepReport, extensions: &SweepExtensions) -> String {
     let mut table =
         AlignedTable::new(2, [Left, Right, Right, Right, Left, Left]).min_widths(&[18, 6, 6, 10]);
     table.push(["check", "seeds", "", "findings", "first seed", "owner"]);
@@ -271,6 +301,7 @@ fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensi
             owner,
         ]);
     };
+
     let owner_of = |check: &str| {
         extensions
             .owners
@@ -298,6 +329,7 @@ fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensi
             );
         }
     }
+
     let mut text = String::new();
     if !shown.is_empty() {
         // In a narrow terminal, the owner takes the place of the number of findings.
@@ -307,7 +339,11 @@ fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensi
             table.render_columns((1..6).filter(|column| *column != 3 || !is_narrow))
         );
     }
-    text += &folded_text(folded.iter().map(|(check, _)| check));
+    text + &folded_text(folded.iter().map(|(check, _)| check))
+}
+
+/// Returns the rows that name the flagged, the inconclusive and the worst seeds.
+fn seed_lists(out: &Output, report: &SweepReport, extensions: &SweepExtensions) -> String {
     let mut lists = seed_row(out, "flagged", &report.flagged_seeds);
     if let Some(note) = findings::unlisted_seeds_note(&report.flagged_seeds) {
         lists += &wrapped_row("", &note);
@@ -316,14 +352,12 @@ fn render_findings(out: &Output, report: &SweepReport, extensions: &SweepExtensi
     for (label, seed, harm) in findings::worst_runs(&extensions.notable) {
         lists += &wrapped_row(label, &format!("{harm}, in seed {seed}"));
     }
-    if let Some(worst) = worst(report).filter(|_| out.verbose()) {
+    if out.verbose()
+        && let Some(worst) = worst(report)
+    {
         lists.push_str(&wrapped_row("worst", &worst));
     }
-    if !lists.is_empty() {
-        text.push('\n');
-        text.push_str(&lists);
-    }
-    text
+    lists
 }
 
 /// The histogram's width limit, even on a wider terminal.
@@ -340,6 +374,7 @@ fn longest_chains(report: &SweepReport) -> String {
     let Some(most) = chains.iter().map(|lengths| lengths.seeds).max() else {
         return String::new();
     };
+
     let mut table = AlignedTable::new(2, [Right; 3]).min_widths(&[0, 0, 6]);
     table.push(["redirects", "seeds"]);
     for lengths in chains {
@@ -349,6 +384,7 @@ fn longest_chains(report: &SweepReport) -> String {
             share(lengths.seeds, report.seeds.done),
         ]);
     }
+
     let columns = HISTOGRAM_COLUMNS.min(width::text());
     let room = columns.saturating_sub(table.width() + 2).max(1);
     let bars = chains.iter().map(|lengths| {
@@ -356,7 +392,9 @@ fn longest_chains(report: &SweepReport) -> String {
         // Even the smallest bucket gets a visible bar.
         format!("  {}", "█".repeat((length as usize).max(1)))
     });
+
     let mut text = "\n  the longest chain of each seed\n".to_owned();
+    // The table's header has no bar.
     for (line, bar) in table.lines().zip(once(String::new()).chain(bars)) {
         text += &format!("{line}{bar}\n");
     }

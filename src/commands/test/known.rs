@@ -45,20 +45,28 @@ impl<'a> KnownFailures<'a> {
 
     /// Marks the known failures in `report`, and returns its exit code.
     pub(super) fn apply(&self, report: &mut TestReport) -> Exit {
-        let mut idle = (self.accepted.iter()).filter(|value| {
+        let is_not_run = |failover| {
             report
                 .results()
-                .all(|(_, it)| it.failover != value.failover)
-        });
-        if let Some(values) = Some(idle.join(",")).filter(|it| !it.is_empty()) {
+                .all(|(_, result)| result.failover != failover)
+        };
+        let values = self
+            .accepted
+            .iter()
+            .filter(|value| is_not_run(value.failover))
+            .join(",");
+        if !values.is_empty() {
             print_message(&format!(
                 "warning: --accept {values} has no effect, because the test does not run that failover"
             ));
         }
+
         report.accept(self.accepted);
         report.compare_with(&self.earlier);
-        let changes = report.results().flat_map(|(_, it)| &it.changes);
-        if report.verdict == Verdict::Flagged && self.baseline.fails(changes.map(|it| it.status)) {
+        let changes = report.results().flat_map(|(_, result)| &result.changes);
+        if report.verdict == Verdict::Flagged
+            && self.baseline.fails(changes.map(|change| change.status))
+        {
             Exit::Flagged
         } else {
             // A known failure does not excuse another failover that was not tested.

@@ -140,6 +140,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
+/// Checks the arguments, and builds from them the deployment, the programs and the failovers.
 fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), Failure> {
     if !arguments.programs.is_given() {
         return Err(Failure::usage(
@@ -149,6 +150,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
     if !(Duration::secs(5)..=Duration::secs(1200)).contains(&arguments.duration) {
         return Err(Failure::usage("--duration: expected 5s to 20m"));
     }
+
     let overrides = &arguments.behaviour.overrides;
     let mut plan = deployment::plan(arguments)?;
     let mut programs = arguments.programs.clone();
@@ -161,26 +163,34 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
             programs.set_password(password);
         }
     }
-    let idle = Arc::new(plan.with_steps(|_| false));
+
+    let without_steps = Arc::new(plan.with_steps(|_| false));
     let behaviour = arguments
         .behaviour
         .find_or_installed()?
         .unwrap_or(plan.behaviour);
     // Several binaries are for the drill's own upgrade.
-    check_runnable(behaviour.binaries().map_or(&idle, |_| &plan), behaviour)?;
+    let checked_plan = if behaviour.binaries().is_some() {
+        &plan
+    } else {
+        &without_steps
+    };
+    check_runnable(checked_plan, behaviour)?;
+
     let command = WrappedCommand::new(&arguments.runner, programs)?;
-    let programs = command.programs.each_alone(&idle)?;
+    let programs = command.programs.each_alone(&without_steps)?;
     let deployment = TestDeployment {
         plan,
         behaviour,
         duration: arguments.duration,
     };
     let failovers = selection::resolve(&arguments.failover, &deployment)?;
-    arguments
-        .keep
-        .as_deref()
-        .map(files::prepare_folder)
-        .transpose()?;
+    if let Some(folder) = &arguments.keep {
+        files::prepare_folder(folder)?;
+    }
+
+    // A shard has no time limit by default.
+    let default_time = arguments.shard.is_none().then_some(DEFAULT_TIME);
     let options = TestOptions {
         deployment,
         programs,
@@ -190,13 +200,11 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
             failed_calls: arguments.max_failed_calls,
             lost_writes: arguments.max_lost_writes,
         }
-        .or_saved_in(&idle),
+        .or_saved_in(&without_steps),
         seed: arguments.seed,
         folder: arguments.keep.clone().unwrap_or(DEFAULT_FOLDER.into()),
         threads: arguments.jobs.threads(),
-        max_time: arguments
-            .max_time
-            .or(arguments.shard.is_none().then_some(DEFAULT_TIME)),
+        max_time: arguments.max_time.or(default_time),
         shard: arguments.shard,
         resume: arguments.resume.clone(),
     };
@@ -216,6 +224,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
             remedy,
         } => (escape(&name), finding, [*program], remedy),
     };
+
     let endings = program[0].executions.iter().flat_map(|execution| {
         [
             executions::output_tail(&name, execution, false),
@@ -228,6 +237,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
     {
         print_multiline(text.trim());
     }
+
     let instructions = options.deployment.mode().instructions();
     if finding.cause == Cause::NoCommands.name() {
         Failure::new(

@@ -120,8 +120,8 @@ fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
         ci_report.cases.push(case.with_row(row));
     }
 
-    let own = report.remarks.iter().map(|remark| remark.result).max();
-    let verdict = own.map_or(Verdict::Clean, |result| result.verdict());
+    let run_result = report.remarks.iter().map(|remark| remark.result).max();
+    let verdict = run_result.map_or(Verdict::Clean, |result| result.verdict());
     ci_report.cases.push(CiCase {
         found: notes.join(" "),
         details: vec![(CiCase::REPLAY, report.replay.clone())],

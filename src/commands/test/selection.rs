@@ -18,7 +18,7 @@ pub enum FailoverSelection {
 impl FailoverSelection {
     fn includes(self, kind: FailoverKind) -> bool {
         match self {
-            Self::One(own) => own == kind,
+            Self::One(selected) => selected == kind,
             Self::All => kind.is_extended_in(Test),
         }
     }

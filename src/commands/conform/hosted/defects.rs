@@ -46,28 +46,20 @@ pub(super) fn detect_defects(
         let Some(broken) = sound.behaviour.broken_by(defect) else {
             continue;
         };
-        let key = (
-            trial.binary.label.as_str(),
+
+        let index = find_or_add_result(
+            detections,
+            &trial.binary.label,
             sound.behaviour.name,
-            defect.name(),
+            defect,
         );
-        let is_this =
-            |known: &InjectedDefectResult| (&*known.label, known.behaviour, known.defect) == key;
-        let index = detections.iter().position(is_this).unwrap_or_else(|| {
-            detections.push(InjectedDefectResult {
-                label: key.0.to_owned(),
-                behaviour: key.1,
-                defect: key.2,
-                scenario: None,
-                row: None,
-            });
-            detections.len() - 1
-        });
         if detections[index].row.is_some() {
             continue;
         }
+
         let mut model = trial.model(broken);
         let mut compare = || {
+            // A defect that changes none of the first runs is not worth a comparison.
             if model.first(SCREENED_SEEDS)? == sound.first(SCREENED_SEEDS)? {
                 return Ok(None);
             }
@@ -82,12 +74,39 @@ pub(super) fn detect_defects(
             Err(failure) if failure.exit == Exit::Internal => None,
             outcome => outcome?,
         };
+
         if row.is_some() {
             detections[index].scenario = Some(trial.real.plan.plan().name.clone());
             detections[index].row = row;
         }
     }
     Ok(())
+}
+
+/// Returns the index of the result for this server, behaviour and defect. A new result counts as
+/// not detected.
+fn find_or_add_result(
+    detections: &mut Vec<InjectedDefectResult>,
+    label: &str,
+    behaviour: &'static str,
+    defect: InjectedDefect,
+) -> usize {
+    let defect = defect.name();
+    let existing = detections.iter().position(|result| {
+        result.label == label && result.behaviour == behaviour && result.defect == defect
+    });
+    if let Some(index) = existing {
+        return index;
+    }
+
+    detections.push(InjectedDefectResult {
+        label: label.to_owned(),
+        behaviour,
+        defect,
+        scenario: None,
+        row: None,
+    });
+    detections.len() - 1
 }
 
 /// Returns whether `row`'s metric agrees in `baseline`, or occurs on neither of its sides.

@@ -77,12 +77,14 @@ impl VirtualTimeCompareOptions<'_> {
         server..server + 1
     }
 
+    /// Generates the scenario of `seed`, and compares each of its servers with each behaviour.
     fn random_scenario(&self, seed: u64, results: &mut ConformResults) -> Result<(), Failure> {
         let scenario = rebound_generate::hosted(seed);
         if let Some(folder) = &self.arguments.out {
             writer::write_scenario(&folder.join(name(seed)), &scenario)?;
         }
         let plan = plan(&scenario, seed)?;
+
         for server in self.servers_of(seed) {
             let mut compared = Vec::new();
             let outcome = self.real_server_trial(server, &plan).and_then(|mut trial| {
@@ -95,6 +97,7 @@ impl VirtualTimeCompareOptions<'_> {
                 Ok(())
             });
             self.skip_if_unsupported(outcome, &plan.name, server, results)?;
+
             for (behaviour, run, stage) in compared {
                 let case = VirtualTimeRandomJob {
                     seed,
@@ -117,8 +120,9 @@ impl VirtualTimeCompareOptions<'_> {
         compared: &DistributionComparison,
         kinds: &mut Vec<ScenariosByMismatchKind>,
     ) -> Result<ConformRun, Failure> {
-        let (seed, label) = (case.seed, run.agreement.label.clone());
-        let Some(first) = compared.differences().next() else {
+        let seed = case.seed;
+        let label = run.agreement.label.clone();
+        let Some(difference) = compared.differences().next() else {
             let outliers = compared.rows.iter().filter(|row| row.has_outlier);
             run.random = Some(RandomScenarioResult {
                 seed,
@@ -127,23 +131,28 @@ impl VirtualTimeCompareOptions<'_> {
             });
             return Ok(run);
         };
-        let key = (&first.kind, &label, case.behaviour.name);
+
+        // Only the first scenario of a kind is minimised.
         let is_same = |known: &&mut ScenariosByMismatchKind| {
-            (&known.kind, &known.label, known.behaviour) == key
+            known.kind == difference.kind
+                && known.label == label
+                && known.behaviour == case.behaviour.name
         };
         let mut scenario = scenario.clone();
         if let Some(known) = kinds.iter_mut().find(is_same) {
             known.seeds.push(seed);
         } else {
             let test = GroupSequentialTest::screening().at_most(compared.real_runs);
-            scenario = self.minimise(case, scenario, &first.kind, test, &mut run)?;
+            scenario = self.minimise(case, scenario, &difference.kind, test, &mut run)?;
             kinds.push(ScenariosByMismatchKind {
-                kind: first.kind.clone(),
+                kind: difference.kind.clone(),
                 label: label.clone(),
                 behaviour: case.behaviour.name,
                 seeds: vec![seed],
             });
         }
+
+        // Collect the events of one run on the real servers and on the model, for the report.
         let real = self
             .real_server_trial(case.server, plan(&scenario, seed)?.as_ref())?
             .real;
@@ -160,6 +169,7 @@ impl VirtualTimeCompareOptions<'_> {
             scenario,
             file: None,
         };
+
         if let Some(folder) = &self.arguments.out {
             let stem = match self.requested_behaviours {
                 [] | [_] => format!("random-{seed}-{label}"),
@@ -167,6 +177,7 @@ impl VirtualTimeCompareOptions<'_> {
             };
             smallest.save(folder, &stem, &run.table(true))?;
         }
+
         run.random = Some(RandomScenarioResult {
             seed,
             once: Vec::new(),

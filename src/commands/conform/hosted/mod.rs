@@ -148,9 +148,11 @@ impl VirtualTimeCompareOptions<'_> {
         results: &mut ConformResults,
     ) -> Result<(), Failure> {
         let arguments = self.arguments;
-        let fixed = arguments.seed.map(|seed| with_faults_of_seed(plan, seed));
-        let mut trial = self.real_server_trial(server, fixed.as_ref().unwrap_or(plan))?;
+        let with_fixed_faults = arguments.seed.map(|seed| with_faults_of_seed(plan, seed));
+        let mut trial =
+            self.real_server_trial(server, with_fixed_faults.as_ref().unwrap_or(plan))?;
         let test = GroupSequentialTest::at_least(arguments.repeat as usize);
+
         for behaviour in self.behaviours_to_compare(server) {
             let mut model = trial.model(behaviour);
             let compared = test.run(&mut trial.real, &mut model)?;
@@ -158,6 +160,7 @@ impl VirtualTimeCompareOptions<'_> {
                 let detections = &mut results.defects;
                 defects::detect_defects(&mut trial, &mut model, &compared, test, detections)?;
             }
+
             let mut run = trial.result(behaviour, compared);
             if let Some(seed) = arguments.seed {
                 let simulate =

@@ -41,22 +41,28 @@ impl RunMetricsSource for LazySeedRuns {
     type Error = Failure;
 
     fn first(&mut self, count: usize) -> Result<&[ComparedRunMetrics], Failure> {
-        let (plan, behaviour) = (&self.plan, self.behaviour);
+        let plan = &self.plan;
+        let behaviour = self.behaviour;
+
+        // Only the seeds that no earlier call has run.
         let end = self.seeds.start.saturating_add(count as u64);
         let seeds = self.seeds.start + self.runs.len() as u64..end.min(self.seeds.end);
         let measure = |runner: &mut Option<ScenarioRunner>, seed: u64| {
-            let (path, name) = (&plan.plan().path, behaviour.name);
+            let path = &plan.plan().path;
+            let name = behaviour.name;
             let what = || format!("while running seed {seed} of {path} under {name}");
             catch(what, || {
                 let new = || ScenarioRunner::new(plan.plan().clone(), behaviour);
                 plan.measure(runner.get_or_insert_with(new), seed)
             })
         };
+
         let pool = Pool::new(self.jobs, ResultOrder::OfJobs);
         let runs = pool.results_observed(seeds, || None, measure, |_| break_if(interrupted()));
         if interrupted() {
             return Err(Failure::new(Exit::Inconclusive, "interrupted"));
         }
+
         self.runs.extend(runs?);
         Ok(&self.runs[..count.min(self.runs.len())])
     }
@@ -81,8 +87,10 @@ impl<'a> CachedRealServerRuns<'a> {
         seeds: Range<u64>,
         jobs: usize,
     ) -> Result<CachedRealServerRuns<'a>, Failure> {
-        let (binary, mut plan) = (&servers.binaries[server], plan.clone());
+        let binary = &servers.binaries[server];
+        let mut plan = plan.clone();
         let (behaviour, left_out) = servers.assign_binaries(server, &mut plan)?;
+
         let incomparable =
             |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
         let real = LazySeedRuns {

@@ -102,20 +102,23 @@ impl VirtualTimeServerBinaries {
         server: usize,
         plan: &mut Plan,
     ) -> Result<(&'static Behaviour, Vec<LiveUnsupportedFeature>), Failure> {
-        let (mut assignment, mut left_out) = (BinaryAssignment::uniform(server), Vec::new());
+        let mut assignment = BinaryAssignment::uniform(server);
+        let mut left_out = Vec::new();
+
         // The binary's own version decides whether it can sync, even if `--behaviour` names another.
         let binary = &self.binaries[server];
         let default = Behaviour::of_server(&binary.version).unwrap_or(binary.behaviour);
+
         for index in 0..plan.nodes.len() {
-            let Some(own) = plan.nodes[index].behaviour else {
+            let Some(version) = plan.nodes[index].behaviour else {
                 continue;
             };
-            let why = match self.find_version(own, 0..self.binaries.len()) {
-                None => format!("no --server has version {}", own.name),
+            let why = match self.find_version(version, 0..self.binaries.len()) {
+                None => format!("no --server has version {}", version.name),
                 Some(_) if !can_sync(plan, index, default) => {
                     format!(
                         "a replica cannot load its primary's snapshot with version {}",
-                        own.name
+                        version.name
                     )
                 }
                 Some(other) => {
@@ -125,10 +128,12 @@ impl VirtualTimeServerBinaries {
                     continue;
                 }
             };
+
             plan.nodes[index].behaviour = None;
             let place = format!("nodes[{index}].behaviour");
             left_out.push(LiveUnsupportedFeature { place, why });
         }
+
         left_out.extend(self.assign_restarts(plan, &mut assignment));
         Ok((self.behaviour(assignment)?, left_out))
     }
@@ -143,6 +148,7 @@ impl VirtualTimeServerBinaries {
     ) -> Vec<LiveUnsupportedFeature> {
         let others = assignment.overrides.iter().map(|(_, server)| *server);
         let running: Vec<usize> = [assignment.default].into_iter().chain(others).collect();
+
         let mut left_out = Vec::new();
         for (index, step) in plan.timeline.iter_mut().enumerate() {
             let TimelineAction::RestartWith(_, changes) = &mut step.action else {
@@ -161,6 +167,7 @@ impl VirtualTimeServerBinaries {
                 changes.version = None;
             }
         }
+
         if running.iter().all(|server| *server == assignment.default) {
             // No restart changes the binary, so the servers need no other probe.
             assignment.restarts.clear();
@@ -178,7 +185,7 @@ impl VirtualTimeServerBinaries {
     ) -> Option<usize> {
         servers.find(|server| {
             Behaviour::of_server(&self.binaries[*server].version)
-                .is_some_and(|own| own.name == behaviour.name)
+                .is_some_and(|version| version.name == behaviour.name)
         })
     }
 }
@@ -188,7 +195,7 @@ fn can_sync(plan: &Plan, index: usize, default: &Behaviour) -> bool {
     let base = |node: usize| {
         plan.nodes[node]
             .behaviour
-            .map_or(default.base, |own| own.base)
+            .map_or(default.base, |version| version.base)
     };
     let links = plan.nodes.iter().enumerate();
     links

@@ -210,11 +210,11 @@ pub fn change_rows(all: &[DrillAdvice]) -> Vec<TrialRow> {
 
 /// Returns the changes for one drill, for the formats in which its row stands alone.
 pub fn changes_for(drill: &str, all: &[DrillAdvice]) -> Vec<(&'static str, String)> {
-    let mut own = all.to_vec();
-    own.retain(|advice| advice.drill == drill);
+    let mut of_drill = all.to_vec();
+    of_drill.retain(|advice| advice.drill == drill);
 
     let mut details = Vec::new();
-    for row in change_rows(&own) {
+    for row in change_rows(&of_drill) {
         details.push((
             "change",
             format!("{}: {}", row.name, row.explanations[0].title),
@@ -229,7 +229,10 @@ fn facts(change: &RecommendedChange, all: &[DrillAdvice]) -> Vec<RowFact> {
     let mut untried: Vec<&str> = Vec::new();
     for advice in all {
         if let Some(remedy) = advice.recommended()
-            && remedy.changes.iter().any(|own| own.number == change.number)
+            && remedy
+                .changes
+                .iter()
+                .any(|candidate| candidate.number == change.number)
         {
             effects.push((
                 "effect",
