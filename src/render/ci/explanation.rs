@@ -78,7 +78,7 @@ impl Reproducer {
     pub fn explain(&self) -> Result<Option<FindingExplanation>, Error> {
         let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed).recorded()?;
         let (report, focus) = focus::run(&case)?;
-        let rank = |finding: &Finding| self.checks.iter().position(|one| *one == finding.check);
+        let rank = |finding: &Finding| self.checks.iter().position(|check| *check == finding.check);
         let findings = report.worst_first().into_iter();
         let findings = findings.filter(|finding| rank(finding).is_some());
         let Some(finding) = findings.min_by_key(|finding| rank(finding)) else {
@@ -241,21 +241,25 @@ impl StoryLineOutput for ExplanationStepPicker<'_> {
         if !relevant || is_start_up {
             return;
         }
-        let path = if let Some(&Event::Fault { kind, from, to, .. }) = event {
-            (from != to).then_some(kind)
-        } else {
-            None
+
+        // Faults of one kind that hit several network paths at one instant become a single step.
+        let path = match event {
+            Some(&Event::Fault { kind, from, to, .. }) if from != to => Some(kind),
+            _ => None,
         };
-        let is_same = |last: &&mut PickedExplanationStep| {
-            path.is_some() && (last.path, last.line.at_ns) == (path, line.at_ns)
-        };
-        if let Some(last) = self.steps.last_mut().filter(is_same) {
+        if path.is_some()
+            && let Some(last) = self.steps.last_mut()
+            && last.path == path
+            && last.line.at_ns == line.at_ns
+        {
             last.similar_paths += 1;
             return;
         }
-        let origin = trigger
-            .filter(|_| !is_command)
-            .and_then(|record| json_path::origin(self.plan, record));
+
+        let origin = match trigger {
+            Some(record) if !is_command => json_path::origin(self.plan, record),
+            _ => None,
+        };
         self.steps.push(PickedExplanationStep {
             path,
             origin,
@@ -266,6 +270,21 @@ impl StoryLineOutput for ExplanationStepPicker<'_> {
 
 /// Returns whether an event changes the system's state, as opposed to spreading news of it.
 fn is_state_change(event: &Event) -> bool {
+    if let Event::Sentinel { what, .. } = event {
+        return what.is_process_event()
+            || matches!(
+                what,
+                SentinelEvent::ObjectivelyDown
+                    | SentinelEvent::TryFailover
+                    | SentinelEvent::Selected
+                    | SentinelEvent::NoGoodReplica
+                    | SentinelEvent::NotElected
+                    | SentinelEvent::PrimaryTimeout
+                    | SentinelEvent::ReplicaTimeout
+                    | SentinelEvent::SwitchPrimary
+            );
+    }
+
     matches!(
         event,
         Event::Fault { .. }
@@ -284,17 +303,7 @@ fn is_state_change(event: &Event) -> bool {
                             | ClusterEvent::SlotMigration { .. }
                     )
             )
-    ) || matches!(event, Event::Sentinel { what, .. } if what.is_process_event() || matches!(
-        what,
-        SentinelEvent::ObjectivelyDown
-            | SentinelEvent::TryFailover
-            | SentinelEvent::Selected
-            | SentinelEvent::NoGoodReplica
-            | SentinelEvent::NotElected
-            | SentinelEvent::PrimaryTimeout
-            | SentinelEvent::ReplicaTimeout
-            | SentinelEvent::SwitchPrimary
-    ))
+    )
 }
 
 /// Formats a title such as `bounce (app/3, GET #7)`.

@@ -18,13 +18,23 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     });
     let faults = plan.faults.specs.iter().enumerate();
     let faults = faults.map(|(place, spec)| (format!("faults.may[{place}]"), &spec.action, None));
+
     let entries = timeline.chain(faults);
     let candidates: Vec<(String, Option<Time>)> = entries
-        .filter(|(_, action, _)| action.parts().iter().any(|it| can_cause(it, &record.event)))
+        .filter(|(_, action, _)| {
+            action
+                .parts()
+                .iter()
+                .any(|part| can_cause(part, &record.event))
+        })
         .map(|(place, _, at)| (place, at))
         .collect();
+
+    // Among several candidates, only the scheduled time can decide. It is when a fault starts, so
+    // it says nothing about the event that ends one.
     let is_end = matches!(record.event, Event::Fault { kind, of, .. } if kind != of);
-    let due_now: Vec<&String> = (candidates.iter())
+    let due_now: Vec<&String> = candidates
+        .iter()
         .filter(|(_, at)| *at == Some(record.at) && !is_end)
         .map(|(place, _)| place)
         .collect();

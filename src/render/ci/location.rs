@@ -59,7 +59,8 @@ fn repository_path(file: &Path) -> String {
 }
 
 fn relative_to(root: &Path, file: &Path) -> String {
-    let (root, file) = (normalize(root), normalize(file));
+    let root = normalize(root);
+    let file = normalize(file);
     with_slashes(file.strip_prefix(&root).unwrap_or(&file))
 }
 

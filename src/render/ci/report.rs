@@ -99,14 +99,19 @@ impl CiReport {
     /// If the model panics.
     pub fn explain_problems(&mut self) -> Result<(), Failure> {
         let explainable = [CiCaseStatus::Failed, CiCaseStatus::Inconclusive];
-        let cases = (self.cases.iter_mut()).filter(|case| explainable.contains(&case.status));
+        let cases = self
+            .cases
+            .iter_mut()
+            .filter(|case| explainable.contains(&case.status));
         for case in cases.take(CiReport::MAX_EXPLAINED) {
             let Some(reproducer) = &case.reproducer else {
                 continue;
             };
             case.explanation = reproducer.explain()?;
-            let origin = case.explanation.as_ref().and_then(|it| it.origin.as_ref());
-            if let (None, Some(origin)) = (case.place.position, origin) {
+            if case.place.position.is_none()
+                && let Some(explanation) = &case.explanation
+                && let Some(origin) = &explanation.origin
+            {
                 case.place = origin.clone();
             }
         }
@@ -117,8 +122,10 @@ impl CiReport {
     pub fn record_failure(&mut self, failure: &Failure) {
         let is_broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
         if !self.cases.iter().any(is_broken) {
-            let (place, why) = (self.default_location.clone(), failure.message.clone());
-            (self.cases).push(CiCase::broken(CiAssertionKind::Command, place, why));
+            let place = self.default_location.clone();
+            let why = failure.message.clone();
+            self.cases
+                .push(CiCase::broken(CiAssertionKind::Command, place, why));
         }
     }
 }
@@ -356,21 +363,22 @@ impl CiCase {
         }
         rows.push(("found", self.found.clone()));
         rows.extend(self.details.iter().cloned());
-        rows.extend(
-            self.reproducer
-                .iter()
-                .map(|reproducer| ("replay", reproducer.replay())),
-        );
+        if let Some(reproducer) = &self.reproducer {
+            rows.push(("replay", reproducer.replay()));
+        }
+
         let mut table = AlignedTable::new(0, [Left, Left]).min_widths(&[8]);
         for (name, value) in rows {
             table.push([name, &escape(&value)]);
         }
         let mut lines: Vec<String> = table.lines().collect();
+
+        // An explanation puts its headline above the table, and its steps below.
         if let (Some(explanation), Some(reproducer)) = (&self.explanation, &self.reproducer) {
             lines.splice(..0, [explanation.headline(), String::new()]);
             let left_out = match explanation.left_out {
                 0 => String::new(),
-                some => format!(" ({} left out)", count(some, "step")),
+                steps => format!(" ({} left out)", count(steps, "step")),
             };
             let seed = reproducer.seed;
             lines.extend([

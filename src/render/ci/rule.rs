@@ -41,7 +41,7 @@ const RULES_PAGE: &str = include_str!("../../../docs/appendix/check-rules.md");
 impl CiRule {
     /// Returns every rule, in the order of SARIF's rule indices.
     pub fn all() -> impl Iterator<Item = CiRule> {
-        let own = [
+        let other_rules = [
             CiRule::Regression,
             CiRule::Drift,
             CiRule::Expectation,
@@ -50,7 +50,10 @@ impl CiRule {
             CiRule::Command,
             CiRule::Worse,
         ];
-        CheckId::ALL.into_iter().map(CiRule::Check).chain(own)
+        CheckId::ALL
+            .into_iter()
+            .map(CiRule::Check)
+            .chain(other_rules)
     }
 
     /// Returns the rule's stable ID.

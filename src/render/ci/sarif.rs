@@ -89,7 +89,11 @@ struct SarifResult {
 
 /// Converts the report's problems to SARIF.
 pub fn log(ci_report: &CiReport) -> SarifLog {
-    let results = (ci_report.problems()).map(|(rule, case)| sarif_result(rule, case));
+    let results = ci_report
+        .problems()
+        .map(|(rule, case)| sarif_result(rule, case));
+
+    // Skipped cases and warnings are no results, but notifications of the invocation.
     let broken = |case: &CiCase| case.status == CiCaseStatus::Broken;
     let mut invocation = json!({ "executionSuccessful": !ci_report.cases.iter().any(broken) });
     let skipped = ci_report.skipped().map(|case| {
@@ -104,6 +108,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
     if !notifications.is_empty() {
         invocation["toolExecutionNotifications"] = notifications.into();
     }
+
     // Resolved findings go into a property. As results with `baselineState: absent`, they would be
     // alerts in consumers that ignore that field.
     let resolved: Vec<String> = ci_report
@@ -114,6 +119,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
     if !resolved.is_empty() {
         properties.insert("resolved".to_owned(), json!(resolved));
     }
+
     SarifLog {
         schema: SCHEMA,
         version: "2.1.0",
@@ -166,6 +172,7 @@ fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
     for line in case.detail_lines() {
         message.push_str(&format!("\n{line}"));
     }
+
     let mut properties = Map::new();
     let mut property = |name: &str, value: &str| {
         if !value.is_empty() {
@@ -181,10 +188,13 @@ fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
     }
     property("expected", &case.expected);
     property("found", &case.found);
+
     let fingerprint = fingerprint(rule, case);
     SarifResult {
         rule_id: rule.id(),
-        rule_index: CiRule::all().position(|it| it == rule).unwrap_or_default(),
+        rule_index: CiRule::all()
+            .position(|known| known == rule)
+            .unwrap_or_default(),
         level: rule.level().into(),
         message: json!({ "text": message }),
         locations: [sarif_location(&case.place)],

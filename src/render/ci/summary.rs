@@ -10,19 +10,23 @@ use crate::render::text::format::{count, grouped};
 /// GitHub accepts 1 MiB for a step. This leaves some room for the step's other summaries.
 const MAX_BYTES: usize = 1_000_000;
 
+/// Renders the heading, the table, the problems, the figures, the warnings and the totals.
 pub fn render(ci_report: &CiReport) -> String {
     let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
-    let escaped = |row: &Vec<String>| Vec::from_iter(row.iter().map(|cell| escape(cell)));
-    if let [head, rows @ ..] = &Vec::from_iter(ci_report.table.iter().map(escaped))[..] {
-        text += &format!(
-            "\n{}",
-            table(&Vec::from_iter(head.iter().map(String::as_str)), rows)
-        );
+    let escaped = |row: &Vec<String>| -> Vec<_> { row.iter().map(|cell| escape(cell)).collect() };
+    let cells: Vec<_> = ci_report.table.iter().map(escaped).collect();
+    if let [head, rows @ ..] = &cells[..] {
+        let head: Vec<_> = head.iter().map(String::as_str).collect();
+        text += &format!("\n{}", table(&head, rows));
     }
+
     text.push_str(&ci_report.explanations);
     text.push_str(&render_problems(ci_report));
+
     if !ci_report.figures.is_empty() {
-        let rows: Vec<_> = (ci_report.figures.iter())
+        let rows: Vec<_> = ci_report
+            .figures
+            .iter()
             .map(|(name, value)| vec![(*name).to_owned(), prose(value)])
             .collect();
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
@@ -30,6 +34,7 @@ pub fn render(ci_report: &CiReport) -> String {
     for warning in &ci_report.warnings {
         text.push_str(&format!("\n**Warning:** {}\n", prose(warning)));
     }
+
     // The heading counts failovers by result, whereas the totals would count harm as passed.
     if !ci_report.cases.iter().any(is_failover) {
         text.push_str(&render_totals(ci_report));

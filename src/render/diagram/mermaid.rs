@@ -20,6 +20,7 @@ pub fn render(diagram: &SequenceDiagram) -> String {
             escape(&column.name)
         ));
     }
+
     let mut length = text.chars().count();
     let mut left_out = diagram.cut;
     for (index, row) in diagram.rows.iter().enumerate() {
@@ -32,6 +33,7 @@ pub fn render(diagram: &SequenceDiagram) -> String {
         text.push_str(&line);
         length = longer;
     }
+
     if left_out > 0 {
         let rows = count(left_out, "more row");
         let all = all_participants(diagram);
@@ -54,19 +56,20 @@ fn all_participants(diagram: &SequenceDiagram) -> String {
     }
 }
 
+/// Returns the Mermaid statement for one row.
 fn row_line(diagram: &SequenceDiagram, row: &DiagramRow) -> String {
     let at = row.at;
     match &row.what {
         DiagramRowContent::Note(note) => {
             let over = note
                 .column
-                .map_or_else(|| all_participants(diagram), |c| format!("p{c}"));
+                .map_or_else(|| all_participants(diagram), |column| format!("p{column}"));
             format!("    Note over {over}: {at} {}\n", escape(&note.label))
         }
         DiagramRowContent::Fold(fold) => {
             let over = match fold.columns[..] {
                 [] => all_participants(diagram),
-                [one] => format!("p{one}"),
+                [only] => format!("p{only}"),
                 [first, .., last] => format!("p{first},p{last}"),
             };
             let label = escape(&fold.label);

@@ -47,13 +47,18 @@ pub fn print(
     out: &mut Output,
 ) -> Result<(), Failure> {
     let mut focus = focus.cloned();
-    if let (Some(focus), OutputFormat::Text) = (&mut focus, out.format()) {
+    // Text has room for only so many lifelines.
+    if let Some(focus) = &mut focus
+        && matches!(out.format(), OutputFormat::Text)
+    {
         focus.narrow(text::max_nodes(&options, case.names().width()));
     }
+
     let mut builder =
         DiagramBuilder::with_focus(&case.plan, case.behaviour, filter, focus.as_ref());
     let again = out.with_spinner(&case.title(), || case.run(&mut builder))?;
     check_identical(case.seed, first, &again)?;
+
     let limit = options
         .limit
         .map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));

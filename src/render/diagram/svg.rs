@@ -37,18 +37,21 @@ pub fn render(diagram: &SequenceDiagram) -> String {
     let layout = SvgDiagramLayout::new(diagram);
     let mut svg = SvgWriter::default();
     layout.draw_lifelines(diagram, &mut svg);
+
     // Drawn first, so that the rows that they cross stay legible.
     for place in 0..diagram.rows.len() {
         layout.draw_long_arrow(diagram, place, &mut svg);
     }
-    let mut last = None;
+
+    let mut previous_time = None;
     for (place, row) in diagram.rows.iter().enumerate() {
         let top = layout.tops[place];
-        if last != Some(row.at) {
+        if previous_time != Some(row.at) {
             let y = top + LINE_HEIGHT - 5.0;
             svg.text("time", 8.0, y, &row.at.to_string());
         }
-        last = Some(row.at);
+        previous_time = Some(row.at);
+
         match &row.what {
             DiagramRowContent::Arrow(arrow) => {
                 layout.draw_arrow(&diagram.arrows[*arrow], top, &mut svg)
@@ -71,6 +74,7 @@ pub fn render(diagram: &SequenceDiagram) -> String {
             DiagramRowContent::Fold(fold) => layout.draw_fold(fold, top, &mut svg),
         }
     }
+
     layout.draw_column_headers(diagram, &mut svg);
     layout.render_document(diagram, svg.0).into_text()
 }
@@ -180,11 +184,13 @@ impl SvgDiagramLayout {
         }
     }
 
+    /// Wraps the drawing in an SVG document, with the title above and the footnotes below it.
     fn render_document(&self, diagram: &SequenceDiagram, svg: Markup) -> Markup {
-        let mut more = SvgWriter::default();
+        let mut captions = SvgWriter::default();
         for (place, line) in self.title.iter().enumerate() {
-            more.text("title", 8.0, 24.0 + LINE_HEIGHT * place as f64, line);
+            captions.text("title", 8.0, 24.0 + LINE_HEIGHT * place as f64, line);
         }
+
         let mut y = self.bottom + 20.0;
         let mut add_footnote = |text: &str, svg: &mut SvgWriter| {
             for line in wrap_label(
@@ -196,15 +202,16 @@ impl SvgDiagramLayout {
             }
         };
         if diagram.rows.is_empty() {
-            add_footnote("nothing to draw", &mut more);
+            add_footnote("nothing to draw", &mut captions);
         }
         if let Some(text) = omitted_rows_note(diagram) {
-            add_footnote(&text, &mut more);
+            add_footnote(&text, &mut captions);
         }
         add_footnote(
             "Time runs downwards, not to scale. Thick line: a node that believes it is the primary.",
-            &mut more,
+            &mut captions,
         );
+
         let height = y - 4.0;
         markup!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0:.0} {1:.0}\" \
@@ -218,7 +225,7 @@ impl SvgDiagramLayout {
             description(diagram),
             Markup::fixed(STYLE),
             svg,
-            more.0
+            captions.0
         )
     }
 
@@ -248,7 +255,8 @@ impl SvgDiagramLayout {
     fn draw_column_headers(&self, diagram: &SequenceDiagram, svg: &mut SvgWriter) {
         for (column, at) in diagram.columns.iter().zip(&self.at) {
             let half = text_width(&column.name) / 2.0 + 8.0;
-            let (x, y) = (at - half, self.top - 44.0);
+            let x = at - half;
+            let y = self.top - 44.0;
             svg.add(markup!(
                 r#"<rect class="box" x="{:.1}" y="{:.1}" width="{:.1}" height="26" rx="4"/>"#,
                 x,
@@ -272,21 +280,26 @@ impl SvgDiagramLayout {
             | DiagramRowContent::Note(_)
             | DiagramRowContent::Fold(_) => return,
         };
+
         let find =
             |wanted: &DiagramRowContent| diagram.rows.iter().position(|row| row.what == *wanted);
         let ends = find(&DiagramRowContent::Arrives(index));
+        // An arrow whose departure is shown was drawn at that row.
         if begins.is_none() && find(&DiagramRowContent::Departs(index)).is_some() {
             return;
         }
+
         let arrow = &diagram.arrows[index];
         let y1 = begins.map_or(self.top, |row| self.tops[row] + LINE_HEIGHT + 2.0);
         let y2 = ends.map_or(self.bottom, |row| {
             self.tops[row] + LINE_HEIGHT + 2.0 + SLANT
         });
-        let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
+        let from = self.at[arrow.from];
+        let to = self.at[arrow.to];
         self.draw_shaft(arrow, (from, y1), (to, y2), ends.is_some(), svg);
     }
 
+    /// Draws the line of an arrow between two points and, if `has_head`, a triangle at its end.
     fn draw_shaft(
         &self,
         arrow: &Arrow,
@@ -296,16 +309,21 @@ impl SvgDiagramLayout {
         svg: &mut SvgWriter,
     ) {
         let class = css_class(arrow.look);
-        let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
-        let (dx, dy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
         if !has_head {
             svg.draw_line(&format!("arrow c-{class}"), from, to);
             return;
         }
+
+        // The unit vector in the arrow's direction.
+        let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
+        let dx = (to.0 - from.0) / length;
+        let dy = (to.1 - from.1) / length;
+
         // The tip touches the lifeline's edge, and the shaft ends inside the head.
         let tip = (to.0 - dx * 3.0, to.1 - dy * 3.0);
         let base = (tip.0 - dx * 11.0, tip.1 - dy * 11.0);
         svg.draw_line(&format!("arrow c-{class}"), from, base);
+
         let side = 5.0;
         svg.add(markup!(
             r#"<path class="head c-{}" d="M{:.1} {:.1}L{:.1} {:.1}L{:.1} {:.1}Z"/>"#,
@@ -319,15 +337,18 @@ impl SvgDiagramLayout {
         ));
     }
 
+    /// Draws an arrow within one row. One that never arrives stops short, with a cross if lost.
     fn draw_arrow(&self, arrow: &Arrow, top: f64, svg: &mut SvgWriter) {
-        let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
+        let from = self.at[arrow.from];
+        let to = self.at[arrow.to];
         let y = top + LINE_HEIGHT + 2.0;
         let text = format!("{} {}", arrow.sent, arrow.detail);
         svg.group_with_tooltip(&text, |svg| {
             if let ArrowOutcome::Arrived(_) = arrow.fate {
                 self.draw_shaft(arrow, (from, y), (to, y + SLANT), true, svg);
             } else {
-                let (end, y2) = (from + (to - from) * 0.7, y + SLANT * 0.7);
+                let end = from + (to - from) * 0.7;
+                let y2 = y + SLANT * 0.7;
                 self.draw_shaft(arrow, (from, y), (end, y2), false, svg);
                 if arrow.fate == ArrowOutcome::Lost {
                     svg.draw_line("lost", (end - 5.0, y2 - 5.0), (end + 5.0, y2 + 5.0));
@@ -411,9 +432,11 @@ impl SvgDiagramLayout {
         wrap_label(&text, ((self.width - GUTTER - 24.0) / CHAR_WIDTH) as usize)
     }
 
+    /// Draws the box for folded rows. It spans their lifelines, and is widened to fit its text.
     fn draw_fold(&self, fold: &FoldedDiagramRows, top: f64, svg: &mut SvgWriter) {
         let lines = self.fold_lines(fold);
         let bounces = if fold.bounces { " bounces" } else { "" };
+
         let first = fold
             .columns
             .first()
@@ -429,7 +452,9 @@ impl SvgDiagramLayout {
         let middle = self.clamp_centre(f64::midpoint(first, last), widest + 16.0);
         let left = first.min(middle - widest / 2.0 - 8.0);
         let right = last.max(middle + widest / 2.0 + 8.0);
-        let (width, height) = (right - left, LINE_HEIGHT * lines.len() as f64 + 4.0);
+        let width = right - left;
+        let height = LINE_HEIGHT * lines.len() as f64 + 4.0;
+
         svg.add(markup!(
             r#"<rect class="fold{}" x="{:.1}" y="{:.1}" width="{:.1}" height="{:.1}" rx="4"/>"#,
             bounces,

@@ -79,6 +79,7 @@ pub fn render(
     if diagram.rows.is_empty() {
         return Ok(format!("{}\n\nnothing to draw\n", diagram.title));
     }
+
     let ascii = options.ascii;
     let layout = TextDiagramLayout::new(diagram, width, ascii)?;
     let mut text = String::new();
@@ -88,11 +89,12 @@ pub fn render(
     }
     text.push('\n');
     text.push_str(&layout.render_heading(diagram, 0, out));
+
     for (place, row) in diagram.rows.iter().enumerate() {
-        let before = place.checked_sub(1).map(|place| diagram.rows[place].at);
-        let time = (before != Some(row.at)).then_some(row.at);
         let mut lines = layout.render_row(diagram, place, row);
-        if let (Some(time), Some(first)) = (time, lines.first_mut()) {
+        let is_new_time = place == 0 || diagram.rows[place - 1].at != row.at;
+        if is_new_time && let Some(first) = lines.first_mut() {
+            let time = row.at;
             first.write(
                 0,
                 &format!("{time:>width$}", width = layout.gutter - 2),
@@ -103,6 +105,7 @@ pub fn render(
             text.push_str(&line.print(out));
         }
     }
+
     if diagram.rows.len() >= REPEAT_HEADER_ROWS {
         text.push_str(&layout.render_heading(diagram, diagram.rows.len() - 1, out));
     }
@@ -121,12 +124,12 @@ fn to_charset(text: &str, ascii: bool) -> String {
     if !ascii {
         return text.to_owned();
     }
-    let one = |c: char| match c {
+    let convert = |c: char| match c {
         '…' => "...".to_owned(),
         c if c.is_ascii() => c.to_string(),
         _ => "?".to_owned(),
     };
-    text.chars().map(one).collect()
+    text.chars().map(convert).collect()
 }
 
 /// One line of styled character cells.
@@ -182,6 +185,7 @@ struct TextDiagramLayout {
 }
 
 impl TextDiagramLayout {
+    /// Places the lifelines as closely as their headings allow, and then spreads them over `width`.
     fn new(
         diagram: &SequenceDiagram,
         width: usize,
@@ -189,14 +193,17 @@ impl TextDiagramLayout {
     ) -> Result<TextDiagramLayout, Failure> {
         let times = diagram.rows.iter().map(|row| row.at.to_string().len());
         let gutter = times.max().unwrap_or(0) + 2;
-        let half = |column: &DiagramLifeline| {
+
+        // A heading is centred on its lifeline, so half of it extends to each side.
+        let half_width = |column: &DiagramLifeline| {
             let roles = column.lives.iter().filter_map(|(_, life)| life.name());
             let roles = roles.map(|role| role.chars().count()).max().unwrap_or(0);
             column.name.chars().count().max(roles).div_ceil(2)
         };
-        let halves: Vec<_> = diagram.columns.iter().map(half).collect();
-        let least = |pair: &[usize]| (pair[0] + pair[1] + 2).max(GAP.0);
-        let mut gaps: Vec<_> = halves.windows(2).map(least).collect();
+        let halves: Vec<_> = diagram.columns.iter().map(half_width).collect();
+        let least_gap = |pair: &[usize]| (pair[0] + pair[1] + 2).max(GAP.0);
+        let mut gaps: Vec<_> = halves.windows(2).map(least_gap).collect();
+
         let first = halves.first().copied().unwrap_or(0);
         let last = halves.last().copied().unwrap_or(0);
         let need = gutter + first + gaps.iter().sum::<usize>() + last + 1;
@@ -210,6 +217,7 @@ impl TextDiagramLayout {
                 columns.collect::<Vec<_>>().join(", ")
             )));
         }
+
         let mut spare = width - need;
         // Widen the narrowest gap first, so that every arrow has room for its label.
         while spare > 0 {
@@ -219,6 +227,7 @@ impl TextDiagramLayout {
             *gap += 1;
             spare -= 1;
         }
+
         let mut at = vec![gutter + first];
         for gap in gaps {
             at.push(at[at.len() - 1] + gap);
@@ -247,7 +256,8 @@ impl TextDiagramLayout {
                 put(&mut roles, role, Style::Faint);
             }
         }
-        let (names, roles) = (names.print(out), roles.print(out));
+        let names = names.print(out);
+        let roles = roles.print(out);
         if roles.trim().is_empty() {
             names
         } else {
@@ -319,6 +329,8 @@ impl TextDiagramLayout {
         }
     }
 
+    /// Renders a note beside its lifeline: to the right, unless it does not fit there and the left
+    /// has more room. A note without a lifeline takes the whole width.
     fn render_note(&self, note: &Note, blank: &dyn Fn() -> StyledCellLine) -> Vec<StyledCellLine> {
         let style = Some(note_style(note.look));
         let label = to_charset(&note.label, self.ascii);
@@ -331,6 +343,7 @@ impl TextDiagramLayout {
             });
             return each.collect();
         };
+
         let at = self.at[column];
         // Keep two characters from the lifeline, and one from the gutter.
         let right = self.width.saturating_sub(at + 2);
@@ -338,6 +351,7 @@ impl TextDiagramLayout {
         let length = label.chars().count();
         let to_the_right = length <= right || right >= left;
         let room = if to_the_right { right } else { left };
+
         let mut lines = Vec::new();
         for text in wrap_label(&label, room) {
             let mut line = blank();
@@ -381,6 +395,7 @@ impl TextDiagramLayout {
         lines
     }
 
+    /// Renders `part` of an arrow, with its label on the shaft or else on the lines above.
     fn render_arrow(
         &self,
         arrow: &Arrow,
@@ -390,8 +405,11 @@ impl TextDiagramLayout {
     ) -> Vec<StyledCellLine> {
         let style = arrow_style(arrow.look);
         let label = to_charset(label, self.ascii);
-        let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
-        let (left, right) = (from.min(to), from.max(to));
+
+        let from = self.at[arrow.from];
+        let to = self.at[arrow.to];
+        let left = from.min(to);
+        let right = from.max(to);
         let mut line = blank();
         let shaft = if arrow.look == ArrowStyle::Bounce {
             self.glyphs.bounce
@@ -408,6 +426,7 @@ impl TextDiagramLayout {
             ArrowPart::Broken | ArrowPart::Beginning => (0, span - third),
             ArrowPart::End => (third, span),
         };
+
         let place = |step: usize| {
             if from < to {
                 left + 1 + step
@@ -418,6 +437,7 @@ impl TextDiagramLayout {
         for step in begin..end {
             line.cells[place(step)] = (shaft, style);
         }
+
         let head = if from < to {
             self.glyphs.right
         } else {
@@ -428,10 +448,12 @@ impl TextDiagramLayout {
             ArrowPart::Broken => line.cells[place(end - 1)] = (self.glyphs.lost, Some(Style::Bad)),
             ArrowPart::Beginning => {}
         }
-        let (low, high) = {
-            let (a, b) = (place(begin), place(end - 1));
-            (a.min(b), a.max(b) + 1)
-        };
+
+        // The label is centred on the cells `low..high` of the drawn part.
+        let first_cell = place(begin);
+        let last_cell = place(end - 1);
+        let low = first_cell.min(last_cell);
+        let high = first_cell.max(last_cell) + 1;
         let text = format!(" {label} ");
         let length = text.chars().count();
         let middle = usize::midpoint(low, high);
@@ -439,6 +461,7 @@ impl TextDiagramLayout {
             line.write(centre(middle, length, low, high), &text, style);
             return vec![line];
         }
+
         // The label does not fit on the shaft, so it goes above.
         let mut lines = Vec::new();
         for text in wrap_label(&label, self.width - self.gutter) {

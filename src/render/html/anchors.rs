@@ -49,6 +49,7 @@ pub fn anchor(words: &str) -> String {
     slugify(markup!("{}", words).as_str())
 }
 
+/// Returns the words of a heading's markup in lower case, joined by hyphens.
 fn slugify(heading: &str) -> String {
     let mut name = String::new();
     let mut rest = heading;
@@ -69,10 +70,13 @@ fn slugify(heading: &str) -> String {
                 }
             }
         }
+
+        // Anything but a letter or a digit separates words.
         if !name.is_empty() && !name.ends_with('-') {
             name.push('-');
         }
     }
+
     let name: String = name.chars().take(MAX_SLUG_CHARS).collect();
     match name.trim_end_matches('-') {
         "" => "section".to_owned(),

@@ -35,6 +35,7 @@ impl HtmlPage<'_> {
                 Markup::data(data)
             )
         });
+
         markup!(
             "<!doctype html>\n\
              <html lang=\"en\">\n\

@@ -125,13 +125,13 @@ impl Table {
 
     /// Renders the table inside a scrollable region.
     pub fn render(&self) -> Markup {
-        let own = self.class.map(class_attribute);
+        let table_class = self.class.map(class_attribute);
         // A region that scrolls must be reachable by keyboard, and then needs a name.
         let mut html = markup!(
             "<div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\n<table{1}>\
              <caption>{0}</caption>\n<thead><tr>",
             self.caption,
-            own
+            table_class
         );
         for (head, kind) in &self.headers {
             // Allow line breaks between the remedies of a behaviour's name.
@@ -143,6 +143,7 @@ impl Table {
             ));
         }
         html.push(markup!("</tr></thead>\n<tbody>\n"));
+
         for row in &self.rows {
             let row_class = row.note.as_ref().map(|_| class_attribute("told"));
             html.push(markup!("<tr{}>", row_class));
@@ -162,6 +163,7 @@ impl Table {
                 ));
             }
         }
+
         html.push(markup!("</tbody>\n</table>\n</div>\n"));
         html
     }
@@ -191,7 +193,8 @@ impl Cell {
                 tenths % 10
             )
         });
-        let (class, html) = (kind.class_attribute(), &self.html);
+        let class = kind.class_attribute();
+        let html = &self.html;
         if head {
             markup!("<th scope=\"row\"{}{}>{}{}</th>", class, key, html, bar)
         } else {

@@ -10,18 +10,20 @@ use crate::render::text::audit as wording;
 use crate::render::text::summary::Abbreviations;
 
 pub fn page(report: &AuditReport) -> String {
-    let (verdict, word) = (wording::verdict(report).0, wording::headline(report));
+    let verdict = wording::verdict(report).0;
+    let headline = wording::headline(report);
     let subtitle = markup!(
         "{}: <span class=\"verdict {}\">{}</span>. Model {}.",
         wording::subject(report),
         verdict.name(),
-        word,
+        headline,
         report.model
     );
     let mut body = vec![
         html::heading("Audit", &subtitle),
         html::caveats(wording::caveat(report).as_slice()),
     ];
+
     for (heading, findings) in wording::sections(report) {
         body.push(html::section(
             heading,
@@ -29,30 +31,31 @@ pub fn page(report: &AuditReport) -> String {
         ));
     }
     if !report.changed_replies.is_empty() {
-        let rows = report
+        let rows: Vec<_> = report
             .changed_replies
             .iter()
-            .map(|(command, text)| (command.as_str(), html::prose(text)));
-        body.push(html::section(
-            wording::CHANGED_HEADING,
-            &html::facts(&Vec::from_iter(rows)),
-        ));
+            .map(|(command, text)| (command.as_str(), html::prose(text)))
+            .collect();
+        body.push(html::section(wording::CHANGED_HEADING, &html::facts(&rows)));
     }
-    let rows = wording::coverage_rows(report, true).into_iter();
-    let rows = rows.map(|(label, value)| (label, markup!("{}", value)));
-    body.push(html::section(
-        "Covered",
-        &html::facts(&Vec::from_iter(rows)),
-    ));
+
+    let rows: Vec<_> = wording::coverage_rows(report, true)
+        .into_iter()
+        .map(|(label, value)| (label, markup!("{}", value)))
+        .collect();
+    body.push(html::section("Covered", &html::facts(&rows)));
     assets::page(&format!("Audit of {}", report.server), body, None)
 }
 
 /// Returns the end of a log line. Lines that end alike are usually two wordings of one event.
 fn last_clause(line: &str) -> &str {
-    let sentence = line.rsplit_once(". ").map_or(line, |it| it.1);
-    sentence.rsplit_once(": ").map_or(sentence, |it| it.1)
+    let sentence = line.rsplit_once(". ").map_or(line, |(_, last)| last);
+    sentence
+        .rsplit_once(": ")
+        .map_or(sentence, |(_, last)| last)
 }
 
+/// Renders a finding: its reason, where the builds diverge, the evidence and the scenario.
 fn render_finding(finding: &AuditFinding) -> Markup {
     let evidence = &finding.evidence;
     let mut facts = vec![
@@ -64,11 +67,17 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         ("log", &evidence.log),
     ] {
         if !lines.is_empty() {
-            let lines = lines.iter().map(|line| markup!("<code>{}</code>", line));
-            facts.push((label, Markup::joined(&Vec::from_iter(lines), "<br>")));
+            let lines: Vec<_> = lines
+                .iter()
+                .map(|line| markup!("<code>{}</code>", line))
+                .collect();
+            facts.push((label, Markup::joined(&lines, "<br>")));
         }
     }
-    facts.extend(finding.replay.iter().map(|it| ("replay", command(it))));
+    if let Some(replay) = &finding.replay {
+        facts.push(("replay", command(replay)));
+    }
+
     let mut body = Markup::default();
     if let Some(diagram) = &evidence.diagram {
         body.push(audit_diagram::render(diagram));
@@ -79,6 +88,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
             .text("line")
             .text(server)
             .text(baseline);
+
         // Each story begins with the last line that the builds share.
         let differs = |[ours, theirs]: [&str; 2]| last_clause(ours) != last_clause(theirs);
         let similar = wording::story_rows(stories).skip(1).position(differs);
@@ -101,11 +111,17 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         }
         body.push(table.render());
     }
+
     body.push(html::facts(&facts));
     if evidence.suite_command.is_none() {
-        let lines = Vec::from_iter(evidence.text().lines().map(|line| markup!("{}", line)));
+        let lines: Vec<_> = evidence
+            .text()
+            .lines()
+            .map(|line| markup!("{}", line))
+            .collect();
         body.push(markup!("<details>\n<summary>The scenario, for seed {}</summary>\n<pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n", evidence.run_seed, Markup::joined(&lines, "\n")));
     }
+
     markup!(
         "<h3>{}</h3>\n<p>{}</p>\n{}",
         wording::title(finding),

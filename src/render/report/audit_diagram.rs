@@ -22,26 +22,32 @@ fn band_kind(state: DiagramProcessState) -> ChartBandKind {
 }
 
 /// Returns the periods in which a process has different roles, unless jitter explains them.
-fn differences(process: &str, [own, other]: &[ChartLane; 2]) -> Vec<ChartBand> {
-    let roles = [own, other].map(|lane| Vec::from_iter(lane.bands.iter().map(|band| band.kind)));
-    let tolerance = if roles[0] == roles[1] { JITTER_NS } else { 0 };
-    let pairs = own.bands.iter().cartesian_product(&other.bands);
-    Vec::from_iter(pairs.filter_map(|(own, other)| {
-        let (from_ns, until_ns) = (
-            own.from_ns.max(other.from_ns),
-            own.until_ns.min(other.until_ns),
-        );
-        (own.kind != other.kind && until_ns.saturating_sub(from_ns) > tolerance).then(|| {
-            ChartBand {
+fn differences(process: &str, [audited, baseline]: &[ChartLane; 2]) -> Vec<ChartBand> {
+    // Jitter can shift the changes of role, but not alter their sequence.
+    let roles = |lane: &ChartLane| -> Vec<_> { lane.bands.iter().map(|band| band.kind).collect() };
+    let tolerance = if roles(audited) == roles(baseline) {
+        JITTER_NS
+    } else {
+        0
+    };
+
+    let mut periods = Vec::new();
+    for (band, expected) in audited.bands.iter().cartesian_product(&baseline.bands) {
+        let from_ns = band.from_ns.max(expected.from_ns);
+        let until_ns = band.until_ns.min(expected.until_ns);
+        if band.kind != expected.kind && until_ns.saturating_sub(from_ns) > tolerance {
+            periods.push(ChartBand {
                 from_ns,
                 until_ns,
                 kind: ChartBandKind::Difference,
-                text: format!("{process}: {} instead of {}", own.text, other.text),
-            }
-        })
-    }))
+                text: format!("{process}: {} instead of {}", band.text, expected.text),
+            });
+        }
+    }
+    periods
 }
 
+/// Renders a pair of lanes for each process that differs, or a sentence if none does.
 pub fn render(diagram: &BuildDiagram) -> Markup {
     let mut chart = RunChart {
         end_ns: diagram.ends_ns.into_iter().fold(1, u64::max),
@@ -53,8 +59,10 @@ pub fn render(diagram: &BuildDiagram) -> Markup {
             (1, "baseline", &process.baseline),
         ]
         .map(|(side, build, changes)| {
-            let changes =
-                Vec::from_iter(changes.iter().map(|(at, state)| (*at, band_kind(*state))));
+            let changes: Vec<_> = changes
+                .iter()
+                .map(|(at, state)| (*at, band_kind(*state)))
+                .collect();
             ChartLane::of_changes(
                 format!("{} {build}", process.name),
                 &changes,
@@ -67,22 +75,26 @@ pub fn render(diagram: &BuildDiagram) -> Markup {
             chart.nodes.extend(lanes);
         }
     }
+
     if chart.is_empty() {
         return markup!(
             "<p>Every process has the same roles in both builds, to within {}.</p>\n",
             short_span(JITTER_NS)
         );
     }
+
     for (at, kind, text) in [
         (diagram.diverged_ns, ChartBandKind::Step, "the logs diverge"),
         (diagram.symptom_ns, ChartBandKind::Finding, "finding"),
     ] {
-        chart.events.extend(at.map(|at| ChartBand {
-            from_ns: at,
-            until_ns: at,
-            kind,
-            text: text.to_owned(),
-        }));
+        if let Some(at) = at {
+            chart.events.push(ChartBand {
+                from_ns: at,
+                until_ns: at,
+                kind,
+                text: text.to_owned(),
+            });
+        }
     }
     chart.events.sort_by_key(|event| event.from_ns);
     run_figure(

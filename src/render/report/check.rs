@@ -57,16 +57,18 @@ pub fn page(report: &CheckReport) -> String {
         word,
         report.model
     );
+
     let part = |name, class, count| BarSegment { name, class, count };
-    let shares = share_bar(
-        "Items by outcome",
-        &[
-            part("passed", "clean", totals.passed),
-            part("drifted", "inconclusive", totals.drifted),
-            part("failed", "flagged", totals.failed),
-            part("not judged", "inconclusive", totals.not_judged),
-        ][..3 + usize::from(totals.not_judged > 0)],
-    );
+    let mut parts = vec![
+        part("passed", "clean", totals.passed),
+        part("drifted", "inconclusive", totals.drifted),
+        part("failed", "flagged", totals.failed),
+    ];
+    if totals.not_judged > 0 {
+        parts.push(part("not judged", "inconclusive", totals.not_judged));
+    }
+    let shares = share_bar("Items by outcome", &parts);
+
     let body = [
         html::heading("Check", &subtitle),
         shares,
@@ -100,30 +102,45 @@ type NumberedCheckItem<'a> = (usize, &'a ScenarioTestResult);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
 fn render_matrix(report: &CheckReport) -> Markup {
-    let behaviours = report.items.iter().map(|item| &*item.behaviour).unique();
-    let scenarios = report.items.iter().map(|item| &*item.scenario).unique();
-    let (behaviours, scenarios): (Vec<_>, Vec<_>) = (behaviours.collect(), scenarios.collect());
-    let items = (report.items.iter().enumerate()).into_group_map_by(|(_, item)| &*item.scenario);
+    let behaviours: Vec<_> = report
+        .items
+        .iter()
+        .map(|item| &*item.behaviour)
+        .unique()
+        .collect();
+    let scenarios: Vec<_> = report
+        .items
+        .iter()
+        .map(|item| &*item.scenario)
+        .unique()
+        .collect();
+    let items = report
+        .items
+        .iter()
+        .enumerate()
+        .into_group_map_by(|(_, item)| &*item.scenario);
+
     let table = Table::new("Scenarios and behaviours").text("Scenario");
     let mut table = behaviours.iter().copied().fold(table, Table::text).wide();
     for scenario in &scenarios {
         let items = &items[scenario];
         let mut cells = vec![Cell::text(scenario)];
-        cells.extend(behaviours.iter().map(|behaviour| {
+        for behaviour in &behaviours {
             let matching = items
                 .iter()
                 .filter(|(_, item)| item.behaviour == *behaviour);
             let worst = matching.min_by_key(|(_, item)| outcome_sort_key(item.outcome));
-            worst.map_or_else(
-                || Cell::text(""),
-                |(number, item)| {
+            cells.push(match worst {
+                Some((number, item)) => {
                     let word = outcome_badge(item.outcome);
                     Cell::html(markup!("<a href=\"#item-{}\">{}</a>", number, word))
-                },
-            )
-        }));
+                }
+                None => Cell::text(""),
+            });
+        }
         table.row(cells);
     }
+
     markup!(
         "<details>\n<summary>{} under {}</summary>\n{}</details>\n",
         count(scenarios.len() as u64, "scenario"),
@@ -210,8 +227,13 @@ fn skipped_files_section(files: &[SkippedFile]) -> Markup {
     if files.is_empty() {
         return Markup::default();
     }
-    let entry =
-        |it: &SkippedFile| markup!("<li><strong>{}</strong>: {}</li>\n", it.file, it.reason);
+    let entry = |skipped: &SkippedFile| {
+        markup!(
+            "<li><strong>{}</strong>: {}</li>\n",
+            skipped.file,
+            skipped.reason
+        )
+    };
     let entries: Markup = files.iter().map(entry).collect();
     markup!("<h2>Skipped</h2>\n<ul>\n{}</ul>\n", entries)
 }

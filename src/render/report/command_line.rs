@@ -31,14 +31,21 @@ pub fn for_seed(command: &str, scenario: &str, seed: &str, behaviour: &str) -> S
 /// scenario.
 pub fn to_keep_seed(plan: &Plan, seed: u64, behaviour: &Behaviour) -> Option<String> {
     let has_scenario = plan.name != NO_SCENARIO && plan.path != "-" && plan.session().is_none();
-    has_scenario.then(|| {
-        let (scenario, options) = (plan.arguments(), behaviour.options());
-        format!("rebound check {scenario} --bless --seed {seed} {options}")
-    })
+    if !has_scenario {
+        return None;
+    }
+
+    let scenario = plan.arguments();
+    let options = behaviour.options();
+    Some(format!(
+        "rebound check {scenario} --bless --seed {seed} {options}"
+    ))
 }
 
 /// Returns that command for a flagged run, if its scenario and its seed suffice to repeat it.
 pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
+    if report.verdict != Verdict::Flagged || case.schedule.is_some() {
+        return None;
+    }
     to_keep_seed(&case.plan, case.seed, case.behaviour)
-        .filter(|_| report.verdict == Verdict::Flagged && case.schedule.is_none())
 }

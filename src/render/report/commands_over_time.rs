@@ -35,6 +35,7 @@ impl CommandRateChartInput<'_> {
     fn render_chart(&self, scale: CommandRateScale) -> Markup {
         let [served, failed] = self.rates();
         let step_ns = self.activity.bin_ns;
+
         let mut table = Table::new(&format!("{}: commands per second", self.name))
             .number("From")
             .number("Served")
@@ -45,6 +46,7 @@ impl CommandRateChartInput<'_> {
             let from = Cell::number(&short_span(from), from as f64);
             table.row(vec![from, rate(*served), rate(*failed)]);
         }
+
         let marks: Vec<u64> = self.steps.iter().map(|step| step.at_ns).collect();
         let rates = ServedAndFailedRates {
             served: &served,
@@ -85,9 +87,9 @@ impl CommandRateChartInput<'_> {
 /// ended.
 pub fn section(all: &[CommandRateChartInput<'_>]) -> Markup {
     let mut scale = CommandRateScale::default();
-    for one in all {
-        let [served, failed] = one.rates();
-        let end_ns = served.len() as f64 * one.activity.bin_ns as f64;
+    for input in all {
+        let [served, failed] = input.rates();
+        let end_ns = served.len() as f64 * input.activity.bin_ns as f64;
         scale.end_ns = scale.end_ns.max(end_ns);
         scale.served = served.into_iter().fold(scale.served, f64::max);
         scale.failed = failed.into_iter().fold(scale.failed, f64::max);
@@ -95,6 +97,6 @@ pub fn section(all: &[CommandRateChartInput<'_>]) -> Markup {
     if scale.served + scale.failed == 0.0 {
         return Markup::default();
     }
-    let figures = all.iter().map(|one| one.render_chart(scale));
+    let figures = all.iter().map(|input| input.render_chart(scale));
     html::section("Commands over time", &figures.collect())
 }

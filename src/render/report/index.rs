@@ -47,6 +47,7 @@ pub fn page(pages: &[ReportIndexEntry]) -> String {
     metadata.insert_into(&page)
 }
 
+/// Returns a page's link, kind, result, seeds and behaviours.
 fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
     let address = utf8_percent_encode(&page.file, NON_ALPHANUMERIC);
     let link = markup!("<a href=\"{}\">{}</a>", address.to_string(), page.title);
@@ -56,6 +57,7 @@ fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
             .chain(texts.map(Cell::text))
             .collect();
     };
+
     let behaviours = match metadata.behaviours.len() {
         0..=MAX_NAMED_BEHAVIOURS => metadata.behaviours.join(", "),
         more => count(more as u64, "behaviour"),
@@ -71,6 +73,7 @@ fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
         }
         None => markup!("{}", metadata.result),
     };
+
     vec![
         Cell::html(link),
         Cell::text(&metadata.kind),

@@ -127,8 +127,14 @@ fn unescape_between(page: &str, begin: &str, end: &str) -> Option<String> {
     Some(text.replace("&amp;", "&"))
 }
 
+/// Summarises a comparison by its best change or its variants, or else by its clean behaviours.
 fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
-    let columns = || report.scenarios.iter().flat_map(|one| &one.behaviours);
+    let columns = || {
+        report
+            .scenarios
+            .iter()
+            .flat_map(|scenario| &scenario.behaviours)
+    };
     if let Some(variants) = &report.variants {
         let behaviours: BTreeSet<&String> = columns().map(|column| &column.behaviour).collect();
         return ReportIndexColumns {
@@ -142,14 +148,17 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
             behaviours: behaviours.into_iter().cloned().collect(),
         };
     }
+
     let first = report.scenarios.first();
     let behaviours = first.map_or(&[][..], |scenario| &scenario.behaviours);
-    let names = behaviours.iter().map(|one| one.behaviour.clone());
+    let names: Vec<String> = behaviours
+        .iter()
+        .map(|column| column.behaviour.clone())
+        .collect();
     let is_clean = |name: &&String| {
         let mut matching = columns().filter(|column| column.behaviour == **name);
         matching.all(|column| column.verdicts.clean == column.verdicts.total())
     };
-    let names: Vec<String> = names.collect();
     let clean: Vec<&str> = names.iter().filter(is_clean).map(String::as_str).collect();
     ReportIndexColumns {
         kind,

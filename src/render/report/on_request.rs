@@ -11,7 +11,7 @@ use crate::render::text::on_request as words;
 pub fn page(report: &OnRequestReport) -> String {
     const TITLE: &str = "Failovers on request";
     let details = std::iter::repeat_with(Markup::default);
-    let output = report.output.iter().map(|it| escape(it)).join("\n");
+    let output = report.output.iter().map(|line| escape(line)).join("\n");
     let parts = [
         html::heading(TITLE, &markup!("{}", words::headline(report))),
         trial::paragraphs(words::notes(report)),

@@ -49,16 +49,21 @@ pub fn folded(title: &str, texts: &[String]) -> Markup {
 
 /// Executes a run again for its chart and its explanation, unless the user has pressed Ctrl-C.
 pub fn chart(case: Option<&RunSpec>) -> Markup {
-    Markup::from_iter(case.filter(|_| !interrupted()).map(|case| {
-        run::excerpt(case)
-            .unwrap_or_else(|why| paragraphs([format!("This run has no chart: {}", why.message)]))
-    }))
+    match case {
+        Some(case) if !interrupted() => run::excerpt(case)
+            .unwrap_or_else(|why| paragraphs([format!("This run has no chart: {}", why.message)])),
+        _ => Markup::default(),
+    }
 }
 
 /// Renders a section for each of some rows that are in no table.
 pub fn explanations(rows: &[TrialRow]) -> Markup {
     let sections = rows.iter().map(|row| {
-        let titles = row.explanations.iter().map(|own| &own.title).join(", ");
+        let titles = row
+            .explanations
+            .iter()
+            .map(|explanation| &explanation.title)
+            .join(", ");
         let heading = format!("{}: {}", row.name, titles.replace('`', ""));
         html::section(&heading, &facts(row))
     });
@@ -85,15 +90,15 @@ fn preview<'a>(row: &TrialRow, mut above: impl Iterator<Item = &'a TrialRow>) ->
     if row.tone == Some(Verdict::Clean) {
         return None;
     }
-    let own = row.explanations.first()?;
-    let reason = own.reasons.first()?;
+    let explanation = row.explanations.first()?;
+    let reason = explanation.reasons.first()?;
 
-    let is_shareable = own.cause.is_some() && reason.kind.is_some();
+    let is_shareable = explanation.cause.is_some() && reason.kind.is_some();
     let same = above.find(|other| {
         other
             .explanations
             .first()
-            .is_some_and(|first| first.cause == own.cause)
+            .is_some_and(|first| first.cause == explanation.cause)
     });
     let text = match same {
         Some(other) if is_shareable => markup!("The same cause as in {}.", other.name),
@@ -121,7 +126,7 @@ pub fn recipes<'a>(excerpts: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Mar
 /// Renders rows, the worst first, that open to show their facts and `details`.
 /// An outage without an end has a full, hatched bar.
 pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Markup {
-    let lengths = table.rows.iter().filter_map(|it| it.outage?.known_ns());
+    let lengths = table.rows.iter().filter_map(|row| row.outage?.known_ns());
     let longest = lengths.fold(1, u64::max) as f64;
     let mut sorted = table.rows.iter().zip(details).collect_vec();
     sorted.sort_by_key(|(row, _)| Reverse(row.severity));
@@ -135,7 +140,11 @@ pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Marku
             None => markup!("<span class=\"bar endless\"></span>"),
         });
         let figures = row.figures.iter().enumerate().map(|(index, cell)| {
-            let bar = bar.as_ref().filter(|_| index == table.bar);
+            let bar = if index == table.bar {
+                bar.as_ref()
+            } else {
+                None
+            };
             markup!(
                 "<span class=\"figure\"><small>{}</small> {}{}</span>\n",
                 table.columns[index + 1],
@@ -149,7 +158,7 @@ pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Marku
             row.tone.map_or("neutral", Verdict::name),
             row.name,
             row.result,
-            Markup::from_iter(figures),
+            figures.collect::<Markup>(),
             preview(row, sorted[..place].iter().map(|(above, _)| *above)),
             facts(row),
             details
@@ -157,6 +166,6 @@ pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Marku
     });
     markup!(
         "<div class=\"trials\">\n{}</div>\n",
-        Markup::from_iter(rows)
+        rows.collect::<Markup>()
     )
 }

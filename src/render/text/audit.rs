@@ -32,23 +32,21 @@ pub fn verdict(report: &AuditReport) -> (Verdict, &'static str) {
 /// Returns the verdict's text, with everything that qualifies it.
 pub fn headline(report: &AuditReport) -> String {
     let mut text = verdict(report).1.to_owned();
-    if !report.unconfirmed.is_empty() && report.regressions.is_empty() {
-        if report.verdict == AuditVerdict::NothingFound {
-            "nothing confirmed".clone_into(&mut text);
+    if report.regressions.is_empty() {
+        if !report.unconfirmed.is_empty() {
+            if report.verdict == AuditVerdict::NothingFound {
+                "nothing confirmed".clone_into(&mut text);
+            }
+            let symptoms = report.unconfirmed.iter().map(|finding| &finding.symptom);
+            text += &format!(", but suspected of {}", symptoms.unique().join(" and "));
         }
-        let symptoms = report.unconfirmed.iter().map(|finding| &finding.symptom);
-        text += &format!(", but suspected of {}", symptoms.unique().join(" and "));
+        if let Some(suite) = &report.coverage.suite
+            && let Some(why) = &suite.doubt
+        {
+            text += &format!("; {}", escape(why));
+        }
     }
-    let suite = report
-        .coverage
-        .suite
-        .iter()
-        .filter(|_| report.regressions.is_empty());
-    text.extend(
-        suite
-            .flat_map(|it| &it.doubt)
-            .map(|why| format!("; {}", escape(why))),
-    );
+
     if !report.changed_replies.is_empty() {
         text += &format!(
             "; changed behaviour in {}",
@@ -118,7 +116,8 @@ pub fn hazard_sentence(title: &str) -> String {
 
 /// Says how often a finding occurred.
 pub fn frequency(finding: &AuditFinding) -> String {
-    let (further, all) = (finding.evidence.seeds, finding.seeds);
+    let further = finding.evidence.seeds;
+    let all = finding.seeds;
     if finding.evidence.suite_command.is_some() {
         return format!(
             "in seed {}, and in {} of {}",
@@ -127,6 +126,7 @@ pub fn frequency(finding: &AuditFinding) -> String {
             count(further.tried, "further seed")
         );
     }
+
     let reverse = |seeds| match seeds {
         0 => String::new(),
         seeds => format!(" ({} showed the reverse)", grouped(seeds)),
@@ -181,29 +181,31 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         let shown = if all { items.len() } else { LISTED };
         abridged(&items[..shown.min(items.len())], items.len() as u64)
     };
+
+    // What was run and compared.
     let mut rows = vec![("runs", describe_runs(report))];
     if let Some(suite) = &coverage.suite {
         rows.extend(suite_rows(suite, list));
     }
-    rows.extend(
-        coverage
-            .kept_runs
-            .map(|runs| ("corpus", format!("{} added", count(runs, "run")))),
-    );
+    if let Some(runs) = coverage.kept_runs {
+        rows.push(("corpus", format!("{} added", count(runs, "run"))));
+    }
     if let Some(replies) = coverage.compared_replies {
         rows.push((
             "replies",
             format!("{} compared after the same inputs", grouped(replies)),
         ));
     }
-    rows.extend(coverage.compared_replicated.map(|commands| {
-        (
+    if let Some(commands) = coverage.compared_replicated {
+        rows.push((
             "streams",
             format!("{} compared", count(commands, "replicated command")),
-        )
-    }));
+        ));
+    }
+
+    // What the audit could not judge.
     let unjudged = coverage.judged_runs.iter().filter(|(_, runs)| **runs == 0);
-    let unjudged = Vec::from_iter(unjudged.map(|(cause, _)| cause.clone()));
+    let unjudged: Vec<_> = unjudged.map(|(cause, _)| cause.clone()).collect();
     if !unjudged.is_empty() {
         rows.push((
             "not judged",
@@ -233,6 +235,8 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
             format!("{symptom} could not be compared: {reason}"),
         ));
     }
+
+    // Which inputs were sent, and which source lines they reached.
     rows.push(("commands", describe_command_coverage(coverage, list)));
     if !coverage.hanging_inputs.is_empty() {
         rows.push((
@@ -246,16 +250,19 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
     if !coverage.preferred_inputs.is_empty() {
         rows.push(("preferred", list(&coverage.preferred_inputs)));
     }
-    let changed = coverage.changed_lines.iter();
-    rows.extend(changed.map(|file| ("patch", changed_lines(file, list))));
-    let files = coverage.files.iter().map(|file| {
-        let (reached, lines) = (share(file.reached, file.lines), grouped(file.lines));
-        ("lines", format!("{}: {reached} of {lines}", file.path))
-    });
-    rows.extend(files);
+
+    for file in &coverage.changed_lines {
+        rows.push(("patch", changed_lines(file, list)));
+    }
+    for file in &coverage.files {
+        let reached = share(file.reached, file.lines);
+        let lines = grouped(file.lines);
+        rows.push(("lines", format!("{}: {reached} of {lines}", file.path)));
+    }
     rows
 }
 
+/// Returns the rows that say how much of the test suite was compared.
 fn suite_rows(
     suite: &SuiteCoverage,
     list: impl Fn(&[String]) -> String,
@@ -276,12 +283,14 @@ fn suite_rows(
             "the data, slots, disks and blocked clients of the suite's own servers".to_owned(),
         ),
     ];
+
     if !suite.varying_commands.is_empty() {
+        let commands: Vec<_> = suite.varying_commands.iter().cloned().collect();
         rows.push((
             "varying",
             format!(
                 "no change is listed for replies that reruns did not repeat or reach: {}",
-                list(&Vec::from_iter(suite.varying_commands.clone()))
+                list(&commands)
             ),
         ));
     }
@@ -308,12 +317,14 @@ fn describe_command_coverage(
     coverage: &AuditCoverage,
     list: impl Fn(&[String]) -> String,
 ) -> String {
-    let (total, unsent) = (coverage.write_commands, &coverage.unsent_commands);
+    let total = coverage.write_commands;
+    let unsent = &coverage.unsent_commands;
     if coverage.runs == 0 && coverage.suite.is_some() {
         return "only those of the suite".to_owned();
     } else if total == 0 {
         return "only those of the scenarios' clients".to_owned();
     }
+
     let sent = grouped(total.saturating_sub(unsent.len() as u64));
     let text = format!("{sent} of {} sent", count(total, "write command"));
     if unsent.is_empty() {
@@ -327,10 +338,16 @@ fn changed_lines(file: &SourceFileCoverage, list: impl Fn(&[String]) -> String) 
     if file.lines == 0 {
         return format!("{}: no changed line has code in this binary", file.path);
     }
-    let (reached, lines) = (grouped(file.reached), count(file.lines, "changed line"));
+
+    let reached = grouped(file.reached);
+    let lines = count(file.lines, "changed line");
     let text = format!("{}: {reached} of {lines} reached", file.path);
-    let ranges = file.not_reached.iter();
-    match &Vec::from_iter(ranges.map(|ends| ends.iter().dedup().join("-")))[..] {
+    let ranges: Vec<_> = file
+        .not_reached
+        .iter()
+        .map(|ends| ends.iter().dedup().join("-"))
+        .collect();
+    match &ranges[..] {
         [] => text,
         ranges => format!("{text}; not {}", list(ranges)),
     }

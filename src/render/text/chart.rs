@@ -27,10 +27,13 @@ pub fn rows(chart: &RunChart, max_nodes: usize) -> String {
     if chart.is_empty() {
         return String::new();
     }
+
+    // Each column merges as many bins as are needed for the run to fit the width.
     let bins = (chart.end_ns / chart.bin_ns) as usize + 1;
     let merged = bins.div_ceil(width::text().min(80) - VALUE_COLUMN - NOTE_COLUMNS);
     let columns = bins.div_ceil(merged);
     let lane = |bands: &[ChartBand]| draw_bands(bands, columns, chart.bin_ns * merged as u64);
+
     let mut text = row(
         "time",
         &format!(
@@ -42,6 +45,7 @@ pub fn rows(chart: &RunChart, max_nodes: usize) -> String {
     if !chart.events.is_empty() {
         text += &row("events", lane(&chart.events).trim_end());
     }
+
     for series in chart.series(merged) {
         let bars = series.values.iter().map(|value| {
             let height = value
@@ -60,11 +64,12 @@ pub fn rows(chart: &RunChart, max_nodes: usize) -> String {
             &label,
             &format!(
                 "{}  max {}",
-                String::from_iter(bars),
+                bars.collect::<String>(),
                 value_label(&series, series.range.1)
             ),
         );
     }
+
     for node in chart.main_nodes(max_nodes) {
         text += &row(
             &name_ending(&node.name, VALUE_COLUMN - 3),
@@ -80,8 +85,10 @@ pub fn rows(chart: &RunChart, max_nodes: usize) -> String {
             ),
         );
     }
+
     if let Some(outage) = chart.outages.first() {
         let bar = lane(&outage.bands);
+        // Explain the first symbol whose owner's name is not written in the bar.
         let mut owners = outage.bands.iter().map(|band| band.kind);
         let unnamed =
             owners.find(|owner| bar.contains(symbol(*owner)) && !bar.contains(owner.name()));

@@ -29,8 +29,14 @@ impl<'a> FailedRun<'a> {
         } else {
             open
         };
-        let files = all.iter().map(|it| &it.file).unique();
-        let of_file = |file| all.iter().copied().filter(|it| &it.file == file).collect();
+
+        let files = all.iter().map(|finding| &finding.file).unique();
+        let of_file = |file| {
+            all.iter()
+                .copied()
+                .filter(|finding| &finding.file == file)
+                .collect()
+        };
         files
             .map(|file| FailedRun {
                 row,
@@ -41,25 +47,26 @@ impl<'a> FailedRun<'a> {
 
     /// Returns false for an accepted failure, and for a run that only repeats the checks of others.
     fn needs_attention(&self) -> bool {
-        let is_first = |own: &&TestFinding| {
-            self.row
+        let is_first_of_check = |finding: &&TestFinding| {
+            let first = self
+                .row
                 .findings()
-                .find(|it| it.check == own.check)
-                .is_some_and(|it| it.file == own.file)
+                .find(|other| other.check == finding.check);
+            first.is_some_and(|first| first.file == finding.file)
         };
         let has_news = self
             .row
             .changes
             .iter()
-            .any(|it| it.status < FindingBaselineStatus::Ongoing);
-        !self.is_accepted() && (has_news || self.findings.iter().any(is_first))
+            .any(|change| change.status < FindingBaselineStatus::Ongoing);
+        !self.is_accepted() && (has_news || self.findings.iter().any(is_first_of_check))
     }
 
     fn is_accepted(&self) -> bool {
         self.row
             .accepted
             .iter()
-            .any(|it| std::ptr::eq(it, self.findings[0]))
+            .any(|accepted| std::ptr::eq(accepted, self.findings[0]))
     }
 
     /// Returns the words that stand in place of a remedy.
@@ -157,18 +164,20 @@ impl<'a> FailedRun<'a> {
             &execution,
             if verbose { usize::MAX } else { 2 },
         );
-        facts.extend(
-            diagnosis
-                .traffic
-                .as_ref()
-                .and_then(traffic::repeated_message),
-        );
+        if let Some(message) = diagnosis
+            .traffic
+            .as_ref()
+            .and_then(traffic::repeated_message)
+        {
+            facts.push(message);
+        }
+
         let error = execution.last_error.map(|line| ("error", line));
         if let Some((kind, line)) = error.or(execution.last_message.map(|line| ("message", line)))
             && !facts
                 .iter()
-                .chain(self.findings.iter().map(|it| &it.why))
-                .any(|it| it.contains(&line))
+                .chain(self.findings.iter().map(|finding| &finding.why))
+                .any(|text| text.contains(&line))
         {
             facts.push(format!("The program's last {kind} was: {line}"));
         }
@@ -199,7 +208,7 @@ fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<RowFact> {
     let notable = diagnosis
         .outages
         .iter()
-        .filter(|it| outages::is_notable(it));
+        .filter(|outage| outages::is_notable(outage));
     let mut facts = Vec::new();
     let mut causes = Vec::new();
     for outage in notable {

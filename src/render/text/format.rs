@@ -318,16 +318,24 @@ pub fn unvalidated(what: &str) -> String {
 /// counts.
 pub fn histogram(hops: &RedirectCounts) -> String {
     let most = hops.histogram.iter().max().copied().unwrap_or(0);
-    let used = (hops.histogram.iter().rposition(|n| *n > 0)).map_or(0, |last| last + 1);
-    let bar = |n: u64| match n {
+    let used = hops
+        .histogram
+        .iter()
+        .rposition(|commands| *commands > 0)
+        .map_or(0, |last| last + 1);
+    let bar = |commands: u64| match commands {
         0 => ' ',
-        n => {
+        commands => {
             let scale = (BARS.len() - 1) as f64;
-            let share = ((n + 1) as f64).ln() / ((most + 1) as f64).ln();
+            let share = ((commands + 1) as f64).ln() / ((most + 1) as f64).ln();
             BARS[(share * scale).round() as usize]
         }
     };
-    let bars: String = hops.histogram[..used].iter().map(|n| bar(*n)).collect();
+    let bars: String = hops.histogram[..used]
+        .iter()
+        .map(|commands| bar(*commands))
+        .collect();
+
     let last = hops.histogram.len().saturating_sub(1);
     let format_bucket = |index: usize| {
         let plus = if index == last && index > 0 { "+" } else { "" };
@@ -337,6 +345,7 @@ pub fn histogram(hops: &RedirectCounts) -> String {
         .filter(|index| hops.histogram[*index] > 0)
         .map(format_bucket)
         .collect();
+
     // Counts that do not fit are dropped from the middle; the bars still show them.
     let whole = width::text().saturating_sub(VALUE_COLUMN);
     let room = match whole.saturating_sub(used + 2) {
@@ -344,13 +353,14 @@ pub fn histogram(hops: &RedirectCounts) -> String {
         room if room < MIN_TEXT_COLUMNS => whole,
         room => room,
     };
-    let long = |figures: &[String]| -> usize { figures.iter().map(String::len).sum() };
-    if long(&figures) > room {
-        while figures.len() > 2 && long(&figures) + 3 > room {
+    let length_of = |figures: &[String]| -> usize { figures.iter().map(String::len).sum() };
+    if length_of(&figures) > room {
+        while figures.len() > 2 && length_of(&figures) + 3 > room {
             figures.remove(figures.len() - 2);
         }
         figures.insert(figures.len() - 1, "  …".to_owned());
     }
+
     if room == whole {
         figures.concat().trim_start().to_owned()
     } else {
@@ -404,8 +414,9 @@ fn writes(figures: &RunOrSweepMetrics<'_>) -> String {
 /// of a large cluster.
 pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
     const MAX_REPLICAS: usize = 16;
-    let resynced = |(_, it): &(&String, &ResyncCounts)| it.partial + it.full() > 0;
+    let resynced = |(_, replica): &(&String, &ResyncCounts)| replica.partial + replica.full() > 0;
     let resyncs: BTreeMap<&String, &ResyncCounts> = resyncs.iter().filter(resynced).collect();
+
     let mut each = resyncs.iter().map(|(node, resyncs)| {
         let mut parts = Vec::new();
         if resyncs.partial > 0 {
@@ -421,11 +432,12 @@ pub fn resyncs(resyncs: &BTreeMap<String, ResyncCounts>) -> String {
         }
         format!("{node}: {}", parts.join(", "))
     });
+
     if resyncs.is_empty() {
         "none".to_owned()
     } else if resyncs.len() > MAX_REPLICAS {
-        let partial = resyncs.values().map(|it| it.partial).sum();
-        let full = resyncs.values().map(|it| it.full()).sum();
+        let partial = resyncs.values().map(|replica| replica.partial).sum();
+        let full = resyncs.values().map(|replica| replica.full()).sum();
         format!(
             "{}: {} partial, {} full (--format json lists each)",
             count(resyncs.len() as u64, "node"),
@@ -548,10 +560,15 @@ fn required_steps(
     const MAX_NAMED: usize = 4;
     let steps = explanation.steps_of(finding)?;
     let actions = steps.iter().filter_map(|index| report.steps.get(*index));
-    let mut named: Vec<String> =
-        (actions.take(MAX_NAMED).map(|it| format!("`{}`", it.action))).collect();
+    let mut named: Vec<String> = actions
+        .take(MAX_NAMED)
+        .map(|step| format!("`{}`", step.action))
+        .collect();
     let more = steps.len().saturating_sub(MAX_NAMED) as u64;
-    named.extend((more > 0).then(|| count(more, "more step")));
+    if more > 0 {
+        named.push(count(more, "more step"));
+    }
+
     Some(match steps.len() {
         0 => "It also happens without the scenario's steps.".to_owned(),
         1 => format!("It depends on this step: {}.", named.join("; ")),
@@ -570,24 +587,33 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
             .max()
             .unwrap_or(0)
     };
-    let (node, to) = (widest(|hop| &hop.what.node), widest(|hop| &hop.what.to));
+    let node_width = widest(|hop| &hop.what.node);
+    let to_width = widest(|hop| &hop.what.to);
+
     let line = |hop: &RedirectChainHop| {
         let mark = hop.what.bounce.then(|| out.paint(Style::Bad, "BOUNCE"));
         let mark = Left.pad(&mark.unwrap_or_default(), "BOUNCE".len());
-        let via = (hop.what.via.as_ref()).map_or(String::new(), |via| Left.pad(via, 11) + "  ");
+        let via = hop
+            .what
+            .via
+            .as_ref()
+            .map_or(String::new(), |via| Left.pad(via, 11) + "  ");
         let route = format!(
             "{} → {}",
-            Left.pad(&hop.what.node, node),
-            Left.pad(&hop.what.to, to)
+            Left.pad(&hop.what.node, node_width),
+            Left.pad(&hop.what.to, to_width)
         );
-        let (at, status) = (Right.pad(&instant(hop.at_ns), 12), &hop.what.belief);
+        let at = Right.pad(&instant(hop.at_ns), 12);
+        let status = &hop.what.belief;
         let line = format!("    {at}  {route}  {via}{mark}");
+        // A status that does not fit goes on a line of its own.
         if display_width(&line) + 2 + display_width(status) > width::text() {
             format!("{}\n{:18}{status}\n", line.trim_end(), "")
         } else {
             format!("{line}  {status}\n")
         }
     };
+
     let (head, tail) = SHOWN_HOPS;
     if hops.len() <= head + tail + 1 {
         return hops.iter().map(line).collect();

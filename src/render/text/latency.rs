@@ -40,7 +40,9 @@ pub fn table(groups: &[ClientGroupReport]) -> String {
 pub fn outages(groups: &[ClientGroupReport]) -> String {
     rows_by_group("outages", groups, |group| {
         let kinds = [("writes", &group.writes), ("reads", &group.reads)];
-        let kinds = kinds.iter().filter(|(_, it)| it.clients_with_outage > 0);
+        let kinds = kinds
+            .iter()
+            .filter(|(_, service)| service.clients_with_outage > 0);
         let mut outages = kinds.map(|(kind, service)| {
             let longest = short_span(service.longest_outage_ns);
             format!("{kind} {longest} {}", clients_with_outage(group, service))
@@ -57,7 +59,7 @@ fn rows_by_group(
 ) -> String {
     let texts = groups
         .iter()
-        .filter_map(|it| Some(format!("{}: {}", it.group, value(it)?)));
+        .filter_map(|group| Some(format!("{}: {}", group.group, value(group)?)));
     texts
         .map(|text| wrapped_row(std::mem::take(&mut label), &text))
         .collect()

@@ -19,9 +19,9 @@ use crate::output::{Output, Style};
 
 /// Names the run, and counts the failovers that are not "ok" unless the run itself did worse.
 pub fn headline(report: &OnRequestReport) -> String {
-    let results = report.failovers.iter().map(|it| it.result);
-    let result = match report.remarks.iter().map(|it| it.result).max() {
-        Some(own) if Some(own) > results.clone().max() => format!(": {}", own.word()),
+    let results = report.failovers.iter().map(|failover| failover.result);
+    let result = match report.remarks.iter().map(|remark| remark.result).max() {
+        Some(of_run) if Some(of_run) > results.clone().max() => format!(": {}", of_run.word()),
         Some(_) | None => format!(", {}", trial::headline(results, "failover")),
     };
     let model = if report.real_servers {
@@ -117,7 +117,7 @@ pub fn notes(report: &OnRequestReport) -> Vec<String> {
     report
         .remarks
         .iter()
-        .map(|it| escape(&it.why))
+        .map(|remark| escape(&remark.why))
         .unique()
         .chain(report.blind_spot_note.as_deref().map(escape))
         .chain(suite::platform_note(report.platform.as_ref()))
@@ -126,10 +126,13 @@ pub fn notes(report: &OnRequestReport) -> Vec<String> {
 }
 
 pub fn text(out: &Output, report: &OnRequestReport) -> String {
-    // The bar keeps a CI system from taking a line for a command.
-    let output = report.output.iter().filter(|_| !out.quiet());
-    let mut text =
-        String::from_iter(output.map(|it| format!("| {}\n", escape(&it.replace('\t', "    ")))));
+    let mut text = String::new();
+    if !out.quiet() {
+        // The bar keeps a CI system from taking a line for a command.
+        for line in &report.output {
+            text += &format!("| {}\n", escape(&line.replace('\t', "    ")));
+        }
+    }
     text += &format!("{}\n\n", out.paint(Style::Bold, &headline(report)));
 
     let mut table = table(report, out.verbose());
@@ -145,6 +148,8 @@ pub fn text(out: &Output, report: &OnRequestReport) -> String {
     text += &recipe::text(out, &report.recipes);
 
     text.push('\n');
-    text.extend(notes(report).iter().map(|it| wrap(it, "")));
+    for note in notes(report) {
+        text += &wrap(&note, "");
+    }
     text + "To replay the run:\n" + &escape(&report.replay) + "\n"
 }

@@ -57,17 +57,17 @@ pub fn describe(program: &ProgramReport) -> String {
 
 /// Returns the options that identify the programs of a sweep or a comparison, if it had any.
 pub fn options(overrides: &[String]) -> Option<String> {
-    let mut own = overrides
+    let mut options = overrides
         .iter()
-        .filter(|it| split_program_option(it).is_some());
-    Some(own.join(" ")).filter(|text| !text.is_empty())
+        .filter(|option| split_program_option(option).is_some());
+    Some(options.join(" ")).filter(|text| !text.is_empty())
 }
 
 /// Returns a row for each program.
 pub fn rows(programs: &[ProgramReport]) -> String {
     programs
         .iter()
-        .map(|it| wrapped_row("program", &describe(it)))
+        .map(|program| wrapped_row("program", &describe(program)))
         .collect()
 }
 
@@ -97,12 +97,12 @@ pub fn processor_row(programs: &[ProgramReport]) -> String {
 pub fn warnings(programs: &[ProgramReport]) -> Vec<String> {
     let mut sentences = Vec::new();
     for program in programs {
-        let own = program
+        let warnings = program
             .warnings
             .iter()
             .filter(|warning| *warning != ProgramReport::RDRAND_WARNING);
         let name = name(program, programs);
-        sentences.extend(own.map(|warning| format!("In the run of {name}: {warning}.")));
+        sentences.extend(warnings.map(|warning| format!("In the run of {name}: {warning}.")));
     }
     sentences
 }

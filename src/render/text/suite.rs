@@ -130,9 +130,9 @@ fn blind_spot_note(program: &TestedProgram) -> Option<String> {
 }
 
 pub fn worst_harm(report: &TestReport) -> Option<String> {
-    let rows = report
-        .results()
-        .filter_map(|(program, it)| Some((escape(&row_name(report, program, it)), it.worst?)));
+    let rows = report.results().filter_map(|(program, result)| {
+        Some((escape(&row_name(report, program, result)), result.worst?))
+    });
     trial::worst_harm(&rows.collect_vec(), report.results().count())
 }
 
@@ -140,7 +140,12 @@ pub fn worst_harm(report: &TestReport) -> Option<String> {
 pub fn best_change(report: &TestReport) -> Option<String> {
     let mut rows = BTreeMap::<_, Vec<_>>::new();
     for (program, result) in report.results() {
-        for remedy in result.failures.iter().flat_map(|it| &it.remedies).unique() {
+        for remedy in result
+            .failures
+            .iter()
+            .flat_map(|failure| &failure.remedies)
+            .unique()
+        {
             rows.entry(remedy)
                 .or_default()
                 .push(row_name(report, program, result));
@@ -161,14 +166,14 @@ pub fn best_change(report: &TestReport) -> Option<String> {
 
 /// Counts the results that are not "ok".
 pub fn headline(report: &TestReport) -> String {
-    trial::headline(report.results().map(|(_, it)| it.result()), "failover")
+    trial::headline(report.results().map(|(_, row)| row.result()), "failover")
 }
 
 /// Returns the verdict whose colour the headline has. Harm is never green.
 pub fn tone(report: &TestReport) -> Verdict {
     let is_ok = report
         .results()
-        .all(|(_, it)| it.result() == TrialResult::Ok);
+        .all(|(_, row)| row.result() == TrialResult::Ok);
     if is_ok || report.verdict == Verdict::Flagged {
         report.verdict
     } else {
@@ -201,7 +206,9 @@ fn outcome(result: &FailoverResult) -> String {
         .chain(&result.doubts)
         .chain(&result.accepted)
         .next();
-    let reason = String::from_iter(first.map(|it| format!("{}, {}", it.check, it.request)));
+    let reason = first.map_or(String::new(), |finding| {
+        format!("{}, {}", finding.check, finding.request)
+    });
     let mut harm = if result.failures.is_empty() {
         result.harm()
     } else {
@@ -216,7 +223,7 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
     let accepted = result
         .accepted
         .iter()
-        .map(|it| format!("accepted: {}", it.check))
+        .map(|finding| format!("accepted: {}", finding.check))
         .unique();
     let unused = result.unused_accepts.iter().map(|value| {
         if result.runs < result.placements {
@@ -231,7 +238,8 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
     let changes = result
         .changes
         .iter()
-        .map(|it| format!("{}: {}", it.status.name(), it.check));
+        .map(|change| format!("{}: {}", change.status.name(), change.check));
+
     // The result's own word names the first.
     accepted
         .skip(usize::from(result.result() == TrialResult::Accepted))
@@ -273,6 +281,7 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
     if let [only] = &report.programs[..] {
         return program_table(report, only, false).cells();
     }
+
     let mut rows = vec![vec!["failover".to_owned()]];
     let failovers = report
         .programs
@@ -280,32 +289,34 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
         .take(1)
         .flat_map(|first| &first.failovers);
     rows.extend(failovers.map(|result| vec![result.failover.name().to_owned()]));
+
     for program in &report.programs {
         rows[0].push(escape(&program.name));
         for (row, result) in rows[1..].iter_mut().zip(&program.failovers) {
-            let accepted = result.accepted.first().filter(|_| result.doubts.is_empty());
-            let cell = match (
-                result.result(),
-                result.worst.map(figure_cells),
-                result.failures.first(),
-            ) {
-                (_, _, Some(failure)) => format!("FAILED: {}", escape(&failure.check)),
-                (TrialResult::Ok, Some([outage, ..]), None) => format!("ok, {outage}"),
-                (other, _, None) => escape(&trial::result_cell(
-                    other,
-                    accepted.map_or("", |it| &it.check),
-                    &result.harm(),
-                )),
-            };
-            row.push(
-                [cell]
-                    .into_iter()
-                    .chain(known_failures(result).map(|it| escape(&it)))
-                    .join("; "),
-            );
+            row.push(program_cell(result));
         }
     }
     rows
+}
+
+/// Returns what one failover did to one of several programs.
+fn program_cell(result: &FailoverResult) -> String {
+    let accepted_check = match result.accepted.first() {
+        Some(finding) if result.doubts.is_empty() => finding.check.as_str(),
+        _ => "",
+    };
+    let cell = match (
+        result.result(),
+        result.worst.map(figure_cells),
+        result.failures.first(),
+    ) {
+        (_, _, Some(failure)) => format!("FAILED: {}", escape(&failure.check)),
+        (TrialResult::Ok, Some([outage, ..]), None) => format!("ok, {outage}"),
+        (other, _, None) => escape(&trial::result_cell(other, accepted_check, &result.harm())),
+    };
+
+    let known = known_failures(result).map(|phrase| escape(&phrase));
+    std::iter::once(cell).chain(known).join("; ")
 }
 
 /// Describes the rows whose names could stand for other faults, and what a pass does not show.
@@ -317,9 +328,13 @@ pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
             _ => format!("{}: {note}", program.name),
         })
     });
-    let rows = report.programs.iter().take(1).flat_map(|it| &it.failovers);
-    rows.filter(|it| it.failover.is_ambiguous() && !it.description.is_empty())
-        .map(|it| format!("{}: {}", it.failover.name(), it.description))
+    let rows = report
+        .programs
+        .iter()
+        .take(1)
+        .flat_map(|program| &program.failovers);
+    rows.filter(|row| row.failover.is_ambiguous() && !row.description.is_empty())
+        .map(|row| format!("{}: {}", row.failover.name(), row.description))
         .chain(report.platform.iter().flat_map(PlatformReport::sentences))
         .chain(not_judged)
         .chain(unjudged_repeats(report))
@@ -342,13 +357,27 @@ fn unjudged_repeats(report: &TestReport) -> Vec<String> {
 
 /// Returns the sentences that say what the test has covered, and what it has not.
 pub fn notes(report: &TestReport) -> Vec<String> {
+    let mut notes = coverage_notes(report);
+    notes.extend(unknown_figure_notes(report));
+    if !report.real_servers {
+        notes.push("For real servers, install valkey-server or pass --server.".to_owned());
+    }
+    for tested in &report.programs {
+        notes.extend(programs::warnings(std::slice::from_ref(&tested.program)));
+    }
+    notes.iter().map(|note| escape(note)).collect()
+}
+
+/// Says which faults were tried at which requests, and which were left out or not judged.
+fn coverage_notes(report: &TestReport) -> Vec<String> {
     let sum = |figure: fn(&FailoverResult) -> u64| {
         report
             .results()
             .map(|(_, result)| figure(result))
             .fold(0, u64::saturating_add)
     };
-    let (runs, placements) = (sum(|result| result.runs), sum(|result| result.placements));
+    let runs = sum(|result| result.runs);
+    let placements = sum(|result| result.placements);
     let requests = report
         .programs
         .iter()
@@ -363,60 +392,57 @@ pub fn notes(report: &TestReport) -> Vec<String> {
         count(requests.len() as u64, "kind"),
         requests.iter().take(8).join(", ")
     )];
-    notes.extend((runs < placements).then(|| "A longer --max-time covers more.".to_owned()));
+    if runs < placements {
+        notes.push("A longer --max-time covers more.".to_owned());
+    }
     notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
     notes.extend(reuse_notes(report));
+
     let mut not_judged = BTreeMap::<&str, u64>::new();
     for (reason, runs) in report.results().flat_map(|(_, result)| &result.not_judged) {
         let total = not_judged.entry(reason).or_default();
         *total = total.saturating_add(*runs);
     }
-    notes.extend(
-        not_judged
-            .iter()
-            .map(|(reason, runs)| describe_miss(reason, *runs)),
-    );
+    for (reason, runs) in not_judged {
+        notes.push(describe_miss(reason, runs));
+    }
+
     let late = report
         .programs
         .iter()
         .flat_map(|program| &program.final_requests)
         .unique()
         .join(", ");
-    notes.extend((!late.is_empty()).then(|| {
-        format!("No fault was placed at the requests that came only at the end: {late}.")
-    }));
-    if report.results().any(|(_, result)| {
-        result
-            .worst
-            .is_some_and(|worst| worst.failed_calls.is_none())
-    }) {
+    if !late.is_empty() {
+        notes.push(format!(
+            "No fault was placed at the requests that came only at the end: {late}."
+        ));
+    }
+    notes
+}
+
+/// Says why some rows have no count of failed calls or of duplicates.
+fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
+    let figures = || report.results().filter_map(|(_, result)| result.worst);
+    let mut notes = Vec::new();
+    if figures().any(|worst| worst.failed_calls.is_none()) {
         notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
     }
-    let may_repeat = report
-        .results()
-        .flat_map(|(_, it)| it.worst)
-        .any(|it| it.duplicates.is_none());
-    notes.extend(may_repeat.then(|| {
-        "Duplicates are unknown where the traffic does not show what a resend did.".to_owned()
-    }));
-    notes.extend(
-        (!report.real_servers)
-            .then(|| "For real servers, install valkey-server or pass --server.".to_owned()),
-    );
-    notes.extend(
-        report
-            .programs
-            .iter()
-            .flat_map(|tested| programs::warnings(std::slice::from_ref(&tested.program))),
-    );
-    notes.iter().map(|note| escape(note)).collect()
+    if figures().any(|worst| worst.duplicates.is_none()) {
+        notes.push(
+            "Duplicates are unknown where the traffic does not show what a resend did.".to_owned(),
+        );
+    }
+    notes
 }
 
 /// Says which results came from the checkpoint, and why others did not.
 pub fn reuse_notes(report: &TestReport) -> impl Iterator<Item = String> {
-    let reused = report.results().filter(|(_, it)| it.reused > 0);
+    let reused = report.results().filter(|(_, result)| result.reused > 0);
     let reused = reused
-        .map(|(program, it)| format!("{} of {}", it.reused, row_name(report, program, it)))
+        .map(|(program, result)| {
+            format!("{} of {}", result.reused, row_name(report, program, result))
+        })
         .join(", ");
     let reused = (!reused.is_empty())
         .then(|| format!("These results were reused from the checkpoint: {reused}. The files that those runs read are unchanged; new files, links and the values of --env were not compared."));
@@ -432,41 +458,50 @@ fn row_name(report: &TestReport, program: &TestedProgram, result: &FailoverResul
     name.into_iter().chain([result.failover.name()]).join(", ")
 }
 
+/// Returns the terminal output: the verdict and the table and, unless it is quiet, the advice, the
+/// notes and the explanations.
 pub fn text(out: &Output, report: &TestReport) -> String {
     let verdict = format!(
         "{}, {}",
         title(report),
         in_verdict_colour(out, tone(report), &headline(report))
     );
-    let mut text = String::from_iter(worst_harm(report).map(|it| wrap(&it, ""))) + "\n";
+
+    let mut text = worst_harm(report).map_or(String::new(), |harm| wrap(&harm, "")) + "\n";
     if let [only] = &report.programs[..] {
         text += &program_table(report, only, false).text(out);
     } else {
         let mut aligned = AlignedTable::new(0, vec![TextAlign::Left; report.programs.len() + 1]);
-        table(report).into_iter().for_each(|row| aligned.push(row));
+        for row in table(report) {
+            aligned.push(row);
+        }
         text += &aligned.render_split(out, width::table());
     }
-    text.extend(legend(report).map(|line| wrap(&line, "  ")));
+    for line in legend(report) {
+        text += &wrap(&line, "  ");
+    }
     if out.quiet() {
         return format!("{verdict}\n{text}");
     }
-    text.extend(best_change(report).map(|it| format!("\n{}", wrap(&it, ""))));
+
+    if let Some(change) = best_change(report) {
+        text += &format!("\n{}", wrap(&change, ""));
+    }
     text += &format!("\n{}", wrap(&notes(report).join(" "), ""));
     for program in &report.programs {
         let table = program_table(report, program, out.verbose());
         text += &SharedExplanation::text_of(&table.rows, out);
     }
-    for (program, result) in report
-        .results()
-        .filter(|(_, it)| out.verbose() && it.findings().next().is_none())
-    {
-        let name = format!("{} in {}", escape(&program.name), result.failover.name());
-        text.extend(
-            result
-                .execution
-                .iter()
-                .map(|it| executions::output_tail(&name, it, true)),
-        );
+
+    if out.verbose() {
+        for (program, result) in report.results() {
+            if result.findings().next().is_none()
+                && let Some(execution) = &result.execution
+            {
+                let name = format!("{} in {}", escape(&program.name), result.failover.name());
+                text += &executions::output_tail(&name, execution, true);
+            }
+        }
     }
     text += &recipe::text(out, report.recipes());
     trial::between_verdicts(&verdict, &text)

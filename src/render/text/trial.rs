@@ -52,13 +52,13 @@ pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> Strin
 pub fn result_cell(result: TrialResult, reason: &str, harm: &[String]) -> String {
     let head = [result.word(), reason]
         .into_iter()
-        .filter(|it| !it.is_empty())
+        .filter(|part| !part.is_empty())
         .join(": ");
-    (result != TrialResult::Harm || harm.is_empty())
-        .then_some(&head)
-        .into_iter()
-        .chain(harm)
-        .join("; ")
+    if result == TrialResult::Harm && !harm.is_empty() {
+        harm.join("; ")
+    } else {
+        chain!([&head], harm).join("; ")
+    }
 }
 
 /// Returns the verdict whose colour a result has. Harm is never green.
@@ -75,29 +75,42 @@ pub fn tone(result: TrialResult) -> Verdict {
 /// Names the rows with the worst loss and the longest outage, unless no row has either. `total`
 /// also counts the rows without figures, which may be worse.
 pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<String> {
-    let losses = rows.iter().rev().filter(|(_, it)| it.lost_writes > Some(0));
-    let loss = losses.max_by_key(|(_, it)| (it.loses_old_data, it.lost_writes));
-    let loss = loss.map(|(name, figures)| {
+    // `rev` makes `max_by_key` pick the first row among equals.
+    let mut sentences = Vec::new();
+    let losses = rows
+        .iter()
+        .rev()
+        .filter(|(_, figures)| figures.lost_writes > Some(0));
+    if let Some((name, figures)) =
+        losses.max_by_key(|(_, figures)| (figures.loses_old_data, figures.lost_writes))
+    {
         // The count would not show why this is worse than a larger loss of recent writes.
-        if figures.loses_old_data {
+        sentences.push(if figures.loses_old_data {
             format!("Worst loss: {name} loses old data, and not only the latest writes.")
         } else {
             format!("Worst loss: {name} {}.", figures.harms()[0])
-        }
-    });
-    let outages = rows.iter().rev().filter(|(_, it)| it.outage_ns > 0);
-    let outage = outages.max_by_key(|(_, it)| it.outage().severity());
-    let outage = outage.map(|(name, it)| format!("Longest outage: {}, in {name}.", it.outage()));
-    loss.into_iter()
-        .chain(outage)
-        .reduce(|one, next| format!("{one} {next}"))
-        .map(|text| match total - rows.len() {
-            0 => text,
-            unknown => format!(
-                "{text} That leaves out {} without figures.",
-                count(unknown as u64, "row")
-            ),
-        })
+        });
+    }
+
+    let outages = rows
+        .iter()
+        .rev()
+        .filter(|(_, figures)| figures.outage_ns > 0);
+    if let Some((name, figures)) = outages.max_by_key(|(_, figures)| figures.outage().severity()) {
+        sentences.push(format!("Longest outage: {}, in {name}.", figures.outage()));
+    }
+    if sentences.is_empty() {
+        return None;
+    }
+
+    let unknown = total - rows.len();
+    if unknown > 0 {
+        sentences.push(format!(
+            "That leaves out {} without figures.",
+            count(unknown as u64, "row")
+        ));
+    }
+    Some(sentences.join(" "))
 }
 
 /// Returns a report that begins with its verdict, and ends with it too if it is long.
@@ -151,13 +164,13 @@ impl TrialTable {
     /// Returns the most alarming colour of any row.
     pub fn tone(&self) -> Option<Verdict> {
         let mut tones = [Verdict::Flagged, Verdict::Inconclusive, Verdict::Clean].into_iter();
-        tones.find(|tone| self.rows.iter().any(|it| it.tone == Some(*tone)))
+        tones.find(|tone| self.rows.iter().any(|row| row.tone == Some(*tone)))
     }
 
     /// Returns the header and the rows, with all figures.
     pub fn cells(&self) -> Vec<Vec<String>> {
-        let rows = self.rows.iter().map(|it| {
-            chain!([&it.name], &it.figures, [&it.result])
+        let rows = self.rows.iter().map(|row| {
+            chain!([&row.name], &row.figures, [&row.result])
                 .cloned()
                 .collect()
         });
@@ -174,13 +187,13 @@ impl TrialTable {
         let is_known = |index: usize| {
             self.rows
                 .iter()
-                .any(|it| !["?", ""].contains(&&*it.figures[index]))
+                .any(|row| !["?", ""].contains(&&*row.figures[index]))
         };
         let others = row.figures.iter().enumerate().filter(|(index, cell)| {
             !shown.contains(index)
                 && self.counts.contains(index)
                 && (is_known(*index) || !has_notes)
-                && cell.contains(|it| matches!(it, '1'..='9' | '?'))
+                && cell.contains(|character| matches!(character, '1'..='9' | '?'))
         });
         chain!(
             [row.result.clone()],
@@ -191,35 +204,39 @@ impl TrialTable {
 
     /// Renders it for a terminal. A result that does not fit continues below its row.
     pub fn text(&self, out: &Output) -> String {
-        let shown = Vec::from_iter(
-            (0..self.columns.len() - 2)
-                .filter(|it| out.verbose() || self.main_figures.contains(it)),
-        );
+        // The first column is the name, and the last is the result.
+        let shown: Vec<_> = (0..self.columns.len() - 2)
+            .filter(|figure| out.verbose() || self.main_figures.contains(figure))
+            .collect();
         let mut aligned = AlignedTable::new(0, chain!([Left], shown.iter().map(|_| Right)));
         for row in self.cells() {
-            aligned.push(chain!([&row[0]], shown.iter().map(|it| &row[it + 1])));
+            aligned.push(chain!(
+                [&row[0]],
+                shown.iter().map(|figure| &row[figure + 1])
+            ));
         }
+
         let width = width::terminal().unwrap_or(if out.verbose() {
             usize::MAX
         } else {
             SCREEN_COLUMNS
         });
         let start = aligned.width() + 2;
-        let mut lines = aligned.lines().map(|it| Left.pad(&it, start));
+        let mut lines = aligned.lines().map(|line| Left.pad(&line, start));
         let mut text =
             out.paint(Style::Bold, &(lines.next().unwrap_or_default() + "result")) + "\n";
+
         for (line, row) in lines.zip(&self.rows) {
             let paint = |part: &str| {
                 row.tone
-                    .map_or(part.to_owned(), |it| in_verdict_colour(out, it, part))
+                    .map_or(part.to_owned(), |tone| in_verdict_colour(out, tone, part))
             };
             let result = self.full_result(row, &shown, !out.quiet());
             let (head, rest) = split_phrases(&result, width.saturating_sub(start));
             text += (line + &paint(head)).trim_end();
-            text.extend(
-                (!rest.is_empty())
-                    .then(|| format!("\n{}", paint(wrap_to(rest, "    ", width).trim_end()))),
-            );
+            if !rest.is_empty() {
+                text += &format!("\n{}", paint(wrap_to(rest, "    ", width).trim_end()));
+            }
             text.push('\n');
         }
         text
@@ -228,7 +245,10 @@ impl TrialTable {
 
 /// Splits `text` after the last phrase that fits `room`, or else after the last word that does.
 fn split_phrases(text: &str, room: usize) -> (&str, &str) {
-    let ends = chain!(text.match_indices(' ').map(|it| it.0), [text.len()]);
+    let ends = chain!(
+        text.match_indices(' ').map(|(index, _)| index),
+        [text.len()]
+    );
     let fitting = ends.filter(|end| display_width(&text[..*end]) <= room);
     let best =
         fitting.max_by_key(|end| *end == text.len() || text[..*end].ends_with([';', ':', ',']));

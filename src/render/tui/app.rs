@@ -151,6 +151,7 @@ impl<'a> TuiApp<'a> {
             self.overlay = self.act_in_overlay(overlay, action);
             return LoopControl::Continue;
         }
+
         match action {
             KeyAction::Step(direction, by) => match self.list_mode {
                 TracePaneMode::Everything => self.cursor.step(direction, by),
@@ -208,6 +209,7 @@ impl<'a> TuiApp<'a> {
             TuiOverlay::Findings(chosen) => (chosen, self.recording.findings().len()),
         };
         let last = last.saturating_sub(1);
+
         let to = match action {
             KeyAction::Step(SeekDirection::Forward, by) => at.saturating_add(by).min(last),
             KeyAction::Step(SeekDirection::Back, by) => at.saturating_sub(by),
@@ -231,6 +233,7 @@ impl<'a> TuiApp<'a> {
             | KeyAction::Scroll(_)
             | KeyAction::Help => return None,
         };
+
         Some(match overlay {
             TuiOverlay::Help(_) => TuiOverlay::Help(to),
             TuiOverlay::Findings(_) => TuiOverlay::Findings(to),
@@ -247,7 +250,8 @@ impl<'a> TuiApp<'a> {
             PromptEditOutcome::More => {}
             PromptEditOutcome::Dropped => self.prompt = None,
             PromptEditOutcome::Done => {
-                let (question, answer) = (prompt.question, prompt.answer.trim().to_owned());
+                let question = prompt.question;
+                let answer = prompt.answer.trim().to_owned();
                 match self.apply_answer(question, &answer) {
                     Ok(()) => self.prompt = None,
                     // The prompt stays open, so that the input can be corrected.
@@ -279,6 +283,7 @@ impl<'a> TuiApp<'a> {
         }
     }
 
+    /// Acts on the answer to a prompt. An error says what is wrong with the answer.
     fn apply_answer(&mut self, question: PromptKind, answer: &str) -> Result<(), String> {
         let names = self.recording.names;
         match question {
@@ -342,9 +347,12 @@ impl<'a> TuiApp<'a> {
         }
     }
 
+    /// Moves to the next finding that has a position: from the current finding if the cursor is on
+    /// one, and otherwise from the cursor.
     fn step_finding(&mut self, direction: SeekDirection) {
         let findings = self.recording.findings();
-        let (now, here) = (Some(self.position()), self.found());
+        let now = Some(self.position());
+        let here = self.found();
         let is_beyond = |number: &usize| {
             let position = findings[*number].position;
             position.is_some()
@@ -355,6 +363,7 @@ impl<'a> TuiApp<'a> {
                     (SeekDirection::Back, None) => position < now,
                 }
         };
+
         let mut numbers = 0..findings.len();
         let next = match direction {
             SeekDirection::Forward => numbers.find(is_beyond),
@@ -460,7 +469,8 @@ impl<'a> TuiApp<'a> {
 
     fn follow_flagged(&mut self) {
         let findings = self.recording.report.findings.iter();
-        let mut flagged: Vec<ClientId> = findings.filter_map(|it| it.client_id()).collect();
+        let mut flagged: Vec<ClientId> =
+            findings.filter_map(|finding| finding.client_id()).collect();
         flagged.sort_unstable();
         let next = flagged.iter().find(|client| Some(**client) > self.followed);
         match next.or(flagged.first()) {

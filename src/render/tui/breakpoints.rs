@@ -48,21 +48,24 @@ impl TraceBreakpoint {
     pub fn parse(text: &str, names: DisplayNames<'_>) -> Result<TraceBreakpoint, String> {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
-        let of = words.next();
+        let argument = words.next();
         if kind.is_empty() {
             return Err(format!("expected {FORMS}"));
         }
         if let Some(more) = words.next() {
             return Err(format!("unexpected \"{more}\": expected {FORMS}"));
         }
+
         let needed = |example: &str| {
-            of.ok_or_else(|| format!("break on which {kind}? For example: \"{kind} {example}\""))
+            argument
+                .ok_or_else(|| format!("break on which {kind}? For example: \"{kind} {example}\""))
         };
-        let node = || of.map(|name| node_named(name, names)).transpose();
-        let alone = |breakpoint| match of {
+        let node = || argument.map(|name| node_named(name, names)).transpose();
+        let without_argument = |breakpoint| match argument {
             None => Ok(breakpoint),
             Some(more) => Err(format!("unexpected \"{more}\" after \"{kind}\"")),
         };
+
         match kind {
             "client" => {
                 let name = needed("app/3")?;
@@ -73,9 +76,11 @@ impl TraceBreakpoint {
             )?)?)),
             "role" => Ok(TraceBreakpoint::Role(node()?)),
             "failover" => Ok(TraceBreakpoint::Failover(node()?)),
-            "finding" => Ok(TraceBreakpoint::Finding(of.map(check_named).transpose()?)),
-            "bounce" => alone(TraceBreakpoint::Bounce),
-            "fault" => alone(TraceBreakpoint::Fault),
+            "finding" => Ok(TraceBreakpoint::Finding(
+                argument.map(check_named).transpose()?,
+            )),
+            "bounce" => without_argument(TraceBreakpoint::Bounce),
+            "fault" => without_argument(TraceBreakpoint::Fault),
             "time" => {
                 let span = Duration::parse(needed("1.2s")?)?;
                 Ok(TraceBreakpoint::Time(Time(span.as_nanos())))
@@ -117,7 +122,7 @@ impl TraceBreakpoint {
 
     /// Returns `true` if `record`, the last one before `index`, hits this breakpoint.
     fn is_hit_by(self, recording: &Recording<'_>, index: CursorPosition, record: &Record) -> bool {
-        let of = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
+        let is_node = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
             (TraceBreakpoint::Client(client), _) => recording.concerns(record, client),
             (TraceBreakpoint::Gate(wanted), Event::Node(_, ServerEvent::Gate { verdict, .. })) => {
@@ -129,12 +134,12 @@ impl TraceBreakpoint {
                 }
             }
             (TraceBreakpoint::Role(wanted), Event::Node(node, ServerEvent::Role { .. })) => {
-                of(wanted, node) && recording.changes_role_at(index)
+                is_node(wanted, node) && recording.changes_role_at(index)
             }
             (
                 TraceBreakpoint::Failover(wanted),
                 Event::Node(node, ServerEvent::Failover { .. }),
-            ) => of(wanted, node),
+            ) => is_node(wanted, node),
             (TraceBreakpoint::Finding(wanted), _) => recording
                 .findings_at(index)
                 .any(|finding| wanted.is_none_or(|wanted| wanted == finding.check)),

@@ -27,9 +27,9 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
     let mut rows: Vec<_> = rows
         .map(|(number, found)| {
             let finding = recording.finding(found);
-            let here = chosen == Some(number);
+            let is_chosen = chosen == Some(number);
             let (mark, tone) = match found.position {
-                _ if here => ("▶", SemanticTextStyle::Selected),
+                _ if is_chosen => ("▶", SemanticTextStyle::Selected),
                 Some(position) if position <= app.position() => ("•", SemanticTextStyle::Plain),
                 Some(_) => (" ", SemanticTextStyle::Faint),
                 None => ("-", SemanticTextStyle::Faint),
@@ -39,7 +39,7 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
                 instant(finding.shows_at()),
                 name(finding)
             );
-            if here {
+            if is_chosen {
                 StyledText::new(tone, what)
                     .with(
                         SemanticTextStyle::Plain,
@@ -51,6 +51,7 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
             }
         })
         .collect();
+
     let all: u64 = recording.report.findings_total.values().sum();
     let listed = rows.len() as u64;
     if all > listed {

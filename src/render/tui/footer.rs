@@ -17,6 +17,8 @@ pub fn lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
     lines
 }
 
+/// Returns the open prompt below its notice or hint. Without a prompt, returns the notice, the
+/// breakpoints or the main keys.
 fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
     let notice = app.notice.as_ref().map(|notice| {
@@ -27,9 +29,11 @@ fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
         };
         StyledText::new(tone, notice.words.clone())
     });
+
     if let Some(prompt) = app.prompt.as_ref() {
-        let below = notice.unwrap_or_else(|| render_hint(app, prompt.question));
-        lines.extend(below.wrap(width, 2).into_iter().take(MAX_LINES));
+        let above = notice.unwrap_or_else(|| render_hint(app, prompt.question));
+        lines.extend(above.wrap(width, 2).into_iter().take(MAX_LINES));
+
         // Scroll a long input so that its end stays visible.
         let words = prompt.question.words();
         let room = width.saturating_sub(display_width(words) + 1);
@@ -41,6 +45,7 @@ fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
         lines.push(text.truncate(width));
         return lines;
     }
+
     if let Some(notice) = notice {
         lines.extend(notice.wrap(width, 2).into_iter().take(MAX_LINES));
     } else if app.breakpoints().is_empty() {

@@ -55,6 +55,7 @@ pub fn arrange(area: Rect, wanted: PaneHeights) -> PaneAreas {
     let side = side(area);
     let titles = if wide { 3 * title } else { 4 * title };
     let room = body - titles.min(body);
+
     // The record pane matters most, so it gets at least a third of the lines.
     let story_min = if wide { 0 } else { (room / 3).max(3).min(room) };
     let mut left = room - story_min;
@@ -68,12 +69,14 @@ pub fn arrange(area: Rect, wanted: PaneHeights) -> PaneAreas {
     // Leave two lines for the client pane.
     let nodes = take(wanted.nodes, max.saturating_sub(2 + found).max(1));
     let clients = take(wanted.clients, max.saturating_sub(nodes + found).max(1));
-    let findings = if wide {
+    let max_findings = if wide {
         u16::MAX
     } else {
         wanted.found.max(room / 5)
     };
-    let findings = take(wanted.findings, findings);
+    let findings = take(wanted.findings, max_findings);
+
+    // Stack the panes from the top. On a wide terminal, the record pane has the right side.
     let rect = |y: u16, height: u16| Rect {
         x: area.x,
         y: area.y + y,
@@ -86,7 +89,8 @@ pub fn arrange(area: Rect, wanted: PaneHeights) -> PaneAreas {
         y += title + height;
         pane
     };
-    let (nodes, clients) = (stack(nodes), stack(clients));
+    let nodes = stack(nodes);
+    let clients = stack(clients);
     let (story, findings) = if wide {
         // Leave one blank column between the two sides.
         let story = Rect {
@@ -100,6 +104,7 @@ pub fn arrange(area: Rect, wanted: PaneHeights) -> PaneAreas {
         let story = stack(room - nodes.height - clients.height - findings);
         (story, stack(findings))
     };
+
     PaneAreas {
         nodes,
         clients,

@@ -201,7 +201,8 @@ pub fn line(
     } else {
         [String::new(), String::new()]
     };
-    let (from, until) = (from.trim_start(), until.trim_end());
+    let from = from.trim_start();
+    let until = until.trim_end();
     let room = width.saturating_sub(display_width(from) + display_width(until));
     let mut cells = OverviewCells {
         span,
@@ -210,6 +211,7 @@ pub fn line(
             .collect(),
         with_marks: vec![false; room],
     };
+
     for at in findings {
         cells.place_mark(
             at,
@@ -218,6 +220,8 @@ pub fn line(
             OverviewMarkShift::Stays,
         );
     }
+
+    // Brackets enclose each failover.
     let mut before = OverviewFailoverPhase::Idle;
     for (at, phase) in &overview.phases {
         if before == OverviewFailoverPhase::Idle {
@@ -237,6 +241,7 @@ pub fn line(
         }
         before = *phase;
     }
+
     for (at, begins) in &overview.faults {
         if *begins {
             cells.place_mark(*at, "x", SemanticTextStyle::Strong, OverviewMarkShift::Left)
@@ -252,6 +257,7 @@ pub fn line(
     for at in &overview.promotions {
         cells.place_mark(*at, "P", SemanticTextStyle::Good, OverviewMarkShift::Right);
     }
+
     if let Some(column) = span.column(here, room) {
         cells.cells[column] = ("▼", SemanticTextStyle::Selected);
     }
@@ -275,11 +281,14 @@ fn background_cell(
     column: usize,
     width: usize,
 ) -> (&'static str, SemanticTextStyle) {
-    let (from, until) = (span.start(column, width), span.start(column + 1, width));
+    let from = span.start(column, width);
+    let until = span.start(column + 1, width);
     let within = |times: &[Time]| {
         let before = |until: Time| times.partition_point(|at| *at < until);
         before(until) - before(from)
     };
+
+    // Each higher bar stands for four times as many bounces.
     let bars = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
     if let Some(fours) = within(&overview.bounces).checked_ilog(4) {
         return (
@@ -326,6 +335,7 @@ impl OverviewCells {
         let Some(column) = self.span.column(at, self.cells.len()) else {
             return;
         };
+
         let near = (0..=MAX_SHIFT).filter_map(|by| match shift {
             OverviewMarkShift::Stays => (by == 0).then_some(column),
             OverviewMarkShift::Left => column.checked_sub(by),
@@ -334,10 +344,11 @@ impl OverviewCells {
             }
         });
         let near: Vec<usize> = near.collect();
-        let (cells, with_marks) = (&self.cells, &self.with_marks);
+
+        let cells = &self.cells;
         let mut free = near
             .iter()
-            .filter(|column| !with_marks[**column] || cells[**column].0 == mark);
+            .filter(|column| !self.with_marks[**column] || cells[**column].0 == mark);
         // If the neighbours are all taken, one of several adjacent findings gives way.
         let mut rest = near.iter().skip(1);
         let crowded = || rest.find(|column| cells[**column].0 == FINDING);

@@ -43,6 +43,7 @@ pub fn nodes(
         let is_other = |node: &NodeId| focus.is_none_or(|focus| !focus.contains(*node));
         all.extend((0..names.nodes() as u16).map(NodeId).filter(is_other));
     }
+
     let indent = all
         .iter()
         .map(|node| display_width(names.node(*node)))
@@ -67,8 +68,10 @@ pub fn nodes(
         }
     });
     let mut lines: Vec<_> = lines.collect();
+
     if let Some(focus) = focus {
-        let (others, roles) = (focus.name_others(), focus.describe_others(now));
+        let others = focus.name_others();
+        let roles = focus.describe_others(now);
         let summary = format!("{others} (] lists them): {roles}");
         lines.insert(
             in_focus,
@@ -108,6 +111,8 @@ fn brief_line(mut text: StyledText, state: &NodeStateReport) -> StyledText {
     text
 }
 
+/// Appends a node's state to `text` as clauses. If `roomy`, they include its replication ID and
+/// offset.
 fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> StyledText {
     let mut clauses = Vec::new();
     let mut add = |tone: SemanticTextStyle, words: String| clauses.push((tone, words));
@@ -118,6 +123,7 @@ fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> Styl
     } else {
         add(SemanticTextStyle::Good, state.role.clone());
     }
+
     if state.failover != "no-failover" {
         let target = state
             .target
@@ -143,6 +149,7 @@ fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> Styl
             format!("{} postponed", grouped(state.postponed)),
         );
     }
+
     let cluster = state.cluster.as_ref().map(ToString::to_string);
     if let Some(cluster) = cluster.filter(|cluster| !cluster.is_empty()) {
         add(SemanticTextStyle::Plain, cluster);
@@ -158,6 +165,7 @@ fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> Styl
             format!("{replid}, offset {}", grouped(state.offset)),
         );
     }
+
     let last = clauses.len() - 1;
     for (number, (tone, words)) in clauses.into_iter().enumerate() {
         // Attach the comma to its clause, so that no line starts with it.
@@ -194,6 +202,7 @@ pub fn clients(app: &TuiApp<'_>, now: &RunState, width: usize) -> Vec<Line<'stat
         followed.truncate(MAX_LINES);
         lines.extend(followed);
     }
+
     // Also show any other client that the current record changes.
     let others = (0..total).map(ClientId);
     let others = others.filter(|client| Some(*client) != app.followed);
@@ -209,9 +218,12 @@ pub fn clients(app: &TuiApp<'_>, now: &RunState, width: usize) -> Vec<Line<'stat
     lines
 }
 
+/// Counts the other clients, those that bounce, their open commands and where they are connected.
 fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> StyledText {
     let mut places: BTreeMap<String, u64> = BTreeMap::new();
-    let (mut all, mut open, mut bounced) = (0, 0, 0);
+    let mut all = 0;
+    let mut open = 0;
+    let mut bounced = 0;
     for client in others {
         let state = now.client_state(client);
         all += 1;
@@ -223,6 +235,7 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
         };
         *places.entry(position).or_default() += 1;
     }
+
     if all == 0 {
         return StyledText::new(SemanticTextStyle::Faint, "no other client");
     }
@@ -239,7 +252,7 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
     text.push(SemanticTextStyle::Plain, count(open, "command") + " open, ");
     let places: Vec<_> = places
         .into_iter()
-        .map(|(position, n)| format!("{} {position}", grouped(n)))
+        .map(|(position, clients)| format!("{} {position}", grouped(clients)))
         .collect();
     text.with(SemanticTextStyle::Plain, places.join(", "))
 }

@@ -96,6 +96,7 @@ impl<'a> Recording<'a> {
             overview: OverviewBarData::default(),
             focus: ClusterFocus::new(&case.plan),
         };
+
         let report = case.run(&mut store)?;
         if let Some(focus) = &mut store.focus {
             focus.rank(&report);
@@ -103,6 +104,7 @@ impl<'a> Recording<'a> {
         if store.checkpoints.is_empty() {
             store.checkpoints.push(store.now.clone());
         }
+
         let mut recording = Recording {
             names,
             clients: case.plan.clients(),
@@ -242,29 +244,35 @@ impl<'a> Recording<'a> {
 
     /// Returns the condensed story, with the commands of `client`.
     pub fn story(&self, client: Option<ClientId>) -> Vec<PositionedStoryLine> {
+        let mut story = self.narrate(client);
+
+        // Interleave the programs' output.
+        let end = CursorPosition(self.records().len());
+        let mut output = self.store.program_lines.clone();
+        for line in &mut output {
+            line.position = line.position.min(end);
+        }
+        let order = |line: &PositionedStoryLine| (line.position, line.line.at_ns);
+        story = output
+            .into_iter()
+            .merge_by(story, |a, b| order(a) <= order(b))
+            .collect();
+
+        // Each mark precedes the lines at its position.
+        for line in self.marks.iter().cloned() {
+            let position = self.at_time(Time(line.at_ns)).min(end);
+            let before = story.partition_point(|placed| placed.position < position);
+            story.insert(before, PositionedStoryLine { position, line });
+        }
+        story
+    }
+
+    /// Narrates the records, and gives each line the position of the record that it describes.
+    fn narrate(&self, client: Option<ClientId>) -> Vec<PositionedStoryLine> {
         let mut run = self.store.checkpoints[0].clone();
         let filter = StoryFilter::story(client.into_iter().collect());
         let mut story = FocusedNarrator::new(run.plan(), filter, self.focus());
-        let mut placed: Vec<PositionedStoryLine> = Vec::new();
-        let add =
-            |lines: Vec<StoryLine>, placed: &mut Vec<PositionedStoryLine>, now: CursorPosition| {
-                let at = self.record_at(now).map(|record| record.at.nanos());
-                let last = lines.len().saturating_sub(1);
-                for (number, line) in lines.into_iter().enumerate() {
-                    let after = placed
-                        .last()
-                        .map_or(CursorPosition(0), |placed| placed.position);
-                    let position = if number == last && at == Some(line.at_ns) {
-                        now
-                    } else {
-                        // The line was deferred, so it describes an earlier record.
-                        self.find_client_record(line.at_ns, after, client)
-                            .unwrap_or(now)
-                    };
-                    let position = position.max(after);
-                    placed.push(PositionedStoryLine { position, line });
-                }
-            };
+
         // The story lines that each record emitted, with the record's position.
         let mut batches: Vec<(CursorPosition, Vec<StoryLine>)> = Vec::new();
         let mut collect = |line: &StoryLine, position| match batches.last_mut() {
@@ -276,24 +284,25 @@ impl<'a> Recording<'a> {
             story.render(&run, (record, CursorPosition(position + 1)), &mut collect);
         }
         story.finish(&run, CursorPosition(self.records().len()), collect);
-        for (position, lines) in batches {
-            add(lines, &mut placed, position);
-        }
-        let mut output = self.store.program_lines.clone();
-        for line in &mut output {
-            line.position = line.position.min(CursorPosition(self.records().len()));
-        }
-        let order = |it: &PositionedStoryLine| (it.position, it.line.at_ns);
-        placed = output
-            .into_iter()
-            .merge_by(placed, |a, b| order(a) <= order(b))
-            .collect();
-        for line in self.marks.iter().cloned() {
-            let position = self
-                .at_time(Time(line.at_ns))
-                .min(CursorPosition(self.records().len()));
-            let before = placed.partition_point(|placed| placed.position < position);
-            placed.insert(before, PositionedStoryLine { position, line });
+
+        let mut placed: Vec<PositionedStoryLine> = Vec::new();
+        for (now, lines) in batches {
+            let at = self.record_at(now).map(|record| record.at.nanos());
+            let last = lines.len().saturating_sub(1);
+            for (number, line) in lines.into_iter().enumerate() {
+                let after = placed
+                    .last()
+                    .map_or(CursorPosition(0), |placed| placed.position);
+                let position = if number == last && at == Some(line.at_ns) {
+                    now
+                } else {
+                    // The line was deferred, so it describes an earlier record.
+                    self.find_client_record(line.at_ns, after, client)
+                        .unwrap_or(now)
+                };
+                let position = position.max(after);
+                placed.push(PositionedStoryLine { position, line });
+            }
         }
         placed
     }
@@ -314,6 +323,7 @@ impl<'a> Recording<'a> {
             let text = text.to_lowercase();
             text.contains(needle) || text.replace('`', "").contains(needle)
         };
+
         let found = |from: usize, to: usize| {
             let lines = self.lines(CursorPosition(from), CursorPosition(to));
             let position = match direction {
@@ -322,6 +332,8 @@ impl<'a> Recording<'a> {
             };
             position.map(|position| CursorPosition(from + position + 1))
         };
+
+        // Render one checkpoint interval at a time, so that a near match is found quickly.
         match direction {
             SeekDirection::Forward => {
                 let block = |from: usize| found(from, (from + interval).min(end));
@@ -476,6 +488,8 @@ impl Sink for TraceRecordStore {
             self.dropped += 1;
             return;
         }
+
+        // A record before the window is not kept, but still changes the state.
         let kept = record.at >= self.window.from;
         if kept {
             if self.records.len().is_multiple_of(self.interval) {
@@ -485,6 +499,7 @@ impl Sink for TraceRecordStore {
         } else {
             self.before += 1;
         }
+
         if let Event::Node(node, ServerEvent::Role { role, .. }) = record.event
             && kept
             && self.now.node(node).is.role != role
@@ -494,6 +509,7 @@ impl Sink for TraceRecordStore {
                 self.overview.on_promotion(record.at);
             }
         }
+
         self.now.observe(record);
         self.overview.observe(record, &self.now);
     }

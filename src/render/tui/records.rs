@@ -53,12 +53,14 @@ pub fn story(app: &TuiApp<'_>, width: usize, height: usize) -> Vec<Line<'static>
     scroll_to(lines, here, height, |spare| spare * 2 / 3)
 }
 
+/// Returns a row for each record within `height` of the cursor, and the index of the cursor's row.
 fn records_around(app: &TuiApp<'_>, height: usize) -> (Vec<TracePaneRow>, usize) {
     let recording = app.recording;
     let CursorPosition(now) = app.position();
     let from = now.saturating_sub(height + 1);
     let to = (now + height).min(recording.records().len());
     let lines = recording.lines(CursorPosition(from), CursorPosition(to));
+
     let story = &app.story;
     let rows = lines.into_iter().enumerate().map(|(number, line)| {
         let position = CursorPosition(from + number + 1);
@@ -106,6 +108,7 @@ fn story_around(app: &TuiApp<'_>, height: usize) -> (Vec<TracePaneRow>, usize) {
     (rows.collect(), (passed - from).saturating_sub(1))
 }
 
+/// Renders a row on one line, except for the cursor's row, which is wrapped.
 fn row_lines(app: &TuiApp<'_>, row: &TracePaneRow, width: usize) -> Vec<Line<'static>> {
     let subject = if width < ROOMY_WIDTH {
         format!("{} ", row.line.who)
@@ -124,6 +127,7 @@ fn row_lines(app: &TuiApp<'_>, row: &TracePaneRow, width: usize) -> Vec<Line<'st
     } else {
         (SemanticTextStyle::Strong, SemanticTextStyle::Faint)
     };
+
     let text = StyledText::new(strong, format!("{} ", row.mark))
         .with(faint, format!("{:>9} ", instant(row.line.at_ns)))
         .with(strong, subject)

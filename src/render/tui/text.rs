@@ -113,20 +113,22 @@ impl StyledText {
                         used = indent;
                         continue;
                     }
+
                     // A word longer than a line is broken at the edge.
-                    let (now, rest) = if fits {
+                    let (head, rest) = if fits {
                         (word, "")
                     } else {
                         split(word, width - used)
                     };
-                    let now = if display_width(now) > width - used {
-                        now.trim_end()
+                    let head = if display_width(head) > width - used {
+                        head.trim_end()
                     } else {
-                        now
+                        head
                     };
-                    used += display_width(now);
-                    push(&mut lines, now, tone.terminal_style());
-                    if rest.is_empty() || now.is_empty() {
+
+                    used += display_width(head);
+                    push(&mut lines, head, tone.terminal_style());
+                    if rest.is_empty() || head.is_empty() {
                         break;
                     }
                     word = rest;
@@ -146,9 +148,9 @@ pub fn scroll_to(
     lead: fn(usize) -> usize,
 ) -> Vec<Line<'static>> {
     let above: usize = rows.iter().take(chosen).map(Vec::len).sum();
-    let own = rows.get(chosen).map_or(0, Vec::len);
+    let chosen_height = rows.get(chosen).map_or(0, Vec::len);
     let all: usize = rows.iter().map(Vec::len).sum();
-    let skip = above.saturating_sub(lead(room.saturating_sub(own)));
+    let skip = above.saturating_sub(lead(room.saturating_sub(chosen_height)));
     let skip = skip.min(all.saturating_sub(room));
     rows.into_iter().flatten().skip(skip).take(room).collect()
 }

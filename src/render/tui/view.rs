@@ -66,6 +66,7 @@ fn draw_overview(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) -> Rect {
         .filter_map(|found| found.position);
     let records = places.filter_map(|position| recording.record_at(position));
     let findings = records.map(|record| record.at);
+
     let width = usize::from(area.width);
     let span = app.span();
     let mut lines = vec![overview::line(
@@ -78,6 +79,7 @@ fn draw_overview(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) -> Rect {
     if area.height >= MIN_LEGEND_HEIGHT {
         lines.push(overview::legend().truncate(width));
     }
+
     let height = lines.len() as u16;
     draw_lines(frame, Rect { height, ..area }, lines);
     Rect {
@@ -100,6 +102,7 @@ fn draw_findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>,
     draw_lines(frame, area, lines);
 }
 
+/// Draws the nodes, the clients, the records, the findings and the footer for the cursor's position.
 fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
     let now = app.recording.run_at(app.position());
     let side = usize::from(layout::side(area));
@@ -108,6 +111,8 @@ fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
     let mut findings = findings::rows(app, app.found(), side);
     let found = app.found().map_or(0, |found| findings[found].len());
     let below = footer::lines(app, usize::from(area.width));
+
+    // If the nodes do not fit in full, each gets a single line.
     let lines = |n: usize| u16::try_from(n).unwrap_or(u16::MAX);
     let arrange = |nodes: &[Vec<Line<'_>>]| {
         layout::arrange(
@@ -126,11 +131,11 @@ fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
         nodes = panes::nodes(app, &now, (NodePaneDetailLevel::Brief, side));
         places = arrange(&nodes);
     }
-    let (width, height) = (
-        usize::from(places.story.width),
-        usize::from(places.story.height),
-    );
+
+    let width = usize::from(places.story.width);
+    let height = usize::from(places.story.height);
     let story = records::story(app, width, height);
+
     if places.titled {
         for (pane, words) in [
             (places.nodes, "Nodes".to_owned()),
@@ -141,10 +146,12 @@ fn draw_panes(app: &TuiApp<'_>, frame: &mut Frame<'_>, area: Rect) {
             title(frame, pane, &words);
         }
     }
+
     let nodes = nodes_shown(nodes, app.first_node, places.nodes);
     draw_lines(frame, places.nodes, nodes);
     draw_lines(frame, places.clients, clients);
     draw_lines(frame, places.story, story);
+
     let room = usize::from(places.findings.height);
     if let Some(found) = app.found() {
         findings::truncate_row(&mut findings[found], room, side);
@@ -201,6 +208,7 @@ fn horizontal_rule(words: &str, width: usize) -> Line<'static> {
         .truncate(width)
 }
 
+/// Draws the keys and the overview's legend in columns, scrolled by `down` rows.
 fn draw_help(frame: &mut Frame<'_>, area: Rect, down: usize) {
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(1);
@@ -209,6 +217,7 @@ fn draw_help(frame: &mut Frame<'_>, area: Rect, down: usize) {
         .chain([("", "On the top line:")])
         .chain(LEGEND)
         .collect();
+
     // Use as many columns as needed and as fit.
     let columns = entries.len().div_ceil(room.max(1));
     let columns = columns.min(width / HELP_ENTRY_WIDTH).max(1);
@@ -227,6 +236,7 @@ fn draw_help(frame: &mut Frame<'_>, area: Rect, down: usize) {
         }
         text.truncate(width)
     };
+
     let more = if height > room {
         "↓ ↑ show more, Esc goes back"
     } else {

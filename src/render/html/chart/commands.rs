@@ -41,15 +41,21 @@ pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
         ("served", of.served, of.scale.served, 72.0),
         ("failed", of.failed, of.scale.failed, 48.0),
     ];
-    let bottom = MARKS + plots.iter().map(|plot| NAME + plot.3).sum::<f64>();
+    let bottom = MARKS
+        + plots
+            .iter()
+            .map(|(_, _, _, height)| NAME + height)
+            .sum::<f64>();
     let mut svg = Svg::new(width.units(), bottom + 24.0);
     let end_ns = of.scale.end_ns.max(1.0);
     let x = |ns: f64| LEFT + (ns / end_ns).min(1.0) * (right - LEFT);
+
     let mut floor = MARKS;
     for (class, values, max, height) in plots {
         let name = format!("{class} per second");
         svg.text("axis-name", (0.0, floor + 21.0), TextAnchor::Start, &name);
         floor += NAME + height;
+
         let ticks = axis::linear(max, 2);
         let top = ticks.last().copied().unwrap_or(0.0).max(f64::MIN_POSITIVE);
         let y = |value: f64| floor - (value / top).clamp(0.0, 1.0) * height;
@@ -63,9 +69,11 @@ pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
                 &label,
             );
         }
+
         let start_of = |bin: usize| x(bin as f64 * of.step_ns as f64);
         draw_series(&mut svg, class, values, start_of, y);
     }
+
     svg.line("axis", (LEFT, bottom), (right, bottom));
     let ticks = axis::time_ticks(end_ns, 6, LEFT, right);
     axis::draw_x_ticks(&mut svg, bottom, width.units(), &ticks);

@@ -59,6 +59,7 @@ pub fn histogram(
         0 => 0.0,
         count => ((count as f64).log10() + 0.25) / ((max.max(1) as f64).log10() + 0.25) * PLOT,
     };
+
     let right = width.units() - RIGHT;
     for power in axis::powers(1, max) {
         let y = floor - height(power);
@@ -87,8 +88,10 @@ pub fn histogram(
             );
         }
     }
+
+    // Label only every `step`th bin, so that the labels do not overlap.
     let labels = || slots.iter().map(|slot| range(axes.unit, slot));
-    let widest = labels().map(|it| text_width(&it)).fold(0.0, f64::max);
+    let widest = labels().map(|label| text_width(&label)).fold(0.0, f64::max);
     let step = ((widest + axis::GAP) / slot_width) as usize + 1;
     let ticks = (0..slots.len()).map(middle).zip(labels()).step_by(step);
     axis::draw_x_ticks(&mut svg, floor, right, &ticks.collect_vec());

@@ -34,6 +34,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
             Cell::text(value),
         ]);
     };
+
     for event in &chart.events {
         add(event.from_ns, event.kind.name(), &describe(event));
     }
@@ -46,9 +47,10 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
             add(band.from_ns, &lane.name, &describe(band));
         }
     }
-    let all = chart.series(1);
+
+    let all_series = chart.series(1);
     for bin in 0..chart.bins.len() {
-        let mut values = all.iter().filter_map(|series| {
+        let mut values = all_series.iter().filter_map(|series| {
             let unit = if series.is_latency { "" } else { "/s" };
             Some(format!(
                 "{} {}{unit}",
@@ -58,6 +60,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
         });
         add(bin as u64 * chart.bin_ns, "commands", &values.join(", "));
     }
+
     let frame = ChartTitleAndCaption {
         name,
         caption,
@@ -77,24 +80,25 @@ pub fn run_image(chart: &RunChart, title: &str) -> String {
 }
 
 fn describe(band: &ChartBand) -> String {
-    let (text, from) = (&band.text, short_time(band.from_ns));
+    let text = &band.text;
+    let from = short_time(band.from_ns);
     match band.until_ns.saturating_sub(band.from_ns) {
         0 => format!("{text} at {from}"),
         length => format!("{text} from {from} ({})", short_span(length)),
     }
 }
 
+/// Draws the parts of the chart from top to bottom. The height is known only at the end.
 fn draw(chart: &RunChart, width: ChartWidth, title: Option<&str>) -> Svg {
     let nodes = chart.main_nodes(MAX_NODES);
-    let outages = Vec::from_iter(chart.outages.iter().take(MAX_OUTAGES));
-    let names = nodes
+    let outages: Vec<_> = chart.outages.iter().take(MAX_OUTAGES).collect();
+    let longest_name = nodes
         .iter()
         .chain(&outages)
-        .map(|lane| lane.name.chars().count());
-    let name_length =
-        names
-            .fold(6, usize::max)
-            .min(if width == ChartWidth::Wide { 20 } else { 12 });
+        .map(|lane| lane.name.chars().count())
+        .fold(6, usize::max);
+    let name_length = longest_name.min(if width == ChartWidth::Wide { 20 } else { 12 });
+
     let mut canvas = StackedChart {
         chart,
         svg: Svg::new(width.units(), 0.0),
@@ -103,6 +107,7 @@ fn draw(chart: &RunChart, width: ChartWidth, title: Option<&str>) -> Svg {
         right: width.units() - GAP,
         y: 0.0,
     };
+
     if let Some(title) = title {
         canvas.heading("strong", title);
     }
@@ -112,10 +117,14 @@ fn draw(chart: &RunChart, width: ChartWidth, title: Option<&str>) -> Svg {
     }
     canvas.lanes("Roles", &nodes, chart.nodes.len());
     canvas.lanes("Longest outage, by owner", &outages, chart.outages.len());
-    let (left, right, bottom) = (canvas.left, canvas.right, canvas.y + GAP);
+
+    let left = canvas.left;
+    let right = canvas.right;
+    let bottom = canvas.y + GAP;
     canvas.svg.line("axis", (left, bottom), (right, bottom));
     let ticks = axis::time_ticks(chart.end_ns as f64, 7, left, right);
     axis::draw_x_ticks(&mut canvas.svg, bottom, width.units(), &ticks);
+
     canvas.y = bottom + ROW + GAP;
     canvas.legend("role", &nodes);
     canvas.legend("owner", &outages);
@@ -160,10 +169,8 @@ impl StackedChart<'_> {
     }
 
     fn band(&mut self, class: &str, band: &ChartBand, height: f64) {
-        let (left, class) = (
-            self.x(band.from_ns),
-            format!("{class} is-{}", band.kind.name()),
-        );
+        let left = self.x(band.from_ns);
+        let class = format!("{class} is-{}", band.kind.name());
         let width = (self.x(band.until_ns) - left).max(MIN_BAND_WIDTH);
         self.svg
             .rect(&class, (left, self.y), (width, height), &describe(band));
@@ -177,6 +184,7 @@ impl StackedChart<'_> {
         }
     }
 
+    /// Draws a labelled bar for the first events and for every finding, and counts the rest.
     fn event_labels(&mut self) {
         let mut unlabelled = 0;
         for (index, event) in self.chart.events.iter().enumerate() {
@@ -184,8 +192,10 @@ impl StackedChart<'_> {
                 unlabelled += 1;
                 continue;
             }
+
             let text = truncate_to(&event.text, self.right);
-            let (start, width) = (self.x(event.from_ns), text_width(&text));
+            let start = self.x(event.from_ns);
+            let width = text_width(&text);
             let (x, anchor) = if start + width <= self.right {
                 (start, TextAnchor::Start)
             } else {
@@ -196,6 +206,7 @@ impl StackedChart<'_> {
             self.band("event-bar", event, GAP);
             self.y += GAP;
         }
+
         if unlabelled > 0 {
             self.heading(
                 "axis-name",
@@ -204,6 +215,7 @@ impl StackedChart<'_> {
         }
     }
 
+    /// Draws one series with its title and range: a rate as a line, and a latency as dots.
     fn plot(&mut self, series: &ChartSeries) {
         self.heading("axis-name", series.title);
         self.shade(PLOT_HEIGHT);
@@ -214,9 +226,10 @@ impl StackedChart<'_> {
         self.y += GAP;
         self.svg
             .line("grid", (self.left, floor), (self.right, floor));
-        let edges = Vec::from_iter(
-            (0..=series.values.len() as u64).map(|bin| self.x(bin * self.chart.bin_ns)),
-        );
+
+        let edges: Vec<_> = (0..=series.values.len() as u64)
+            .map(|bin| self.x(bin * self.chart.bin_ns))
+            .collect();
         let y = |value| floor - series.height(value) * PLOT_HEIGHT;
         if series.is_latency {
             // A line would claim a latency for the intervals in which no command ended.
@@ -231,7 +244,7 @@ impl StackedChart<'_> {
                 }
             }
         } else {
-            let values = Vec::from_iter(series.values.iter().flatten().copied());
+            let values: Vec<_> = series.values.iter().flatten().copied().collect();
             draw_series(&mut self.svg, series.name, &values, |bin| edges[bin], y);
         }
     }

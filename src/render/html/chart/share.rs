@@ -29,12 +29,14 @@ pub fn share_bar(name: &str, parts: &[BarSegment<'_>]) -> Markup {
     };
     let labels: Vec<String> = parts.iter().map(words).collect();
     let label = format!("{name}: {}", labels.join(", "));
+
     let mut html = markup!("<div class=\"shares\">\n");
     for width in [ChartWidth::Wide, ChartWidth::Narrow] {
         let svg = render_bar(width, parts, whole);
         let class = markup!(" class=\"chart {}\"", width.css_class());
         html.push(svg.render(&label, &class));
     }
+
     html.push(markup!("<ul class=\"legend\">"));
     for (part, words) in parts.iter().zip(&labels) {
         html.push(markup!(

@@ -24,6 +24,7 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
         html.push(markup!("<p>No figure differs in any run.</p>\n"));
         return html;
     }
+
     html.push(markup!(
         "<p>Mean difference of a run from the run with the same seed; the bar is the {}% interval \
          ({}). Values left of the line are lower. A value is grey if chance could explain it \
@@ -33,6 +34,7 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
         NEGLIGIBLE * 100.0,
         first.behaviour
     ));
+
     let caption = format!(
         "{}: differences from {}",
         scenario.scenario, first.behaviour
@@ -44,12 +46,13 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
         let mut row = vec![Cell::text(metric.words())];
         for other in others {
             row.push(match against_first(other, metric) {
-                Some(d) => Cell::number(&difference(metric, d), d.mean),
+                Some(estimate) => Cell::number(&difference(metric, estimate), estimate.mean),
                 None => Cell::text(""),
             });
         }
         table.row(row);
     }
+
     markup!(
         "{}</div>\n<details><summary>The differences as a table</summary>\n{}</details>\n",
         html,
@@ -68,36 +71,34 @@ fn relative_change(ratio: f64) -> String {
     }
 }
 
+/// Renders the forest plot of one metric, with a row for each behaviour that has a difference from
+/// `first`.
 fn render_panel(metric: Metric, others: &[BehaviourResults], first: &BehaviourResults) -> Markup {
     let before = spread(first, metric).mean;
-    let rows: Vec<ForestPlotRow<'_>> = others
-        .iter()
-        .filter_map(|other| {
-            Some((
-                other,
-                other.behaviour.as_str(),
-                against_first(other, metric)?,
-            ))
-        })
-        .map(|(other, name, d)| ForestPlotRow {
+    let mut rows: Vec<ForestPlotRow<'_>> = Vec::new();
+    for other in others {
+        let Some(estimate) = against_first(other, metric) else {
+            continue;
+        };
+        let name = other.behaviour.as_str();
+        let absolute = change(metric, estimate.mean);
+        let words = match metric.unit() {
+            MetricUnit::Count | MetricUnit::Nanos if before > 0.0 && estimate.mean != 0.0 => {
+                format!("{absolute} ({})", relative_change(estimate.mean / before))
+            }
+            MetricUnit::Runs | MetricUnit::Count | MetricUnit::Nanos => absolute,
+        };
+        rows.push(ForestPlotRow {
             name,
-            mean: d.mean,
-            low: d.low,
-            high: d.high,
+            mean: estimate.mean,
+            low: estimate.low,
+            high: estimate.high,
             negligible: !matters(metric, other, first),
-            words: match metric.unit() {
-                MetricUnit::Count | MetricUnit::Nanos if before > 0.0 && d.mean != 0.0 => {
-                    format!(
-                        "{} ({})",
-                        change(metric, d.mean),
-                        relative_change(d.mean / before)
-                    )
-                }
-                MetricUnit::Runs | MetricUnit::Count | MetricUnit::Nanos => change(metric, d.mean),
-            },
-            tooltip: format!("{name}: {}", difference(metric, d)),
-        })
-        .collect();
+            words,
+            tooltip: format!("{name}: {}", difference(metric, estimate)),
+        });
+    }
+
     let labels = rows.iter().map(|row| &row.tooltip).join("; ");
     let label = format!("{}: {labels}", metric.words());
     let tick = |value: f64| {

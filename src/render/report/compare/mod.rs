@@ -19,19 +19,25 @@ pub fn page(report: &CompareReport) -> String {
     if let Some(variants) = &report.variants {
         return variants::page(report, variants);
     }
+
     let seeds = format!("seeds {}", report.seeds);
     let title = match &report.scenarios[..] {
-        [one] => format!("{}: behaviours compared over {seeds}", one.scenario),
+        [only] => format!("{}: behaviours compared over {seeds}", only.scenario),
         _ => format!("Behaviours compared over {seeds}"),
     };
-    let columns = (report.scenarios.iter().take(1)).flat_map(|it| &it.behaviours);
-    let names = columns.map(|it| &it.behaviour).join(", ");
+    let columns = report
+        .scenarios
+        .iter()
+        .take(1)
+        .flat_map(|scenario| &scenario.behaviours);
+    let names = columns.map(|column| &column.behaviour).join(", ");
     let below = markup!(
         "{}, each under the same {} seeds. Model {}.",
         names,
         grouped(report.seeds.done),
         report.model
     );
+
     let mut body = html::heading(&title, &below);
     if report.scenarios.is_empty() {
         body.push(markup!("<p>Nothing was compared.</p>\n"));
@@ -63,7 +69,9 @@ fn render_section(report: &CompareReport, number: usize, scenario: &ScenarioComp
         differences::panels(&report.intervals, scenario),
         over_time::panels(scenario),
         scenario.scenario_hash,
-        programs::options(&scenario.overrides)
-            .map_or_else(Markup::default, |it| markup!(", with <code>{}</code>", it))
+        programs::options(&scenario.overrides).map_or_else(Markup::default, |options| markup!(
+            ", with <code>{}</code>",
+            options
+        ))
     )
 }

@@ -69,6 +69,7 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
     html
 }
 
+/// Renders one measure as a chart for each behaviour, all with the same maximum, and as a table.
 fn render_row(
     scenario: &ScenarioComparison,
     measure: TimeSeriesMetric,
@@ -76,19 +77,23 @@ fn render_row(
 ) -> Markup {
     let values: Vec<Vec<f64>> = activities
         .iter()
-        .map(|(_, course)| measure.mean_per_bin(course))
+        .map(|(_, activity)| measure.mean_per_bin(activity))
         .collect();
-    let max = values.iter().flatten().fold(0.0, |max: f64, v| max.max(*v));
+    let max = values
+        .iter()
+        .flatten()
+        .fold(0.0, |max: f64, value| max.max(*value));
     let mut html = markup!("<h4>{}</h4>\n", measure.label());
     if max == 0.0 {
         html.push(markup!("<p>None under any behaviour.</p>\n"));
         return html;
     }
+
     html.push(markup!("<div class=\"panels\">\n"));
-    for ((name, course), values) in activities.iter().zip(&values) {
+    for ((name, activity), values) in activities.iter().zip(&values) {
         let chart = time_series(&TimeSeriesChartData {
             values,
-            step_ns: course.bin_ns.max(1),
+            step_ns: activity.bin_ns.max(1),
             max,
             class: measure.into(),
         });
@@ -97,7 +102,7 @@ fn render_row(
         let alt_text = format!(
             "{} under {name}: at most {peak_label} at {}",
             measure.label(),
-            short_span(course.bin_ns.saturating_mul(index as u64))
+            short_span(activity.bin_ns.saturating_mul(index as u64))
         );
         html.push(markup!(
             "<div class=\"panel\"><p class=\"name\">{} <span class=\"faint\">at most {}</span></p>\n\
@@ -107,6 +112,7 @@ fn render_row(
             chart.render(&alt_text, &markup!(" class=\"chart\""))
         ));
     }
+
     let table = values_table(scenario, measure, activities, &values);
     markup!(
         "{}</div>\n<details><summary>{} as a table</summary>\n{}</details>\n",

@@ -20,7 +20,8 @@ pub fn scenarios(report: &CompareReport) -> Markup {
         let name = &scenario.scenario;
         let link = markup!("<a href=\"#{}\">{}</a>", anchor(name), name);
         let flagged = scenario.behaviours.iter().map(|column| {
-            let (flagged, runs) = (column.verdicts.flagged, column.verdicts.total());
+            let flagged = column.verdicts.flagged;
+            let runs = column.verdicts.total();
             Cell::html(colour_by_runs(flagged, markup!("{}", share(flagged, runs))))
         });
         table.row([Cell::html(link)].into_iter().chain(flagged).collect());
@@ -42,6 +43,8 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
         .number("Findings in that seed")
         .number("In all runs")
         .text("Replay");
+
+    // Each count in the first table links to a row of the second.
     let mut shown = 0;
     for (column, (behaviour, sentence)) in scenario.behaviours.iter().zip(sentences(scenario)) {
         let mut cells = vec![Cell::text(behaviour)];
@@ -58,6 +61,7 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
         }
         table.row_with_note(cells, markup!("{}", sentence));
     }
+
     let worst = (shown > 0).then(|| markup!("<h3>Worst runs</h3>\n{}", worst.render()));
     let answer = html::answer(&[], &conclusion(scenario));
     markup!("{}{}{}", answer, table.render(), worst)

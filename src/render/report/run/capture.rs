@@ -107,6 +107,7 @@ pub fn capture_with_focus(
     };
     let (report, extensions) = case.run_extended(&mut sink)?;
     let (explanation, chart) = sink.chart.finish(case, &report)?;
+
     let client = diagram::explained_client(case, &report).or_else(|| sink.affected.client(case));
     let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
     let details = RunPageDetails {
@@ -154,20 +155,26 @@ fn with_main_finding(
     focus: Option<&ClusterFocus>,
 ) -> Result<Timeline, Failure> {
     let TimeWindow { from, until } = timeline.window;
-    let Some(main) = report.worst_first().first().map(|it| it.shows_at()) else {
+    let Some(finding_at) = report
+        .worst_first()
+        .first()
+        .map(|finding| finding.shows_at())
+    else {
         return Ok(timeline);
     };
+
     let last_event = |timeline: &Timeline| timeline.events.since_last.iter().sum::<u64>();
     let last = last_event(&timeline);
     let is_whole_run = from == 0 && until.is_none();
-    if !is_whole_run || timeline.left_out == 0 || main <= last {
+    if !is_whole_run || timeline.left_out == 0 || finding_at <= last {
         return Ok(timeline);
     }
+
     // The first timeline shows how much time fits. A third of that leads up to the finding. If the
     // events are denser there, the timeline starts at the finding.
     let mut timeline = timeline;
     for lead in [last / 3, 0] {
-        let from = main - lead;
+        let from = finding_at - lead;
         let mut builder = TimelineBuilder::with_focus(
             &case.plan,
             case.behaviour,
@@ -176,7 +183,7 @@ fn with_main_finding(
         );
         let report = case.run(&mut builder)?;
         timeline = builder.finish(&report);
-        if timeline.left_out == 0 || last_event(&timeline) >= main {
+        if timeline.left_out == 0 || last_event(&timeline) >= finding_at {
             break;
         }
     }

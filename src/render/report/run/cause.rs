@@ -21,8 +21,10 @@ pub fn section(cause: &RootCauseReport) -> Markup {
             others
         ));
     }
+
     let turns = cause.marks().into_iter().map(|mark| {
-        let (link, at) = (timeline_fragment(mark.at_ns, None), instant(mark.at_ns));
+        let link = timeline_fragment(mark.at_ns, None);
+        let at = instant(mark.at_ns);
         markup!(
             "<li><a href=\"{}\">{}</a> {}</li>\n",
             link,
@@ -37,6 +39,7 @@ pub fn section(cause: &RootCauseReport) -> Markup {
             html::prose(&step.words)
         )
     });
+
     let items: Markup = turns.chain(steps).collect();
     if items == Markup::default() {
         html.push(markup!("<p>No single instant or step is decisive.</p>\n"));

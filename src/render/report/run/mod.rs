@@ -40,13 +40,15 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         report.verdict.name(),
         found_by(report)
     );
+
+    // A stored result that could not be run again has no details, and lacks these parts.
     let with_details =
         |part: &dyn Fn(&RunPageDetails) -> Markup| details.map(part).unwrap_or_default();
     let body = [
         with_details(&|_| markup!("<a class=\"skip\" href=\"#detail\">To the diagram</a>\n")),
         html::heading(&title, &verdict),
         overview::render(run),
-        with_details(&|it| html::caveats(&it.warnings)),
+        with_details(&|details| html::caveats(&details.warnings)),
         with_details(&scenario_section),
         summary::outages(run),
         baseline::section(since),
@@ -59,12 +61,13 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         details.map(summarized_nodes).unwrap_or_default(),
         render_findings(run),
         render_programs(&run.extensions.programs),
-        with_details(&|it| it.logs.section()),
+        with_details(&|details| details.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
             html::facts(&labelled_metrics(run))
         ),
     ];
+
     let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
     timeline::page(&title, body, timelines.into_iter())
 }
@@ -101,8 +104,10 @@ fn summarized_nodes(details: &RunPageDetails) -> Markup {
 
 /// Renders the scenario's description and source.
 fn scenario_section(details: &RunPageDetails) -> Markup {
-    let description =
-        (details.description.as_ref()).map(|it| markup!("<p class=\"about\">{}</p>\n", it));
+    let description = details
+        .description
+        .as_ref()
+        .map(|text| markup!("<p class=\"about\">{}</p>\n", text));
     let source = details.source.as_ref().map(|source| {
         markup!(
             "<details class=\"about\">\n<summary>Source</summary>\n<p>{}</p>\n</details>\n",
@@ -113,10 +118,10 @@ fn scenario_section(details: &RunPageDetails) -> Markup {
 }
 
 fn render_programs(all: &[ProgramReport]) -> Markup {
-    let paragraph = |it| {
+    let paragraph = |program| {
         markup!(
             "<p class=\"about\">Program for {}</p>\n",
-            programs::describe(it)
+            programs::describe(program)
         )
     };
     let children = executions::named(all)
@@ -161,6 +166,7 @@ fn render_findings(run: &RunPageData) -> Markup {
     if report.findings.is_empty() {
         html.push(markup!("<p>No check found anything.</p>\n"));
     }
+
     for cause in report.by_cause() {
         let mut articles = cause
             .worst_first()
@@ -176,11 +182,12 @@ fn render_findings(run: &RunPageData) -> Markup {
             ));
         }
     }
+
     let kept = report.findings.len() as u64;
     let total: u64 = report
         .findings_total
         .values()
-        .fold(0, |sum, n| sum.saturating_add(*n));
+        .fold(0, |sum, findings| sum.saturating_add(*findings));
     if total > kept {
         html.push(markup!(
             "<p>{} more findings were counted but not kept.</p>\n",

@@ -9,8 +9,10 @@ use crate::render::text::audit::hazard_sentence;
 use crate::render::text::format::{RunOrSweepMetrics, affected_suffix, grouped, short_span};
 use crate::render::text::summary::{SummaryOpening, outages};
 
+/// Renders the main finding, the impact, any known hazard, the key figures and the chart.
 pub fn render(run: &RunPageData) -> Markup {
     let opening = SummaryOpening::of_explained_run(&run.report, &run.explanation, &run.extensions);
+
     // The impact begins with the totals of these checks, which say more than one example.
     let counted = [
         CheckId::LostWrite,
@@ -28,6 +30,7 @@ pub fn render(run: &RunPageData) -> Markup {
             html::prose(&run.abbreviations().explanation(finding))
         )
     });
+
     let details = run.details.as_ref().ok();
     let hazard = details
         .and_then(|details| details.hazard)
@@ -44,6 +47,7 @@ pub fn render(run: &RunPageData) -> Markup {
             markup!("Faults are shaded.{}", limit),
         )
     });
+
     markup!(
         "{}{}{}{}{}",
         failure,
@@ -54,11 +58,13 @@ pub fn render(run: &RunPageData) -> Markup {
     )
 }
 
+/// Renders the tiles with the main figures, unless the run had no commands or was not simulated.
 fn key_figures(run: &RunPageData) -> Option<Markup> {
     let report = &run.report;
     if report.commands.issued == 0 || report.causes.contains_key(CheckId::NotSimulated.name()) {
         return None;
     }
+
     let failed = if run.extensions.traffic.is_empty() {
         ("commands failed", Some(grouped(report.commands.failed)))
     } else {
@@ -79,15 +85,17 @@ fn key_figures(run: &RunPageData) -> Option<Markup> {
         ("never finished", report.commands.unfinished),
         ("redirects", report.hops.total),
     ] {
-        figures.extend((number > 0).then(|| (name, Some(grouped(number)))));
+        if number > 0 {
+            figures.push((name, Some(grouped(number))));
+        }
     }
-    figures.extend(outages::notable(&run.explanation).first().map(|outage| {
+    if let Some(outage) = outages::notable(&run.explanation).first() {
         let bound = if outage.ended { "" } else { "≥ " };
-        (
-            "longest outage",
-            (!outage.not_retried).then(|| format!("{bound}{}", short_span(outage.length_ns()))),
-        )
-    }));
+        let length =
+            (!outage.not_retried).then(|| format!("{bound}{}", short_span(outage.length_ns())));
+        figures.push(("longest outage", length));
+    }
+
     let figures = figures.iter().map(|(name, value)| {
         markup!(
             "<div><dt>{}</dt><dd>{}</dd></div>\n",

@@ -34,20 +34,21 @@ impl SideBySideRuns {
         let capture =
             |case| verify_reproduces(case, capture_with_focus(case, window, focus.clone())?);
         let mut runs = cases.iter().map(capture).collect::<Result<Vec<_>, _>>()?;
-        let details = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
+
+        // Follow the client of the first run with a finding, and redraw runs that chose another.
+        let followed_client = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
         let flagged = runs.iter().find(|run| !run.report.findings.is_empty());
-        let client = flagged.or(runs.first()).and_then(details);
-        for (case, run) in cases.iter().zip(&mut runs) {
-            let Some(name) = client
-                .as_ref()
-                .filter(|name| details(run).as_ref() != Some(name))
-            else {
-                continue;
-            };
-            if let (Ok(details), Ok(client)) = (&mut run.details, case.names().client_named(name)) {
-                details.story = story(case, (Some(client), focus.as_ref()), &run.report)?;
+        if let Some(name) = flagged.or(runs.first()).and_then(followed_client) {
+            for (case, run) in cases.iter().zip(&mut runs) {
+                if followed_client(run).as_ref() != Some(&name)
+                    && let Ok(details) = &mut run.details
+                    && let Ok(client) = case.names().client_named(&name)
+                {
+                    details.story = story(case, (Some(client), focus.as_ref()), &run.report)?;
+                }
             }
         }
+
         let replays = cases.iter().map(RunSpec::replay).collect();
         Ok(SideBySideRuns { runs, replays })
     }
@@ -131,6 +132,7 @@ fn render_divergences(runs: &[RunPageData]) -> Markup {
             }
         })
     });
+
     markup!(
         "<section>\n<h2 id=\"parting\">Where the runs diverge</h2>\n{}</section>\n",
         diverged.flatten().collect::<Markup>()

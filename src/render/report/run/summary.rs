@@ -73,12 +73,6 @@ pub fn section(run: &RunPageData) -> Markup {
 /// Renders the list of causes, most important first.
 pub fn causes(run: &RunPageData) -> Markup {
     let (causes, folded) = owners::split_causes(&run.report);
-    let notes = owners::folded_sentence(folded).into_iter().chain(
-        run.extensions
-            .traffic
-            .iter()
-            .filter_map(traffic::repeated_message),
-    );
     let mut html = match (run.report.findings.is_empty(), run.report.verdict) {
         (false, _) => {
             let causes = causes.iter().map(|alike| render_cause(alike, run));
@@ -92,12 +86,20 @@ pub fn causes(run: &RunPageData) -> Markup {
         }
         (true, Verdict::Clean | Verdict::Flagged) => markup!("<p>No check found anything.</p>\n"),
     };
-    html.push(notes.map(|note| markup!("<p>{}</p>\n", note)).collect());
-    if let Some(keep) = run
-        .details
-        .as_ref()
-        .ok()
-        .and_then(|details| details.keep.as_ref())
+
+    if let Some(note) = owners::folded_sentence(folded) {
+        html.push(markup!("<p>{}</p>\n", note));
+    }
+    for note in run
+        .extensions
+        .traffic
+        .iter()
+        .filter_map(traffic::repeated_message)
+    {
+        html.push(markup!("<p>{}</p>\n", note));
+    }
+    if let Ok(details) = &run.details
+        && let Some(keep) = &details.keep
     {
         html.push(markup!(
             "<p>To keep this seed for CI: {}</p>\n",
@@ -123,6 +125,7 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
         html::prose(&why),
         worst.owner().name()
     );
+
     if let Some(all) = alike.count.filter(|all| all.findings > 1) {
         let findings = count(all.findings, "finding");
         html.push(match all.clients {
@@ -130,7 +133,9 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
             clients => markup!("{} like this, {}. ", findings, count(clients, "client")),
         });
     }
+
     if run.details.is_ok() {
+        // One link for each client or, if a finding has none, for each instant.
         let links: Vec<Markup> = findings
             .iter()
             .unique_by(|finding| {
@@ -140,7 +145,7 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
                     .unwrap_or_else(|| findings::when(finding))
             })
             .take(MAX_LINKS)
-            .map(|one| finding_link(one))
+            .map(|finding| finding_link(finding))
             .collect();
         html.push(markup!("In the diagram: {}.", Markup::joined(&links, ", ")));
     }

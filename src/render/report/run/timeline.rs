@@ -42,14 +42,15 @@ pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
                     grouped(u64::from(timeline.events.len())),
                     instant(timeline.window.from)
                 ),
-                n => markup!(
+                omitted => markup!(
                     "<p class=\"note\">The diagram has {} events from {} on. {} more did not fit: \
                      select another part with --from and --until.</p>\n",
                     grouped(u64::from(timeline.events.len())),
                     instant(timeline.window.from),
-                    grouped(n)
+                    grouped(omitted)
                 ),
             };
+
             markup!(
                 "<p class=\"note\" id=\"no-diagram\" hidden></p>\n\
                  <noscript><p class=\"note\">The diagram needs scripts. Findings and figures are \

@@ -39,6 +39,7 @@ pub fn chains(report: &SweepReport) -> Markup {
     if report.hops.total == 0 {
         return Markup::default();
     }
+
     let (name, x_label, caption, kinds) = match &report.detail {
         Some(detail) => (
             "Redirects and bounces per command",
@@ -58,6 +59,7 @@ pub fn chains(report: &SweepReport) -> Markup {
             vec![("redirects", "hops", from_histogram(report))],
         ),
     };
+
     let axes = HistogramAxes {
         x_label,
         unit: AxisUnit::Count,
@@ -69,10 +71,14 @@ pub fn chains(report: &SweepReport) -> Markup {
 
 /// Renders the histogram of clients by their longest outage.
 pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Markup {
-    let mut services = report.groups.iter().flat_map(|it| [it.reads, it.writes]);
-    if services.all(|it| it.clients_with_outage == 0) {
+    let mut services = report
+        .groups
+        .iter()
+        .flat_map(|group| [group.reads, group.writes]);
+    if services.all(|service| service.clients_with_outage == 0) {
         return Markup::default();
     }
+
     let kinds = [
         ("reads", "reads", histogram_bins(&detail.read_outages_ns)),
         ("writes", "writes", histogram_bins(&detail.write_outages_ns)),
@@ -100,8 +106,11 @@ fn histogram_figure(
         AxisUnit::Nanos => "Outage",
         AxisUnit::Count => "Redirects",
     };
-    let heads = (kinds.iter()).map(|(name, ..)| format!("{}, by {name}", axes.y_label));
+    let heads = kinds
+        .iter()
+        .map(|(name, ..)| format!("{}, by {name}", axes.y_label));
     let mut table = Table::new(name).text(head).numbers(heads);
+    // The table has a row for every bin that occurs in any series.
     let bins = kinds.iter().flat_map(|(_, _, bins)| bins);
     for (from, to) in bins.map(|bin| (bin.from, bin.to)).sorted().dedup() {
         let column = HistogramBin { from, to, count: 0 };
@@ -113,6 +122,7 @@ fn histogram_figure(
         }
         table.row(row);
     }
+
     let legend: Markup = kinds
         .iter()
         .map(|(name, class, _)| {
@@ -124,6 +134,7 @@ fn histogram_figure(
             )
         })
         .collect();
+
     // A bar for the commands without a bounce would look like the most bounces.
     let is_drawn = |bin: &HistogramBin| bin.from > 0 || axes.unit == AxisUnit::Nanos;
     let series = kinds.iter().map(|(name, class, columns)| HistogramSeries {
@@ -135,6 +146,7 @@ fn histogram_figure(
         columns: columns.iter().copied().filter(is_drawn).collect(),
     });
     let series: Vec<HistogramSeries<'_>> = series.collect();
+
     let frame = ChartTitleAndCaption {
         name,
         caption: markup!("{} {}", caption, legend),
@@ -219,13 +231,14 @@ fn worst_seed(row: &HeatMapRow) -> &str {
 /// Renders the heat map of redirects by seed and time.
 pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
     let section = |body: Markup| html::section("Redirects over time", &body);
-    let any = map
+    let has_redirects = map
         .rows
         .iter()
-        .any(|row| row.redirects.iter().any(|n| *n > 0));
-    if !any {
+        .any(|row| row.redirects.iter().any(|count| *count > 0));
+    if !has_redirects {
         return Markup::default();
     }
+
     let per_row = map.seeds_per_row.max(1);
     let first = map.rows.first().map_or(0, |row| parse_seed(&row.from));
     // A sweep has at most 64 rows, but an edited report could make the map arbitrarily tall.
@@ -234,6 +247,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         1 => from.to_string(),
         _ => format!("{from}…"),
     };
+
     let rows: Vec<(String, Vec<f64>)> = map
         .rows
         .iter()
@@ -248,6 +262,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         .iter()
         .map(|row| place(parse_seed(&row.from)))
         .collect();
+
     let table = rows_as_table(report, map);
     let (each, which_seed) = match per_row {
         1 => ("a row is a seed".to_owned(), ""),
@@ -264,6 +279,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         each,
         which_seed
     );
+
     let frame = ChartTitleAndCaption {
         name: "Redirects by seed and time",
         caption,
@@ -299,16 +315,18 @@ fn rows_as_table(report: &SweepReport, map: &RedirectHeatMap) -> Table {
         .number("In that interval")
         .text("Replay of the worst seed")
         .sortable();
+
     for row in &map.rows {
         let sum = row
             .redirects
             .iter()
-            .fold(0_u64, |sum, n| sum.saturating_add(*n));
+            .fold(0_u64, |sum, count| sum.saturating_add(*count));
+        // Among equal counts, the earliest interval wins.
         let busiest = row
             .redirects
             .iter()
             .enumerate()
-            .max_by_key(|(place, n)| (**n, usize::MAX - place));
+            .max_by_key(|(place, count)| (**count, usize::MAX - place));
         let (when, most) = match busiest {
             Some((place, count)) if *count > 0 => {
                 let begin = map.column_ns.saturating_mul(place as u64);
@@ -320,6 +338,7 @@ fn rows_as_table(report: &SweepReport, map: &RedirectHeatMap) -> Table {
             }
             Some(_) | None => ("-".to_owned(), "0".to_owned()),
         };
+
         table.row(vec![
             Cell::number(&row.from, parse_seed(&row.from) as f64),
             Cell::count(row.runs),

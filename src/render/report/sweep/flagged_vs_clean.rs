@@ -24,20 +24,26 @@ pub fn section(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
     if figures.is_empty() {
         return Markup::default();
     }
-    let (flagged, clean) = (report.verdicts.flagged, report.verdicts.clean);
-    let mut clear: Vec<(Metric, &FlaggedCleanContrast, f64)> = figures
-        .iter()
-        .filter_map(|figure| {
-            let metric = Metric::ALL
-                .into_iter()
-                .find(|one| one.name() == figure.figure)?;
-            let share = effect_size(figure, flagged, clean).filter(|_| !is_checked(metric))?;
-            Some((metric, figure, share))
-        })
-        .collect();
+
+    let flagged = report.verdicts.flagged;
+    let clean = report.verdicts.clean;
+    let mut clear: Vec<(Metric, &FlaggedCleanContrast, f64)> = Vec::new();
+    for figure in figures {
+        let metric = Metric::ALL
+            .into_iter()
+            .find(|metric| metric.name() == figure.figure);
+        if let Some(metric) = metric
+            && !is_checked(metric)
+            && let Some(share) = effect_size(figure, flagged, clean)
+        {
+            clear.push((metric, figure, share));
+        }
+    }
     // The sort is stable, so ties stay in name order.
     clear.compact_sort_by(|(_, _, a), (_, _, b)| (b - 0.5).abs().total_cmp(&(a - 0.5).abs()));
-    let (flagged, clean) = (grouped(flagged), grouped(clean));
+
+    let flagged = grouped(flagged);
+    let clean = grouped(clean);
     let mut html = markup!("<section>\n<h2>How flagged runs differ</h2>\n");
     if clear.is_empty() {
         html.push(markup!(
@@ -91,13 +97,14 @@ fn render_note(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
 /// Returns the share of pairs in which the flagged run is higher, if the difference is significant
 /// and large. Ties count half.
 fn effect_size(figure: &FlaggedCleanContrast, flagged: u64, clean: u64) -> Option<f64> {
-    let (flagged, clean) = (flagged as f64, clean as f64);
+    let flagged = flagged as f64;
+    let clean = clean as f64;
     let pairs = flagged * clean;
     let share = 0.5 + (figure.more as f64 - figure.less as f64) / pairs / 2.0;
     // The standard deviation of the Mann-Whitney U statistic, as a share of the pairs.
     let deviation = ((flagged + clean + 1.0) / (12.0 * pairs)).sqrt();
-    let off = (share - 0.5).abs();
-    (off >= MIN_EFFECT_SIZE - 0.5 && off >= MIN_Z_SCORE * deviation).then_some(share)
+    let distance = (share - 0.5).abs();
+    (distance >= MIN_EFFECT_SIZE - 0.5 && distance >= MIN_Z_SCORE * deviation).then_some(share)
 }
 
 /// Returns `true` for metrics that checks flag runs for, which differ by definition.

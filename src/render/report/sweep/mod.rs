@@ -45,6 +45,7 @@ pub fn page(
         spread,
         html::section("Totals", &summary::facts(report)),
     ];
+
     let map = report.detail.as_ref().map(|detail| &detail.redirects);
     let data = map.and_then(|map| charts::map_data(report, map));
     assets::page(&summary::title(report), body, data)

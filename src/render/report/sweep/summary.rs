@@ -16,8 +16,10 @@ use crate::render::text::summary::{SummaryOpening, step_count};
 
 /// Returns the page title.
 pub fn title(report: &SweepReport) -> String {
-    let (scenario, behaviour) = (&report.scenario, &report.behaviour);
-    format!("{scenario} under {behaviour}, seeds {}", report.seeds)
+    format!(
+        "{} under {}, seeds {}",
+        report.scenario, report.behaviour, report.seeds
+    )
 }
 
 /// Renders the title, the verdict and the impact.
@@ -50,7 +52,8 @@ pub fn notable(report: &SweepReport, runs: &NotableRuns, worst_seed: Option<&str
         facts.push(("worst seed", markup!("Start with seed {}: {}", seed, run)));
     }
     if let Some(found) = &runs.finding {
-        let (seed, owner) = (&found.seed, found.owner.name());
+        let seed = &found.seed;
+        let owner = found.owner.name();
         let text = format!("Seed {seed} (owner: {owner}): {}", found.why);
         facts.push((
             found.check.name(),
@@ -61,6 +64,7 @@ pub fn notable(report: &SweepReport, runs: &NotableRuns, worst_seed: Option<&str
         let text = markup!("{}, in seed {}<br>Replay: {}", harm, seed, replay(seed));
         facts.push((label, text));
     }
+
     if facts.is_empty() {
         return Markup::default();
     }
@@ -102,13 +106,13 @@ pub fn facts(report: &SweepReport) -> Markup {
         ("model", text(report.model.clone())),
         ("digest", code(&report.digest)),
     ]);
-    facts.extend(programs::options(&report.overrides).map(|it| ("programs", code(&it))));
-    facts.extend(
-        report
-            .steps
-            .iter()
-            .map(|step| ("step", html::prose(&step_count(step)))),
-    );
+
+    if let Some(options) = programs::options(&report.overrides) {
+        facts.push(("programs", code(&options)));
+    }
+    for step in &report.steps {
+        facts.push(("step", html::prose(&step_count(step))));
+    }
     if let Some(real) = &report.real_servers {
         facts.push(("not judged", text(not_judged(real))));
     }
@@ -122,7 +126,11 @@ pub fn facts(report: &SweepReport) -> Markup {
 pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
     const TITLE: &str = "Findings by check";
     let seeds = |check| report.finding_seeds.get(check).copied().unwrap_or(0);
-    let mut checks: Vec<_> = report.findings.iter().filter(|it| *it.1 > 0).collect();
+    let mut checks: Vec<_> = report
+        .findings
+        .iter()
+        .filter(|(_, found)| **found > 0)
+        .collect();
     // The sort is stable, so ties stay in alphabetical order.
     checks.compact_sort_by_key(|(check, _)| {
         (
@@ -133,6 +141,7 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
     if checks.is_empty() {
         return html::section(TITLE, &markup!("<p>No check found anything.</p>\n"));
     }
+
     let mut table = Table::new("Findings of each check in all runs")
         .text("Check")
         .number("Runs affected")
@@ -143,13 +152,15 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
         .number("First seed")
         .text("Replay")
         .sortable();
+
     let runs = report.verdicts.total();
     for (check, &found) in checks {
         let seeds = seeds(check);
         let causes = report.causes.get(check).into_iter().flatten();
-        let mut causes = causes.map(|(cause, it)| format!("{cause}: {}", grouped(it.findings)));
+        let mut causes =
+            causes.map(|(cause, tally)| format!("{cause}: {}", grouped(tally.findings)));
         let first = report.finding_first.get(check).map_or("", String::as_str);
-        let story = if first.is_empty() {
+        let replay = if first.is_empty() {
             Markup::default()
         } else {
             command(&replay_line(report, first))
@@ -162,7 +173,7 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
             Cell::text(&causes.join(", ")),
             Cell::text(&owner_names(&owners.of(check, None))),
             seed_cell(first),
-            Cell::html(story),
+            Cell::html(replay),
         ]);
     }
     html::section(TITLE, &table.render())
@@ -171,8 +182,13 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
 /// Renders the seeds with the longest chains, and the lowest inconclusive seeds.
 pub fn worst(report: &SweepReport) -> Markup {
     let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
+
     // One redirect is how a failover should look.
-    let seeds = Vec::from_iter(report.worst_seeds.iter().filter(|seed| seed.max_chain > 1));
+    let seeds: Vec<_> = report
+        .worst_seeds
+        .iter()
+        .filter(|seed| seed.max_chain > 1)
+        .collect();
     if seeds.is_empty() {
         section.push(markup!("<p>{}</p>\n", describe_short_chains(report)));
     } else {
@@ -192,6 +208,7 @@ pub fn worst(report: &SweepReport) -> Markup {
         }
         section.push(table.render());
     }
+
     if report.flagged_seeds.count == 0 {
         section.push(markup!("<p>No run was flagged.</p>\n"));
     }

@@ -32,7 +32,11 @@ const COSTS: [Metric; 8] = [
 /// Returns the checks with a finding under any behaviour, most frequent first.
 pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
     let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
-    for (check, found) in scenario.behaviours.iter().flat_map(|one| &one.findings) {
+    for (check, found) in scenario
+        .behaviours
+        .iter()
+        .flat_map(|column| &column.findings)
+    {
         *runs.entry(check).or_default() += found.runs;
     }
     // The sort is stable, so ties stay in alphabetical order.
@@ -44,7 +48,7 @@ pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
 pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let row = |check: &str| {
         let found = scenario.behaviours.iter();
-        let found = found.map(|one| one.findings.get(check));
+        let found = found.map(|column| column.findings.get(check));
         let runs = found.map(|found| found.map_or(0, |found| found.runs));
         ComparisonRow::new(check.to_owned(), MetricUnit::Count, runs)
     };
@@ -74,12 +78,16 @@ pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
 /// Gives the [`largest_change`], the behaviours that are clean, and the checks that flag the others.
 pub fn conclusion(scenario: &ScenarioComparison) -> String {
     let names = |select: fn(&VerdictCounts) -> bool| {
-        let columns = scenario.behaviours.iter().filter(|it| select(&it.verdicts));
-        columns.map(|it| &it.behaviour).join(", ")
+        let columns = scenario
+            .behaviours
+            .iter()
+            .filter(|column| select(&column.verdicts));
+        columns.map(|column| &column.behaviour).join(", ")
     };
-    let clean = names(|it| it.clean == it.total());
-    let flagged = names(|it| it.flagged > 0);
-    let inconclusive = names(|it| it.flagged == 0 && it.inconclusive > 0);
+    let clean = names(|verdicts| verdicts.clean == verdicts.total());
+    let flagged = names(|verdicts| verdicts.flagged > 0);
+    let inconclusive = names(|verdicts| verdicts.flagged == 0 && verdicts.inconclusive > 0);
+
     let mut sentences = vec![if clean.is_empty() {
         "No behaviour is clean in every run.".to_owned()
     } else {
@@ -92,18 +100,24 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
     if !inconclusive.is_empty() {
         sentences.push(format!("Runs are inconclusive under {inconclusive}."));
     }
-    let steps = scenario.behaviours.iter().flat_map(|column| {
-        let failed = column.steps.iter().filter(|step| step.failed > 0);
-        failed.map(move |step| format!("Under {}: {}", column.behaviour, step_count(step)))
+
+    let failed_step = scenario.behaviours.iter().find_map(|column| {
+        let step = column.steps.iter().find(|step| step.failed > 0)?;
+        Some(format!("Under {}: {}", column.behaviour, step_count(step)))
     });
-    sentences.extend(steps.take(1));
+    if let Some(sentence) = failed_step {
+        sentences.push(sentence);
+    }
+
     // Findings that only some behaviours have matter more than the length of an outage.
     let place = if clean.is_empty() || flagged.is_empty() {
         0
     } else {
         sentences.len()
     };
-    sentences.splice(place..place, largest_change(scenario));
+    if let Some(change) = largest_change(scenario) {
+        sentences.insert(place, change);
+    }
     sentences.join(" ")
 }
 
@@ -120,6 +134,7 @@ pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
     sentences.collect()
 }
 
+/// Says how many of a behaviour's runs are flagged, and lists the harm in them.
 fn describe_problems(column: &BehaviourResults) -> String {
     let runs = column.verdicts.total();
     let most = |metric| spread(column, metric).max;
@@ -142,9 +157,9 @@ fn describe_problems(column: &BehaviourResults) -> String {
         (Metric::DuplicateWrites, "", "command", " executed twice"),
         (Metric::Unfinished, "", "command", " unfinished"),
     ] {
-        let some = sum(column, metric);
-        if some > 0 {
-            parts.push(format!("{before}{}{after}", count(some, noun)));
+        let total = sum(column, metric);
+        if total > 0 {
+            parts.push(format!("{before}{}{after}", count(total, noun)));
         }
     }
     if !column.errors.is_empty() {
@@ -153,36 +168,38 @@ fn describe_problems(column: &BehaviourResults) -> String {
             counts(&column.errors)
         ));
     }
+
     let all = count(runs, "run");
     let VerdictCounts {
         clean,
         flagged,
         inconclusive,
     } = column.verdicts;
-    let mut flagged = match (flagged, clean) {
+    let mut verdicts = match (flagged, clean) {
         (0, 0) => format!("{all}, all inconclusive"),
         (0, clean) if clean == runs => format!("no finding in {all}"),
         (0, clean) => format!("no finding in {} of {all}", grouped(clean)),
-        (some, _) => format!("flagged in {} of {all}", grouped(some)),
+        (flagged, _) => format!("flagged in {} of {all}", grouped(flagged)),
     };
     if inconclusive > 0 && inconclusive < runs {
-        flagged.push_str(&format!(", {} inconclusive", grouped(inconclusive)));
+        verdicts.push_str(&format!(", {} inconclusive", grouped(inconclusive)));
     }
+
     if parts.is_empty() {
-        flagged
+        verdicts
     } else {
-        format!("{flagged}: {}", parts.join("; "))
+        format!("{verdicts}: {}", parts.join("; "))
     }
 }
 
 /// Names the checks that flag runs of `column` and none of `other`.
 fn findings_only_in(column: &BehaviourResults, other: &BehaviourResults) -> Vec<String> {
-    let own = column.findings.iter();
-    let own = own.filter(|(check, _)| !other.findings.contains_key(*check));
+    let findings = column.findings.iter();
+    let findings = findings.filter(|(check, _)| !other.findings.contains_key(*check));
     let describe = |(check, found): (_, &CheckFindingCounts)| {
         format!("{check} in {}", count(found.runs, "run"))
     };
-    own.map(describe).collect()
+    findings.map(describe).collect()
 }
 
 /// Returns whether a metric differs from the baseline's significantly and by more than
@@ -206,6 +223,7 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
     if column.verdicts.total() == 1 && costs.is_empty() {
         return format!("One seed cannot show its cost relative to {against}");
     }
+
     let increase = |metric: &Metric| {
         let difference = against_first(column, *metric)?;
         (difference.mean > 0.0 && matters(*metric, column, first)).then(|| {
@@ -220,9 +238,11 @@ fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String 
         })
     };
     costs.extend(COSTS.iter().filter_map(increase));
+    // Only if none of the usual costs has risen are the other metrics worth naming.
     if costs.is_empty() {
         costs.extend(Metric::ALL.iter().filter_map(increase));
     }
+
     let fixed = findings_only_in(first, column).join(", ");
     match (costs.is_empty(), fixed.is_empty()) {
         (false, _) => format!("Its cost relative to {against}: {}", costs.join(", ")),

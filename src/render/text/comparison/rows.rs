@@ -80,9 +80,13 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     for metric in Metric::ALL {
         // An earlier release did not measure every figure, and a zero would be a false claim.
-        if !(columns.iter()).all(|column| column.figures.contains_key(metric.name())) {
+        if !columns
+            .iter()
+            .all(|column| column.figures.contains_key(metric.name()))
+        {
             continue;
         }
+
         let spread = |column: &BehaviourResults| spread(column, metric);
         let unit = metric.unit();
         let mut row = |statistic: &str, cell: &dyn Fn(&BehaviourResults) -> (f64, String)| {
@@ -95,9 +99,11 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         };
         let whole = |n: u64| (n as f64, value(unit, n));
         let average = |n: f64| (n, mean(unit, n));
+
         match statistics_of(metric) {
             MetricAggregation::Share => row("", &|column| {
-                let (part, runs) = (sum(column, metric), column.verdicts.total());
+                let part = sum(column, metric);
+                let runs = column.verdicts.total();
                 (part as f64, share(part, runs))
             }),
             MetricAggregation::Spread => {
@@ -112,6 +118,7 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
             }
             MetricAggregation::Sum => row(", all runs", &|column| whole(sum(column, metric))),
         }
+
         if metric == Metric::WriteOutage {
             rows.extend(client_outages(columns));
             rows.extend(latency_rows(columns));
@@ -139,10 +146,14 @@ fn client_outages(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
         ComparisonRow::new(label, MetricUnit::Nanos, columns.iter().map(of))
     };
     vec![
-        row("read outage, p50", |it| it.client_read_outages.p50),
-        row("read outage, p99", |it| it.client_read_outages.p99),
-        row("write outage, p50", |it| it.client_write_outages.p50),
-        row("write outage, p99", |it| it.client_write_outages.p99),
+        row("read outage, p50", |column| column.client_read_outages.p50),
+        row("read outage, p99", |column| column.client_read_outages.p99),
+        row("write outage, p50", |column| {
+            column.client_write_outages.p50
+        }),
+        row("write outage, p99", |column| {
+            column.client_write_outages.p99
+        }),
     ]
 }
 
@@ -162,26 +173,38 @@ fn latency_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
         ("read", |group| &group.reads),
         ("write", |group| &group.writes),
     ];
+
     let groups = columns.first().map_or(&[][..], |column| &column.groups);
-    let several = groups.len() > 1;
+    let has_several_groups = groups.len() > 1;
     let mut rows = Vec::new();
     for (index, group) in groups.iter().enumerate() {
         for (kind, of) in kinds {
-            let all = columns
+            let services: Vec<_> = columns
                 .iter()
-                .map(|it| it.groups.get(index).map(of).copied());
-            let all: Vec<_> = all.map(Option::unwrap_or_default).collect();
-            if all.iter().all(|service| service.latency.count == 0) {
+                .map(|column| {
+                    column
+                        .groups
+                        .get(index)
+                        .map(of)
+                        .copied()
+                        .unwrap_or_default()
+                })
+                .collect();
+            if services.iter().all(|service| service.latency.count == 0) {
                 continue;
             }
-            let prefix = if several {
+
+            let prefix = if has_several_groups {
                 format!("{}: ", group.group)
             } else {
                 String::new()
             };
-            for (statistic, pick) in latencies.into_iter().chain(several.then_some(outage)) {
+            for (statistic, pick) in latencies
+                .into_iter()
+                .chain(has_several_groups.then_some(outage))
+            {
                 let label = format!("{prefix}{kind} {statistic}");
-                let values = all.iter().map(pick);
+                let values = services.iter().map(pick);
                 rows.push(ComparisonRow::new(label, MetricUnit::Nanos, values));
             }
         }
@@ -224,8 +247,11 @@ pub fn against_first(column: &BehaviourResults, metric: Metric) -> Option<MeanDi
 /// Returns the metrics in which any of `others` differs from the first column.
 pub fn differing_metrics(others: &[BehaviourResults]) -> Vec<Metric> {
     let differs = |metric: &Metric| {
-        let mut all = others.iter().filter_map(|it| against_first(it, *metric));
-        all.any(|d| d.mean != 0.0 || d.low != 0.0 || d.high != 0.0)
+        let mut estimates = others
+            .iter()
+            .filter_map(|column| against_first(column, *metric));
+        estimates
+            .any(|estimate| estimate.mean != 0.0 || estimate.low != 0.0 || estimate.high != 0.0)
     };
     Metric::ALL.into_iter().filter(differs).collect()
 }

@@ -73,7 +73,7 @@ impl PartialEq for RowCause {
     fn eq(&self, other: &RowCause) -> bool {
         let is_same_kind = match (&self.main_phase, &other.main_phase) {
             // A check words one wait differently, depending on whether the run outlasted it.
-            (Some(own), Some(other)) => is_same_obstacle(own, other),
+            (Some(phase), Some(other)) => is_same_obstacle(phase, other),
             (None, None) => self.reason.cause == other.reason.cause,
             (Some(_), None) | (None, Some(_)) => false,
         };
@@ -91,11 +91,11 @@ fn names_its_obstacle(phase: &OutagePhase) -> bool {
         || phase.cause == OutagePhaseCause::RedirectLoop
 }
 
-fn is_same_obstacle(one: &OutagePhase, other: &OutagePhase) -> bool {
-    one.cause == other.cause
-        && one.owner == other.owner
-        && one.setting == other.setting
-        && one.remedy == other.remedy
+fn is_same_obstacle(phase: &OutagePhase, other: &OutagePhase) -> bool {
+    phase.cause == other.cause
+        && phase.owner == other.owner
+        && phase.setting == other.setting
+        && phase.remedy == other.remedy
 }
 
 /// Returns a phase of the obstacle that took the most time. The client's obstacles come first if

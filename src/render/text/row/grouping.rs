@@ -24,13 +24,16 @@ impl<'a> SharedExplanation<'a> {
     pub fn group(rows: &'a [TrialRow], is_wanted: impl Fn(&RowExplanation) -> bool) -> Vec<Self> {
         let mut groups: Vec<Self> = Vec::new();
         for row in rows.iter().sorted_by_key(|row| Reverse(row.severity)) {
-            for own in row.explanations.iter().filter(|own| is_wanted(own)) {
-                match groups
-                    .iter_mut()
-                    .find(|group| own.cause.is_some() && own.cause == group.first().cause)
-                {
-                    Some(group) => group.0.push((&row.name, own)),
-                    None => groups.push(Self::of_one(&row.name, own)),
+            for explanation in row
+                .explanations
+                .iter()
+                .filter(|explanation| is_wanted(explanation))
+            {
+                match groups.iter_mut().find(|group| {
+                    explanation.cause.is_some() && explanation.cause == group.first().cause
+                }) {
+                    Some(group) => group.0.push((&row.name, explanation)),
+                    None => groups.push(Self::of_one(&row.name, explanation)),
                 }
             }
         }
@@ -86,13 +89,17 @@ impl<'a> SharedExplanation<'a> {
 
         let accept = self
             .explanations()
-            .flat_map(|own| &own.accept)
+            .flat_map(|explanation| &explanation.accept)
             .unique()
             .join(" ");
         if !accept.is_empty() {
             facts.push(RowFact::command("accept", &accept));
         }
-        for replay in self.explanations().flat_map(|own| &own.replay).unique() {
+        for replay in self
+            .explanations()
+            .flat_map(|explanation| &explanation.replay)
+            .unique()
+        {
             facts.push(RowFact::command("replay", replay));
         }
         if let Some(keep) = &self.first().keep {
@@ -136,9 +143,12 @@ impl<'a> SharedExplanation<'a> {
     /// A remedy was found for particular rows, so it names them unless it applies to all.
     fn remedies(&self) -> Vec<RowFact> {
         let total = self.names(|_| true).len();
-        let remedies = self.explanations().flat_map(|own| &own.remedies).unique();
+        let remedies = self
+            .explanations()
+            .flat_map(|explanation| &explanation.remedies)
+            .unique();
         let facts = remedies.map(|remedy| {
-            let names = self.names(|own| own.remedies.contains(remedy));
+            let names = self.names(|explanation| explanation.remedies.contains(remedy));
             if names.len() == total {
                 RowFact::prose("remedy", remedy)
             } else {

@@ -27,8 +27,9 @@ impl Abbreviations {
         let nodes = plan.addresses.nodes().map(|(node, _)| node);
         let both = |node| (plan.node_name(node), plan.names().short_node(node));
         let shorter = nodes.map(both).filter(|(full, short)| full != short);
-        let mut names =
-            Vec::from_iter(shorter.map(|(full, short)| (full.to_owned(), short.into())));
+        let mut names: Vec<_> = shorter
+            .map(|(full, short)| (full.to_owned(), short.into()))
+            .collect();
         names.compact_sort_by_key(|(full, _)| std::cmp::Reverse(full.len()));
         Abbreviations { names }
     }
@@ -81,10 +82,11 @@ fn with_short_times(sentence: &str) -> String {
         let is_ambiguous = fraction.len() != 6 && words.any(|other| other == short);
         (!is_ambiguous).then(|| word.replacen(exact, &short, 1))
     };
+
     let mut is_quoted = false;
     let words = sentence.split_inclusive(' ').map(|word| {
         is_quoted ^= word.matches('"').count() % 2 == 1;
-        let short = shorten(word).filter(|_| !is_quoted);
+        let short = if is_quoted { None } else { shorten(word) };
         short.unwrap_or_else(|| word.to_owned())
     });
     words.collect()

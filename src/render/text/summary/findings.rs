@@ -13,6 +13,7 @@ fn period(finding: &Finding) -> Option<(u64, u64)> {
     if let [first, .., last] = &finding.chain[..] {
         return Some((first.at_ns, last.at_ns));
     }
+
     // The periods of the other checks only select the events that led to the finding.
     let is_state = matches!(
         finding.check,
@@ -21,7 +22,10 @@ fn period(finding: &Finding) -> Option<(u64, u64)> {
             | CheckId::StuckClient
             | CheckId::OrphanedReplica
     );
-    let (since, until) = finding.data.as_ref()?.period.filter(|_| is_state)?;
+    if !is_state {
+        return None;
+    }
+    let (since, until) = finding.data.as_ref()?.period?;
     Some((since.nanos(), until.nanos()))
 }
 
@@ -44,10 +48,14 @@ pub fn circumstances(finding: &Finding) -> String {
 
 /// Returns a label, the seed and the harm for a sweep's worst outage and its worst loss.
 pub fn worst_runs(runs: &NotableRuns) -> Vec<(&'static str, &str, String)> {
-    let (outage, loss) = (runs.outage.iter(), runs.loss.iter());
-    let outage = outage.map(|it| ("worst outage", &*it.seed, short_span(it.value)));
-    let loss = loss.map(|it| ("worst loss", &*it.seed, count(it.value, "write")));
-    outage.chain(loss).collect()
+    let mut worst = Vec::new();
+    if let Some(run) = &runs.outage {
+        worst.push(("worst outage", &*run.seed, short_span(run.value)));
+    }
+    if let Some(run) = &runs.loss {
+        worst.push(("worst loss", &*run.seed, count(run.value, "write")));
+    }
+    worst
 }
 
 /// Says why a sweep does not list all of its `flagged` seeds, if some are missing.

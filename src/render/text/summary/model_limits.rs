@@ -115,7 +115,7 @@ const LIMITS: &[ModelLimit] = &[
     ),
     (
         "its dual-channel resync uses one connection, and leaves no gap in the append-only file",
-        |plan| any_node(plan, |it| it.dual_channel_replication_enabled) && stops_node(plan),
+        |plan| any_node(plan, |config| config.dual_channel_replication_enabled) && stops_node(plan),
     ),
     (
         "it loses all unsynced writes when a host goes down",
@@ -132,7 +132,9 @@ const LIMITS: &[ModelLimit] = &[
         },
     ),
     ("its small backlogs need more full resyncs", |plan| {
-        any_node(plan, |it| (1..32 << 10).contains(&it.repl_backlog_size))
+        any_node(plan, |config| {
+            (1..32 << 10).contains(&config.repl_backlog_size)
+        })
     }),
     (
         "it lacks the crash of a Sentinel in a coordinated failover",
@@ -274,8 +276,12 @@ fn any_node(plan: &Plan, test: impl Fn(&Config) -> bool) -> bool {
 }
 
 fn stops_node(plan: &Plan) -> bool {
-    (plan.actions())
-        .any(|it| matches!(it, TimelineAction::Crash(..) | TimelineAction::HostDown(..)))
+    plan.actions().any(|action| {
+        matches!(
+            action,
+            TimelineAction::Crash(..) | TimelineAction::HostDown(..)
+        )
+    })
 }
 
 fn changes_primary(plan: &Plan) -> bool {
@@ -287,7 +293,10 @@ pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String>
     if let Some(problems) = plan.describe_known_problems() {
         return Some(format!("The figures do not apply. {problems}"));
     }
-    if behaviours.iter().all(|it| it.binaries().is_some()) {
+    if behaviours
+        .iter()
+        .all(|behaviour| behaviour.binaries().is_some())
+    {
         return None;
     }
     if let Some(setting) = plan.unsimulated_setting() {
@@ -295,18 +304,25 @@ pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String>
             "The model's figures do not apply: {setting}, which it does not simulate. Use --server."
         ));
     }
+
     let names = plan.real.all_settings().map(|(name, _)| name);
     let ignored = names
         .filter(|name| !is_access_setting(name))
         .unique()
         .join(", ");
-    let ignored = (!ignored.is_empty()).then(|| format!("it ignores {ignored}"));
-    let met = met_limits(plan, behaviours).into_iter();
-    let all = ignored.into_iter().chain(met.map(str::to_owned));
-    let all = all.collect::<Vec<_>>().join("; ");
-    (!all.is_empty()).then(|| {
-        format!("The model may differ from real servers here: {all}. Confirm it with --server.")
-    })
+    let mut reasons = Vec::new();
+    if !ignored.is_empty() {
+        reasons.push(format!("it ignores {ignored}"));
+    }
+    reasons.extend(met_limits(plan, behaviours).into_iter().map(str::to_owned));
+    if reasons.is_empty() {
+        return None;
+    }
+
+    let reasons = reasons.join("; ");
+    Some(format!(
+        "The model may differ from real servers here: {reasons}. Confirm it with --server."
+    ))
 }
 
 #[cfg(test)]

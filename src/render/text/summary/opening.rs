@@ -47,38 +47,11 @@ impl SummaryOpening {
         extensions: &RunExtensions,
     ) -> SummaryOpening {
         let is_explained = !outages::notable(explanation).is_empty();
-        let unsimulated = report
-            .findings
-            .iter()
-            .find(|it| it.check == CheckId::NotSimulated);
-        let mut caveats =
-            Vec::from_iter(unsimulated.map(|it| format!("The result is unknown. {}", it.why)));
-        // A program's failure explains why it did nothing.
-        let has_failed = report.causes.contains_key(CheckId::ProgramFailed.name());
-        let unjudged = report
-            .findings
-            .iter()
-            .find(|finding| finding.check == CheckId::NotJudged && !has_failed);
-        caveats.extend(unjudged.map(|finding| finding.why.clone()));
-        if let Some(stop) = &report.stopped {
-            caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
-        } else if report.commands.issued > 0
-            || !report.causes.contains_key(CheckId::NotJudged.name())
-        {
-            let findings = report.findings.iter();
-            let mut undecided = findings.filter(|it| it.check == CheckId::BudgetExceeded);
-            caveats.extend(
-                undecided
-                    .next()
-                    .map(|it| format!("The result is incomplete. {}", it.why)),
-            );
-        }
-        caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
         let totals = ClientImpactMetrics {
             figures: RunOrSweepMetrics::of_run(report).explained(explanation),
             groups: if is_explained { &[] } else { &report.groups },
             findings: &report.findings_total,
-            lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
+            lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
             examples: &report.findings,
             bounced_clients: extensions.bounced_clients.as_deref(),
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
@@ -92,9 +65,40 @@ impl SummaryOpening {
             is_complete: report.stopped.is_none(),
         };
         SummaryOpening {
-            caveats,
+            caveats: Self::run_caveats(report),
             impact: totals.describe_impact(),
         }
+    }
+
+    /// Returns the reasons why a run's result is unknown or incomplete, and its missed steps.
+    fn run_caveats(report: &RunReport) -> Vec<String> {
+        let first_of = |check: CheckId| {
+            report
+                .findings
+                .iter()
+                .find(|finding| finding.check == check)
+        };
+        let mut caveats = Vec::new();
+        if let Some(finding) = first_of(CheckId::NotSimulated) {
+            caveats.push(format!("The result is unknown. {}", finding.why));
+        }
+
+        // A program's failure explains why it did nothing.
+        let has_failed = report.causes.contains_key(CheckId::ProgramFailed.name());
+        if !has_failed && let Some(finding) = first_of(CheckId::NotJudged) {
+            caveats.push(finding.why.clone());
+        }
+
+        let had_nothing_to_judge =
+            report.commands.issued == 0 && report.causes.contains_key(CheckId::NotJudged.name());
+        if let Some(stop) = &report.stopped {
+            caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
+        } else if !had_nothing_to_judge && let Some(finding) = first_of(CheckId::BudgetExceeded) {
+            caveats.push(format!("The result is incomplete. {}", finding.why));
+        }
+
+        caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
+        caveats
     }
 
     pub fn of_sweep(report: &SweepReport) -> SummaryOpening {
@@ -108,10 +112,50 @@ impl SummaryOpening {
         example: Option<&ExplainedOutage>,
     ) -> SummaryOpening {
         let never_ended = example.is_some_and(|outage| !outage.ended);
+        let totals = ClientImpactMetrics {
+            figures: RunOrSweepMetrics::of_sweep(report),
+            groups: if never_ended { &[] } else { &report.groups },
+            findings: &report.findings,
+            lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
+            examples: &[],
+            bounced_clients: None,
+            lost_pops: count_of_cause(&report.causes, Cause::LostPop)
+                .map_or(0, |count| count.findings),
+            has_real_clients: programs::options(&report.overrides).is_some(),
+            traffic: &[],
+            has_scenario: report.scenario != NO_SCENARIO,
+            has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
+            checks_off: &report.checks_off,
+            real_servers: report.real_servers.as_ref(),
+            is_complete: report.stopped.is_none(),
+        };
+
+        let runs = report.verdicts.total();
+        let flagged = report.verdicts.flagged;
+        let impact = match (runs, flagged) {
+            (0, _) => "No seed was run.".to_owned(),
+            (_, 0) => format!("In {}: {}", count(runs, "run"), totals.describe_impact()),
+            (_, _) => format!(
+                "{} of {} {} flagged ({}). Over all runs: {}",
+                grouped(flagged),
+                count(runs, "run"),
+                was_or_were(flagged),
+                share(flagged, runs),
+                totals.describe_impact()
+            ),
+        };
+        SummaryOpening {
+            caveats: Self::sweep_caveats(report),
+            impact,
+        }
+    }
+
+    /// Returns the reasons why a sweep's result is unknown or incomplete, and its missed steps.
+    fn sweep_caveats(report: &SweepReport) -> Vec<String> {
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
         let unsimulated = report.causes.get(CheckId::NotSimulated.name());
-        if unsimulated.is_some_and(|it| it.contains_key(Cause::KnownProblem.name())) {
+        if unsimulated.is_some_and(|causes| causes.contains_key(Cause::KnownProblem.name())) {
             caveats.push(
                 "The result is unknown, because the scenario has \"known_problems\".".to_owned(),
             );
@@ -120,6 +164,7 @@ impl SummaryOpening {
         } else if report.findings.contains_key(CheckId::NotSimulated.name()) {
             caveats.push("The result is unknown, and the figures do not apply: the runs depend on something that the model does not simulate. Use --server PATH.".to_owned());
         }
+
         if let Some(stop) = &report.stopped {
             let causes = report.causes.get(CheckId::BudgetExceeded.name());
             let cause = causes.and_then(|causes| causes.get(Cause::Stopped.name()));
@@ -132,6 +177,7 @@ impl SummaryOpening {
                 describe_stop(stop)
             ));
         }
+
         let open_questions = [
             (
                 Cause::UnknownInput,
@@ -146,45 +192,21 @@ impl SummaryOpening {
                 "identical requests may hide a duplicate write",
             ),
         ];
-        caveats.extend(open_questions.into_iter().filter_map(|(cause, what)| {
-            let affected = grouped(count_of_cause(&report.causes, cause)?.runs);
-            Some(format!("In {affected} of {}, {what}.", count(runs, "run")))
-        }));
+        for (cause, what) in open_questions {
+            if let Some(tally) = count_of_cause(&report.causes, cause) {
+                let affected = grouped(tally.runs);
+                caveats.push(format!("In {affected} of {}, {what}.", count(runs, "run")));
+            }
+        }
+
         // A step that was never applied matters even if the scenario interrupts it on purpose.
-        let steps = (report.steps.iter()).filter(|it| it.failed > 0 || it.applied == 0);
+        let steps = report
+            .steps
+            .iter()
+            .filter(|step| step.failed > 0 || step.applied == 0);
         let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
-        let totals = ClientImpactMetrics {
-            figures: RunOrSweepMetrics::of_sweep(report),
-            groups: if never_ended { &[] } else { &report.groups },
-            findings: &report.findings,
-            lost_after_wait: count_lost_after_wait(&report.causes, |it| it.findings),
-            examples: &[],
-            bounced_clients: None,
-            lost_pops: count_of_cause(&report.causes, Cause::LostPop)
-                .map_or(0, |count| count.findings),
-            has_real_clients: programs::options(&report.overrides).is_some(),
-            traffic: &[],
-            has_scenario: report.scenario != NO_SCENARIO,
-            has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
-            checks_off: &report.checks_off,
-            real_servers: report.real_servers.as_ref(),
-            is_complete: report.stopped.is_none(),
-        };
-        let flagged = report.verdicts.flagged;
-        let impact = match (runs, flagged) {
-            (0, _) => "No seed was run.".to_owned(),
-            (_, 0) => format!("In {}: {}", count(runs, "run"), totals.describe_impact()),
-            (_, _) => format!(
-                "{} of {} {} flagged ({}). Over all runs: {}",
-                grouped(flagged),
-                count(runs, "run"),
-                was_or_were(flagged),
-                share(flagged, runs),
-                totals.describe_impact()
-            ),
-        };
-        SummaryOpening { caveats, impact }
+        caveats
     }
 
     /// Returns all paragraphs in the order in which they are read.
@@ -211,13 +233,16 @@ fn was_or_were(count: u64) -> &'static str {
 
 /// Says how far a run got and which setting to raise, as the rest of a sentence about the run.
 fn describe_stop(stop: &BudgetExhaustion) -> String {
-    let (at, planned) = (short_span(stop.at_ns), short_span(stop.planned_ns));
+    let at = short_span(stop.at_ns);
+    let planned = short_span(stop.planned_ns);
     let progress = if stop.at_ns < stop.planned_ns {
         format!("stopped at {at} of {planned}")
     } else {
         format!("stopped at {at}, with commands still open")
     };
-    let (setting, limit) = (&stop.setting, grouped(stop.limit));
+
+    let setting = &stop.setting;
+    let limit = grouped(stop.limit);
     let advice = match stop.unexplained_events {
         None if setting == "budget.max_reconnects" => format!(
             "A server tried over {limit} times to connect to another ({setting}). Check their passwords and ACLs."
@@ -232,6 +257,8 @@ fn describe_stop(stop: &BudgetExhaustion) -> String {
     format!("{progress}. {advice} The figures cover only the part that ran.")
 }
 
+/// Explains the first steps that were not applied, failures first, and counts the others. Steps
+/// that a stopped run never reached are counted separately.
 fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
     let is_cut_off = |step: &&StepReport| was_stopped && step.outcome == StepOutcome::NotReached;
     let missed = steps
@@ -239,6 +266,7 @@ fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
         .filter(|step| step.outcome != StepOutcome::Applied);
     let (cut_off, mut missed): (Vec<&StepReport>, Vec<&StepReport>) = missed.partition(is_cut_off);
     missed.compact_sort_by_key(|step| (!step.failed(), step.may_fail));
+
     let explain = |step: &&StepReport| {
         let what = if step.outcome == StepOutcome::Interrupted {
             "was interrupted"
@@ -258,11 +286,13 @@ fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
             count(unexplained, "more step")
         ));
     }
+
     if !cut_off.is_empty() {
-        let (some, all) = (cut_off.len() as u64, count(steps.len() as u64, "step"));
+        let unreached = cut_off.len() as u64;
+        let all = count(steps.len() as u64, "step");
         paragraphs.push(format!(
-            "{some} of {all} {} not reached.",
-            was_or_were(some)
+            "{unreached} of {all} {} not reached.",
+            was_or_were(unreached)
         ));
     }
     paragraphs
@@ -284,10 +314,10 @@ pub fn step_count(step: &StepSweepSummary) -> String {
         step_name(step.index, &step.action),
         grouped(step.applied),
         count(step.runs, "seed"),
-        example.map_or(String::new(), |it| format!(
+        example.map_or(String::new(), |example| format!(
             " Seed {}: {}",
-            it.seed,
-            Abbreviations::default().apply(&it.reason)
+            example.seed,
+            Abbreviations::default().apply(&example.reason)
         ))
     )
 }
@@ -314,8 +344,10 @@ struct ClientImpactMetrics<'a> {
 }
 
 impl ClientImpactMetrics<'_> {
+    /// Says what the clients experienced: each harm, the outage, and whether writes were lost.
     fn describe_impact(&self) -> String {
-        let (commands, writes) = (self.figures.commands, self.figures.writes);
+        let commands = self.figures.commands;
+        let writes = self.figures.writes;
         if !self.has_scenario {
             return "Only the program's exit code was judged.".to_owned();
         }
@@ -334,11 +366,18 @@ impl ClientImpactMetrics<'_> {
         {
             return "The effect on the clients was not judged.".to_owned();
         }
+
         let counted = |number: u64, noun: &str, rest: &str| {
             (number > 0).then(|| format!("{} {rest}.", count(number, noun)))
         };
         let passive = |number: u64, noun: &str, rest: &str| {
             counted(number, noun, &format!("{} {rest}", was_or_were(number)))
+        };
+        // In an incomplete run, open commands have merely been cut off.
+        let unfinished = if self.is_complete {
+            commands.unfinished
+        } else {
+            0
         };
         let failed = format!("failed ({})", counts(&self.figures.errors));
         let sentences = [
@@ -347,7 +386,7 @@ impl ClientImpactMetrics<'_> {
             passive(writes.duplicated, "write", "executed twice"),
             self.describe_bounces(),
             counted(commands.failed, "command", &failed),
-            counted(commands.unfinished, "command", "never finished").filter(|_| self.is_complete),
+            counted(unfinished, "command", "never finished"),
             counted(
                 self.lost_pops,
                 "pop",
@@ -362,6 +401,7 @@ impl ClientImpactMetrics<'_> {
             passive(found(CheckId::Linearizability), "key", "not linearizable"),
         ];
         let mut sentences: Vec<String> = sentences.into_iter().flatten().collect();
+
         if sentences.is_empty() {
             // The wire does not show what a real library has told its caller.
             let served = if self.has_real_clients {
@@ -373,9 +413,11 @@ impl ClientImpactMetrics<'_> {
         }
         sentences.extend(traffic);
         sentences.extend(self.describe_outage());
+
         if self.checks_off.contains(&CheckId::LostWrite) {
             sentences.push("The check for lost writes is off.".to_owned());
-        } else if (self.real_servers)
+        } else if self
+            .real_servers
             .is_some_and(|real| real.not_judged.contains(&CheckId::LostWrite))
         {
             sentences.push("Lost writes cannot be judged.".to_owned());
@@ -443,7 +485,8 @@ impl ClientImpactMetrics<'_> {
             |of: fn(&ClientGroupReport) -> u64| self.groups.iter().map(of).max().unwrap_or(0);
         let writes = longest(|group| group.writes.longest_outage_ns);
         let reads = longest(|group| group.reads.longest_outage_ns);
-        let (write_span, read_span) = (short_span(writes), short_span(reads));
+        let write_span = short_span(writes);
+        let read_span = short_span(reads);
         match (writes, reads) {
             (0, 0) => None,
             (_, 0) => Some(format!("Writes were unavailable for up to {write_span}.")),

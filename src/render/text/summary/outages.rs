@@ -53,23 +53,27 @@ pub struct SharedOutage<'a> {
 pub fn distinct(explanation: &RunExplanation) -> Vec<SharedOutage<'_>> {
     let mut all: Vec<SharedOutage<'_>> = Vec::new();
     for outage in notable(explanation) {
-        match all
+        if let Some(shared) = all
             .iter_mut()
             .find(|shared| is_part_of(outage, shared.longest))
         {
-            Some(shared) => shared.others.push(outage),
-            None => all.push(SharedOutage {
-                longest: outage,
-                others: Vec::new(),
-                other_role: (explanation.outages.iter()).find(|it| {
-                    outage.of_consumer
-                        && !it.of_consumer
-                        && it.client == outage.client
-                        && it.ended
-                        && (outage.since_ns..outage.until_ns).contains(&it.until_ns)
-                }),
-            }),
+            shared.others.push(outage);
+            continue;
         }
+
+        // While a client is down as a consumer, its other commands may have recovered.
+        let other_role = explanation.outages.iter().find(|other| {
+            outage.of_consumer
+                && !other.of_consumer
+                && other.client == outage.client
+                && other.ended
+                && (outage.since_ns..outage.until_ns).contains(&other.until_ns)
+        });
+        all.push(SharedOutage {
+            longest: outage,
+            others: Vec::new(),
+            other_role,
+        });
     }
     all
 }
@@ -82,11 +86,11 @@ fn percent_of(outage: &ExplainedOutage, percent: u64) -> u64 {
 fn is_part_of(part: &ExplainedOutage, whole: &ExplainedOutage) -> bool {
     let tolerance = percent_of(whole, TOLERANCE_PERCENT);
     // A stored result has a phase's reason only as a sentence, which names the client's own group.
-    let is_same_reason = |own: &str, other: &str| {
-        let mut words = own.split(' ').zip_longest(other.split(' '));
+    let is_same_reason = |reason: &str, other: &str| {
+        let mut words = reason.split(' ').zip_longest(other.split(' '));
         words.all(|pair| {
-            pair.both().is_some_and(|(own, other)| {
-                own == other || (own == part.group && other == whole.group)
+            pair.both().is_some_and(|(word, other)| {
+                word == other || (word == part.group && other == whole.group)
             })
         })
     };
@@ -163,7 +167,8 @@ pub fn headline(outage: &ExplainedOutage) -> String {
 
 /// Describes coinciding outages, of which the first is the longest. `scope` follows their length.
 fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
-    let (outage, mut text) = (outages[0], describe_length(outages, scope));
+    let outage = outages[0];
+    let mut text = describe_length(outages, scope);
     if outage.idle_ns() > 0 && outage.ended {
         text += &format!(
             " That leaves out {} without such a request.",
@@ -190,6 +195,7 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
     text
 }
 
+/// Returns the sentence that says who was affected, from when and for how long.
 fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
     let outage = outages[0];
     let commands = match (outage.of_consumer, outage.of_writes) {
@@ -203,14 +209,16 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
     };
     let shard = outage.shard.as_deref().map(QuotedName);
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));
-    let groups = join_names(
-        &outages
-            .iter()
-            .map(|it| it.spread.map_or(&it.group, |_| &it.client).clone())
-            .collect_vec(),
-    );
-    let (since, length) = (short_time(outage.since_ns), length_of(outage));
+    // An outage with a spread is that of its slowest client, and not of the whole group.
+    let names = outages.iter().map(|outage| match outage.spread {
+        Some(_) => outage.client.clone(),
+        None => outage.group.clone(),
+    });
+    let groups = join_names(&names.collect_vec());
+    let since = short_time(outage.since_ns);
+    let length = length_of(outage);
     let subject = format!("{commands} of {groups}{shard}");
+
     if outage.not_retried {
         return format!(
             "{subject} became unavailable at {since}. {} did not try again before the run ended, so the length of this outage is unknown.",
@@ -218,32 +226,41 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
         );
     }
     if !outage.ended {
-        let part = client_part(outage, MIN_EXPLAINED_NS)
-            .filter(|_| outage.owned_ns(Owner::Client) >= MIN_EXPLAINED_NS);
-        let part = part.map_or(String::new(), |part| {
-            format!(" It lasted {length}, including {part} after the servers had recovered.")
-        });
+        let part = match client_part(outage, MIN_EXPLAINED_NS) {
+            Some(part) if outage.owned_ns(Owner::Client) >= MIN_EXPLAINED_NS => {
+                format!(" It lasted {length}, including {part} after the servers had recovered.")
+            }
+            _ => String::new(),
+        };
         return format!("{subject} never recovered from an outage that began at {since}.{part}");
     }
+
     let is_exact = outages.iter().all(|other| length_of(other) == length);
     let bound = if is_exact { "" } else { "up to " };
-    let part = client_part(outage, MIN_EXPLAINED_NS)
-        .filter(|_| scope.is_empty())
-        .map_or(String::new(), |part| {
+    let part = match client_part(outage, MIN_EXPLAINED_NS) {
+        Some(part) if scope.is_empty() => {
             format!(", including {part} after the servers had recovered")
-        });
+        }
+        _ => String::new(),
+    };
     format!("{subject} were unavailable for {bound}{length}{scope}, from {since}{part}.")
 }
 
 /// Returns one sentence about an outage that one explanation dominates, if that is long or a loop.
 pub fn main_cause(outage: &ExplainedOutage) -> Option<String> {
     const MIN_NS: u64 = 5_000_000_000;
-    let (phase, nanos, _) = outage.totals().into_iter().max_by_key(|it| it.1)?;
-    let (length, why) = (short_span(outage.length_ns()), &phase.why);
+    let (phase, nanos, _) = outage
+        .totals()
+        .into_iter()
+        .max_by_key(|(_, nanos, _)| *nanos)?;
+    let length = short_span(outage.length_ns());
+    let why = &phase.why;
     let is_loop = phase.cause == OutagePhaseCause::RedirectLoop && is_notable(outage);
     let is_known = ![OutagePhaseCause::Unexplained, OutagePhaseCause::Idle].contains(&phase.cause)
         && !outage.not_retried;
-    (is_known && (nanos >= MIN_NS || is_loop) && nanos > outage.length_ns() / 2)
+    let is_dominant = nanos > outage.length_ns() / 2;
+    let is_worth_naming = nanos >= MIN_NS || is_loop;
+    (is_known && is_dominant && is_worth_naming)
         .then(|| format!("For most of an outage of {length}, {why}."))
 }
 
@@ -257,21 +274,32 @@ pub fn rows(outage: &ExplainedOutage, most: Option<usize>) -> Vec<(u64, String)>
     longest.compact_sort_by_key(|index| Reverse(totals[*index].1));
     longest.retain(|index| totals[*index].1 >= min_ns);
     if let Some(most) = most.filter(|most| longest.len() > *most) {
+        // One row is left for the shorter phases.
         longest.truncate(most - 1);
     }
-    let (mut rows, mut rest) = (Vec::new(), (0, 0));
+
+    let mut rows = Vec::new();
+    let mut shorter_ns = 0;
+    let mut shorter_phases = 0;
     for (index, (phase, nanos, periods)) in totals.into_iter().enumerate() {
         if !longest.contains(&index) {
-            rest = (rest.0 + nanos, rest.1 + periods);
+            shorter_ns += nanos;
+            shorter_phases += periods;
             continue;
         }
-        let setting = phase.setting.as_ref();
         let mut text = phase.why.clone();
-        text.extend((periods > 1).then(|| format!(", on {}", count(periods, "occasion"))));
-        text.extend(setting.map(|setting| format!(" ({setting})")));
+        if periods > 1 {
+            text += &format!(", on {}", count(periods, "occasion"));
+        }
+        if let Some(setting) = &phase.setting {
+            text += &format!(" ({setting})");
+        }
         rows.push((nanos, text));
     }
-    rows.extend((rest.1 > 0 && rest.0 >= min_ns).then(|| (rest.0, count(rest.1, "shorter phase"))));
+
+    if shorter_phases > 0 && shorter_ns >= min_ns {
+        rows.push((shorter_ns, count(shorter_phases, "shorter phase")));
+    }
     rows
 }
 

@@ -57,14 +57,14 @@ pub fn folded_text(names: impl IntoIterator<Item = impl Display>) -> String {
 
 /// Returns the words that follow a `verdict` which `--fail-on` has changed to `deciding`.
 pub fn excuse(fail_on: Option<&[Owner]>, verdict: Verdict, deciding: Verdict) -> String {
-    let owners = fail_on.filter(|_| deciding != verdict);
-    owners.map_or(String::new(), |owners| {
-        format!(
+    match fail_on {
+        Some(owners) if deciding != verdict => format!(
             ", but {} for --fail-on {}",
             deciding.name(),
             owner_names(owners)
-        )
-    })
+        ),
+        _ => String::new(),
+    }
 }
 
 /// Returns the part of an outage in which a correct client would have been served, if it is known
@@ -88,7 +88,7 @@ pub fn contrast(finding: &Finding, outage: &ExplainedOutage) -> Option<String> {
     let imposed = outage
         .owned_ns(Owner::Scenario)
         .saturating_sub(outage.idle_ns());
-    let began = finding.chain.first().map_or(finding.at_ns, |it| it.at_ns);
+    let began = finding.chain.first().map_or(finding.at_ns, |hop| hop.at_ns);
     let differ = finding.owner() == Owner::Servers
         && (outage.since_ns..=outage.until_ns).contains(&began)
         && imposed > outage.length_ns() / 2;

@@ -63,7 +63,7 @@ pub(super) fn describe(traffic: &ClientTraffic) -> impl Iterator<Item = String> 
         .unjudged_repeats
         .iter()
         .sorted_by_key(|repeat| repeat.kind)
-        .dedup_by(|one, other| one.kind == other.kind)
+        .dedup_by(|first, second| first.kind == second.kind)
         .map(|repeat| repeat.why.clone());
     sentences.into_iter().flatten().chain(repeats)
 }

@@ -41,15 +41,14 @@ pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) ->
 
 /// Names an access setting that may be why real servers did not recover.
 fn suspected_access_setting(plan: &Plan, report: &RunReport) -> Option<String> {
-    let setting = plan
-        .access_restriction()
-        .filter(|_| report.real_servers.is_some())?;
+    report.real_servers.as_ref()?;
+    let setting = plan.access_restriction()?;
     let checks = [CheckId::NoPrimary, CheckId::OrphanedReplica];
-    report
+    let did_not_recover = report
         .findings
         .iter()
-        .any(|it| checks.contains(&it.check))
-        .then(|| format!("Check whether this setting hinders the recovery: {setting}."))
+        .any(|finding| checks.contains(&finding.check));
+    did_not_recover.then(|| format!("Check whether this setting hinders the recovery: {setting}."))
 }
 
 /// Warns if a restart has lost writes that Valkey's default save points might have kept.
@@ -69,7 +68,7 @@ fn missing_save_points(plan: &Plan, report: &RunReport) -> Option<String> {
         && report
             .findings
             .iter()
-            .any(|it| it.cause == Cause::Restart.name());
+            .any(|finding| finding.cause == Cause::Restart.name());
     let warning = "A scenario without \"save\" takes no periodic snapshots. For Valkey's default, \
                    add --set 'save=3600 1 300 100 60 10000'.";
     applies.then(|| warning.to_owned())
@@ -77,11 +76,17 @@ fn missing_save_points(plan: &Plan, report: &RunReport) -> Option<String> {
 
 /// Returns the warnings that follow from the scenario and its programs.
 pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
-    let mut warnings = Vec::from_iter(model_limits::warning(plan, versions.simulated));
+    let mut warnings: Vec<_> = model_limits::warning(plan, versions.simulated)
+        .into_iter()
+        .collect();
     warnings.extend(ignored_sentinels(plan));
     warnings.extend(programs::warnings(&plan.program_reports()));
     // Real servers have their own versions, whatever the scenario names.
-    if versions.simulated.iter().all(|it| it.binaries().is_some()) {
+    if versions
+        .simulated
+        .iter()
+        .all(|behaviour| behaviour.binaries().is_some())
+    {
         return warnings;
     }
     warnings.extend(default_version(plan, versions));
@@ -156,7 +161,7 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
         group
             .start
             .iter()
-            .all(|it| plan.addresses.node(*it).is_some())
+            .all(|address| plan.addresses.node(*address).is_some())
     };
     let groups = plan.groups.iter().enumerate();
     let ignoring = groups.filter_map(move |(index, group)| {
@@ -165,12 +170,14 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
         }
         Some((preset_of(plan, index)?.name, format!("\"{}\"", group.name)))
     });
+
     let mut by_preset: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (name, group) in ignoring {
         by_preset.entry(name).or_default().push(group);
     }
     by_preset.into_iter().map(|(name, groups)| {
-        let fix = preset(&format!("{name}-sentinel")).map_or("sentinel-aware", |it| it.name);
+        let fix =
+            preset(&format!("{name}-sentinel")).map_or("sentinel-aware", |preset| preset.name);
         format!(
             "The clients {} use the preset \"{name}\", which never asks the Sentinels for the \
              primary. If your application does, set \"policy\": \"{fix}\".",
@@ -198,13 +205,13 @@ fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<Stri
     if plan.sentinel.is_none() || !plan.written["sentinel"]["version"].is_null() {
         return None;
     }
-    let own = plan.nodes.iter().filter_map(|node| node.behaviour);
+    let of_nodes = plan.nodes.iter().filter_map(|node| node.behaviour);
     let mut servers = versions
         .simulated
         .iter()
         .copied()
-        .chain(own)
-        .map(|it| it.base.name());
+        .chain(of_nodes)
+        .map(|behaviour| behaviour.base.name());
     let older = servers.find(|name| major_version(name).is_some_and(|major| major < 9))?;
     Some(format!(
         "The Sentinels ran as 9.0, the default, and the servers as {older}. Set \
@@ -222,22 +229,31 @@ fn version_number(version: &str) -> &str {
     version.strip_prefix("redis-").unwrap_or(version)
 }
 
+/// Warns of each version that the user named, if the model runs another version in its place.
 fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
-    let own = plan.written["behaviour"].as_str();
-    let own =
-        own.filter(|_| versions.requested.is_empty() && versions.simulated == [plan.behaviour]);
+    // The scenario's version counts only if the command line has not replaced it.
+    let uses_scenario_version =
+        versions.requested.is_empty() && versions.simulated == [plan.behaviour];
+    let of_scenario = if uses_scenario_version {
+        plan.written["behaviour"].as_str()
+    } else {
+        None
+    };
     let nodes = plan.written["nodes"].as_array().into_iter().flatten();
     let of_nodes = nodes.filter_map(|node: &Value| node["behaviour"].as_str());
     let requested = versions.requested.iter().map(|name| name.trim());
+
     let mut warnings = Vec::new();
-    for name in requested.chain(own).chain(of_nodes) {
+    for name in requested.chain(of_scenario).chain(of_nodes) {
         let version = name.split('+').next().unwrap_or(name);
         let version = version.split(" but ").next().unwrap_or(version);
         let canonical = rebound_sim::valkey::canonical_version(version);
         let version = canonical.as_deref().unwrap_or(version);
-        let Some(simulated) = Behaviour::named(version).map(|it| it.base.name()) else {
+        let Some(simulated) = Behaviour::named(version).map(|behaviour| behaviour.base.name())
+        else {
             continue;
         };
+
         // `8.1` stands for all of its patch releases, and `7.2` asks for no particular one.
         let contains = |series: &str, release: &str| {
             let patch = version_number(release).strip_prefix(version_number(series));
@@ -249,6 +265,7 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
         {
             continue;
         }
+
         let warning = format!(
             "Version {version} is simulated as {simulated}, so differences between them are not \
              modelled. Name \"{simulated}\" to confirm; `rebound behaviours` lists all versions."
@@ -282,6 +299,7 @@ fn used_parameters(
             _ => &[],
         });
     }
+
     let had_outage = group.reads.clients_with_outage + group.writes.clients_with_outage > 0;
     if had_outage && writes.duplicated > 0 {
         used.extend(["on_timeout", "timeout_resends"]);
