@@ -29,14 +29,16 @@ pub fn outage_strips(
     for &(seed, [old, new]) in seeds {
         table.row(
             [seed.to_string(), describe(old), describe(new)]
-                .map(|it| Cell::text(&it))
+                .map(|text| Cell::text(&text))
                 .into(),
         );
     }
+
+    // The axis spans at least one millisecond.
     let end = seeds
         .iter()
-        .flat_map(|it| it.1)
-        .map(|it| it.outage_ns)
+        .flat_map(|(_, samples)| samples)
+        .map(|sample| sample.outage_ns)
         .fold(1_000_000, u64::max) as f64;
     let caption = markup!(
         "{} Each dot is the outage of one seed. A red one never ended.",
@@ -49,11 +51,10 @@ pub fn outage_strips(
         below: Markup::default(),
         id: None,
     };
+
     figure(&frame, |width| {
-        let (mut svg, right) = (
-            Svg::new(width.units(), 2.0 * STRIP + 26.0),
-            width.units() - EDGE,
-        );
+        let mut svg = Svg::new(width.units(), 2.0 * STRIP + 26.0);
+        let right = width.units() - EDGE;
         for (build, label) in builds.into_iter().enumerate() {
             let top = STRIP * build as f64;
             svg.text(
@@ -68,6 +69,7 @@ pub fn outage_strips(
                 (width.units(), STRIP - 20.0),
                 "",
             );
+
             for (seed, sample) in seeds.iter().map(|(seed, pair)| (seed, pair[build])) {
                 let (class, share) = if sample.recovered {
                     ("writes", sample.outage_ns as f64 / end)
@@ -87,6 +89,7 @@ pub fn outage_strips(
                 );
             }
         }
+
         axis::draw_x_ticks(
             &mut svg,
             2.0 * STRIP,

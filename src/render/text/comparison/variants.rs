@@ -44,15 +44,18 @@ const SIDE_EFFECTS: [Metric; 7] = [
 ];
 
 fn name(metric: Metric) -> &'static str {
-    let column = COLUMNS.iter().position(|it| *it == metric);
+    let column = COLUMNS.iter().position(|column| *column == metric);
     column.map_or(metric.words(), |index| HEADS[index])
 }
 
 /// Returns the scenarios, their behaviours and the seeds.
 pub fn title(report: &CompareReport) -> String {
-    let columns = report.scenarios.iter().flat_map(|it| &it.behaviours);
-    let behaviours = columns.map(|it| &it.behaviour).unique().join(", ");
-    let scenarios = report.scenarios.iter().map(|it| &it.scenario);
+    let columns = report
+        .scenarios
+        .iter()
+        .flat_map(|scenario| &scenario.behaviours);
+    let behaviours = columns.map(|column| &column.behaviour).unique().join(", ");
+    let scenarios = report.scenarios.iter().map(|scenario| &scenario.scenario);
     let scenarios = scenarios.unique().join(", ");
     format!("{scenarios} under {behaviours}, seeds {}", report.seeds)
 }
@@ -73,8 +76,12 @@ pub fn rows(variants: &VariantComparison) -> Vec<ComparisonRow> {
             Some(_) => format!("{rank}. {}", row.label),
             None => row.label.clone(),
         },
-        cells: COLUMNS.map(|it| format_cell(it, row.figure(it))).to_vec(),
-        values: (COLUMNS.map(|it| row.figure(it).map_or(0.0, |it| it.mean))).to_vec(),
+        cells: COLUMNS
+            .map(|metric| format_cell(metric, row.figure(metric)))
+            .to_vec(),
+        values: COLUMNS
+            .map(|metric| row.figure(metric).map_or(0.0, |figure| figure.mean))
+            .to_vec(),
     };
     variants.rows.iter().enumerate().map(row).collect()
 }
@@ -121,7 +128,8 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
         Some((_, change)) => {
             let best = &variants.rows[1];
             let metrics = COLUMNS.into_iter().chain([Metric::DuplicateWrites]);
-            let worse = metrics.filter(|it| best.effect(*it) == Some(VariantMetricVerdict::Higher));
+            let worse =
+                metrics.filter(|metric| best.effect(*metric) == Some(VariantMetricVerdict::Higher));
             let trade_off = match &*worse.map(name).join(", ") {
                 "" => String::new(),
                 worse => format!(" This is a trade-off, since it increases: {worse}."),
@@ -139,24 +147,33 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
 /// Returns the sentences that compare the variant at `index` with the baseline. `verbose` covers
 /// every metric, and adds the interval of each difference.
 pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<String> {
-    let (first, row) = (&variants.rows[0], &variants.rows[index]);
+    let first = &variants.rows[0];
+    let row = &variants.rows[index];
     let metrics = if verbose {
         Metric::ALL.to_vec()
     } else {
         [&COLUMNS[..], &SIDE_EFFECTS].concat()
     };
+
     let describe = |metric: Metric| {
-        let (before, after) = (first.figure(metric)?, row.figure(metric)?);
-        let [from, to] = [before, after].map(|it| mean(metric.unit(), it.mean));
-        let interval = (after.against_first.filter(|_| verbose))
-            .map_or_else(String::new, |it| format!(" ({})", difference(metric, it)));
+        let before = first.figure(metric)?;
+        let after = row.figure(metric)?;
+        let from = mean(metric.unit(), before.mean);
+        let to = mean(metric.unit(), after.mean);
+        let interval = match after.against_first {
+            Some(estimate) if verbose => format!(" ({})", difference(metric, estimate)),
+            _ => String::new(),
+        };
         Some(format!("{} {from} to {to}{interval}", name(metric)))
     };
     let list = |heading: &str, effect: VariantMetricVerdict, among: &[Metric]| {
-        let affected = among.iter().filter(|it| row.effect(**it) == Some(effect));
-        let items: Vec<String> = affected.filter_map(|it| describe(*it)).collect();
+        let affected = among
+            .iter()
+            .filter(|metric| row.effect(**metric) == Some(effect));
+        let items: Vec<String> = affected.filter_map(|metric| describe(*metric)).collect();
         (!items.is_empty()).then(|| format!("{heading}: {}.", items.join(", ")))
     };
+
     let change = row.change.as_ref();
     let higher = change.map_or("Higher", |_| "Measured cost");
     let uncertain = if verbose { &metrics[..] } else { &COLUMNS };
@@ -171,6 +188,7 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
     if effects.is_empty() {
         effects.push(format!("No difference from {}.", first.label));
     }
+
     if let Some(change) = change {
         effects.insert(0, change.description.clone());
         effects.push(format!("Cost: {}", change.cost));
@@ -199,11 +217,11 @@ fn describe_runbook(runbook: &Runbook) -> Vec<String> {
 
 /// Returns a sentence for each reason why changes were not ranked.
 pub fn discarded(variants: &VariantComparison) -> Vec<String> {
-    let all = variants.search.iter().flat_map(|it| &it.discarded);
-    let reasons: BTreeSet<&str> = all.clone().map(|it| it.reason.as_str()).collect();
+    let all = variants.search.iter().flat_map(|search| &search.discarded);
+    let reasons: BTreeSet<&str> = all.clone().map(|change| change.reason.as_str()).collect();
     let sentence = |reason: &str| {
-        let changes = all.clone().filter(|it| it.reason == reason);
-        let labels = changes.map(|it| &it.label).join("; ");
+        let changes = all.clone().filter(|change| change.reason == reason);
+        let labels = changes.map(|change| &change.label).join("; ");
         format!("Not ranked ({reason}): {labels}.")
     };
     reasons.into_iter().map(sentence).collect()
@@ -217,7 +235,10 @@ pub fn instructions(
     // From the end, so that an edit does not shift the indices of those that remain.
     let edits = change.timeline.iter().rev().map(|edit| {
         let mut lines: Vec<String> = edit.steps.iter().map(|step| format!("{step},")).collect();
-        lines.last_mut().map(String::pop);
+        // The last step has no comma after it.
+        if let Some(last) = lines.last_mut() {
+            last.pop();
+        }
         (format!("Replace timeline[{}] with:", edit.index), lines)
     });
     let mut instructions: Vec<(String, Vec<String>)> = edits.collect();
@@ -225,6 +246,7 @@ pub fn instructions(
         let field = r#""closes_connections": true"#.to_owned();
         instructions.push(("Set in each health_check:".to_owned(), vec![field]));
     }
+
     if let Some(baseline) = report.scenarios.first()
         && let Some(column) = baseline.behaviours.first()
     {
@@ -260,16 +282,19 @@ pub fn caveats(report: &CompareReport, variants: &VariantComparison) -> Vec<Stri
                 step.index,
                 step.action,
                 count(step.failed, "run"),
-                step.example.as_ref().map_or("", |it| &it.reason)
+                step.example.as_ref().map_or("", |example| &example.reason)
             ));
         } else if column.verdicts.inconclusive > 0 {
             let runs = count(column.verdicts.inconclusive, "inconclusive run");
             caveats.push(format!("{}: the figures include {runs}.", row.label));
         }
-        let rules = column.not_compared.as_deref();
-        let rules = rules.map(|what| format!("{}.", unvalidated(what)));
-        let unmentioned = rules.filter(|it| !caveats.contains(it));
-        caveats.extend(unmentioned);
+
+        if let Some(what) = &column.not_compared {
+            let caveat = format!("{}.", unvalidated(what));
+            if !caveats.contains(&caveat) {
+                caveats.push(caveat);
+            }
+        }
     }
     caveats
 }
