@@ -31,9 +31,12 @@ impl AnnouncedAddresses<'_> {
     /// Returns an IP address, or the DNS name for which `address` stands.
     pub(crate) fn host(self, address: Addr) -> String {
         let dns = self.config.plan.dns();
-        match dns.record_at(address).filter(|_| self.is_direct) {
-            Some(record) => dns.records[record].name.clone(),
-            None => self.socket(address).ip().to_string(),
+        if self.is_direct
+            && let Some(record) = dns.record_at(address)
+        {
+            dns.records[record].name.clone()
+        } else {
+            self.socket(address).ip().to_string()
         }
     }
 
@@ -106,10 +109,14 @@ impl ServerAddresses {
 
     /// Returns the `REBOUND_*` environment variables of a client program.
     pub fn variables(&self, plan: &Plan) -> Vec<(String, String)> {
-        let join = |all: &[NamedListenAddress]| {
-            let addresses: Vec<String> = all.iter().map(|it| it.address.to_string()).collect();
+        let join = |servers: &[NamedListenAddress]| {
+            let addresses: Vec<String> = servers
+                .iter()
+                .map(|server| server.address.to_string())
+                .collect();
             addresses.join(",")
         };
+
         let always = [
             ("REBOUND_MODE", self.mode.to_owned()),
             ("REBOUND_HOST", self.start.ip().to_string()),
@@ -119,6 +126,7 @@ impl ServerAddresses {
             ("REBOUND_SERVICE", plan.sentinel_service().to_owned()),
             ("REBOUND_SECONDS", format!("{:.3}", self.seconds)),
         ];
+
         let password = plan
             .password
             .clone()
@@ -127,6 +135,7 @@ impl ServerAddresses {
                     .required_password
             })
             .map(|password| ("REBOUND_PASSWORD", password));
+
         let all = always.into_iter().chain(password);
         all.map(|(name, value)| (name.to_owned(), value)).collect()
     }
@@ -142,20 +151,24 @@ pub(crate) fn host_name_variables(config: &SessionConfig) -> [(String, String); 
             .listeners()
             .filter(|(address, _)| is_listed(*address));
         let texts: Vec<String> = listed
-            .map(|(it, _)| format!("{}:{}", host(it), port(it)))
+            .map(|(address, _)| format!("{}:{}", host(address), port(address)))
             .collect();
         texts.join(",")
     };
+
     [
         ("REBOUND_HOST", host(config.start())),
         ("REBOUND_PORT", port(config.start()).to_string()),
         (
             "REBOUND_NODES",
-            join(&|it| usize::from(it.0) < plan.nodes.len()),
+            join(&|address| usize::from(address.0) < plan.nodes.len()),
         ),
         (
             "REBOUND_SENTINELS",
-            join(&|it| plan.sentinels().any(|id| plan.sentinel_address(id) == it)),
+            join(&|address| {
+                plan.sentinels()
+                    .any(|id| plan.sentinel_address(id) == address)
+            }),
         ),
     ]
     .map(|(name, value)| (name.to_owned(), value))

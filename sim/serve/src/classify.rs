@@ -116,8 +116,10 @@ pub(crate) fn is_subscription(kind: CommandKind) -> bool {
 pub(crate) fn channels_of(kind: CommandKind, args: &[Arg]) -> Option<&[Arg]> {
     if matches!(kind, CommandKind::Publish | CommandKind::SPublish) {
         args.get(1..2)
+    } else if is_subscription(kind) {
+        args.get(1..)
     } else {
-        args.get(1..).filter(|_| is_subscription(kind))
+        None
     }
 }
 
@@ -158,7 +160,7 @@ pub(crate) fn describe_at_real_node<'a>(
     modelled: Option<CommandKind>,
     args: &'a [Arg],
 ) -> (CommandKind, Vec<&'a Arg>) {
-    let words = Vec::from_iter(args.iter().map(|arg| &**arg));
+    let words: Vec<&[u8]> = args.iter().map(|arg| &**arg).collect();
     let entry = catalog.and_then(|catalog| catalog.describe(&words));
 
     // `FUNCTION LOAD` is no housekeeping like `SCRIPT LOAD`: it is a write, which a replica refuses.
@@ -176,9 +178,11 @@ pub(crate) fn describe_at_real_node<'a>(
         None if args.len() > 1 => CommandKind::OtherWrite,
         Some(_) | None => CommandKind::Unknown,
     });
+
     let keys = match entry.and_then(|entry| entry.keys) {
         Some(positions) => positions.into_iter().map(|index| &args[index]).collect(),
-        None => Vec::from_iter(first_key(args).filter(|_| is_data_command(kind))),
+        None if is_data_command(kind) => first_key(args).into_iter().collect(),
+        None => Vec::new(),
     };
     (kind, keys)
 }
@@ -202,7 +206,10 @@ fn first_key(args: &[Arg]) -> Option<&Arg> {
     match &*args.first()?.to_keyword() {
         "xread" | "xreadgroup" => stream_option(args, "streams"),
         "blmpop" | "bzmpop" | "eval" | "evalsha" | "fcall" => {
-            args.get(3).filter(|_| args[2].to_integer() != Some(0))
+            // The second argument is the number of keys.
+            let key = args.get(3)?;
+            let has_keys = args[2].to_integer() != Some(0);
+            has_keys.then_some(key)
         }
         "bitop" | "lmpop" | "zdiff" | "zinter" | "zmpop" | "zunion" => args.get(2),
         _ => args.get(1),

@@ -55,10 +55,14 @@ impl SessionConfig {
         group: Option<&str>,
     ) -> Result<SessionConfig, String> {
         let groups: Vec<&str> = plan.groups.iter().map(|group| &*group.name).collect();
-        let group = group.map_or(Ok(0), |name| {
-            let place = groups.iter().position(|group| *group == name);
-            place.ok_or_else(|| no_such("group", "groups", name, &groups))
-        })?;
+        let group = match group {
+            Some(name) => {
+                let index = groups.iter().position(|group| *group == name);
+                index.ok_or_else(|| no_such("group", "groups", name, &groups))?
+            }
+            None => 0,
+        };
+
         if plan.changes_addresses() {
             return Err(format!(
                 "{} restarts a node at another address, and serve gives each node one port: remove \"address\"",
@@ -83,6 +87,7 @@ impl SessionConfig {
                 plan.name
             ));
         }
+
         let listeners = plan.nodes.len() + plan.names.len() + plan.sentinels().count();
         Ok(SessionConfig {
             ports: (FIRST_PORT..).take(listeners).collect(),
@@ -124,7 +129,7 @@ impl SessionConfig {
     pub(crate) fn program_count(&self) -> usize {
         self.plan
             .programs()
-            .map_or(0, |it| self.plan.groups.len() - it.first_group)
+            .map_or(0, |programs| self.plan.groups.len() - programs.first_group)
     }
 
     /// Returns the IP address and port by which servers and the resolver know an address.
@@ -138,7 +143,9 @@ impl SessionConfig {
     /// Returns the address behind a loopback port or a simulated socket address.
     pub(crate) fn address_at(&self, to: SocketAddrV4) -> Option<Addr> {
         let mut addresses = self.listeners().map(|(address, _)| address);
-        addresses.find(|it| self.socket(*it) == to.into() || self.simulated_socket(*it) == to)
+        addresses.find(|address| {
+            self.socket(*address) == to.into() || self.simulated_socket(*address) == to
+        })
     }
 
     /// Returns the node or host name at which clients start.

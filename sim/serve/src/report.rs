@@ -54,6 +54,7 @@ pub struct RealClientStats {
 }
 
 impl WireTrafficReport {
+    /// Sums up each client's connections, error replies and commands.
     pub(crate) fn of(
         config: &SessionConfig,
         all: &ClientCommands,
@@ -65,6 +66,7 @@ impl WireTrafficReport {
         };
         let mut clients: Vec<RealClientStats> =
             all.clients.by_program.iter().flatten().map(named).collect();
+
         for (connection, owner) in all.facts.connections.iter().zip(&all.clients.owners) {
             let client = &mut clients[*owner];
             client.requests += u64::from(connection.requests);
@@ -79,10 +81,12 @@ impl WireTrafficReport {
                 client.library.get_or_insert(format!("{library}{version}"));
             }
         }
+
         for ((connection, code), count) in &all.facts.error_replies {
             let client = &mut clients[all.clients.owners[*connection as usize]];
             *client.error_replies.entry(code.clone()).or_default() += count;
         }
+
         let mut served: Vec<Vec<Time>> = vec![Vec::new(); clients.len()];
         for command in &all.commands {
             let last = all.facts.attempt(command.last);
@@ -90,23 +94,32 @@ impl WireTrafficReport {
             let [hops, _] = all.chains.get(&command.last).copied().unwrap_or_default();
             client.hops += u64::from(hops);
             client.longest_chain = client.longest_chain.max(hops);
-            served[all.owner_of(last)].extend(last.is_served().then_some(last.ended));
+            if last.is_served() {
+                served[all.owner_of(last)].push(last.ended);
+            }
         }
+
+        // A client's last gap lasts until it leaves.
         let histories = served.into_iter().zip(&all.departures);
-        for (client, (mut times, left)) in clients.iter_mut().zip(histories) {
-            times.push(left.at);
+        for (client, (mut times, departure)) in clients.iter_mut().zip(histories) {
+            times.push(departure.at);
             times.sort_unstable();
             let gaps = times
                 .windows(2)
                 .map(|pair| pair[1].since(pair[0]).as_nanos());
             client.longest_gap_ns = gaps.max().unwrap_or(0);
         }
+
         let checks = &config.plan.checks;
-        let is_on = checks.stale_read.enabled || checks.linearizability.enabled;
+        let checks_history = checks.stale_read.enabled || checks.linearizability.enabled;
         WireTrafficReport {
             clients,
             unknown_commands,
-            keys_not_judged: if is_on { all.history.left_out } else { 0 },
+            keys_not_judged: if checks_history {
+                all.history.left_out
+            } else {
+                0
+            },
         }
     }
 }

@@ -116,9 +116,10 @@ pub enum ServeEndReason {
 
 /// Checks that the steps are in order and refer only to existing listeners and connections.
 pub(crate) fn check(steps: &[TimedClientSocketAction], listeners: usize) -> Result<(), String> {
-    let (mut latest, mut opened) = (0, 0);
-    for (place, step) in steps.iter().enumerate() {
-        let wrong = |what: String| Err(format!("steps[{place}]: {what}"));
+    let mut latest = 0;
+    let mut opened = 0;
+    for (index, step) in steps.iter().enumerate() {
+        let wrong = |what: String| Err(format!("steps[{index}]: {what}"));
         if step.at_ns < latest {
             return wrong(format!(
                 "at_ns is {}: expected {latest} or later",
@@ -126,6 +127,7 @@ pub(crate) fn check(steps: &[TimedClientSocketAction], listeners: usize) -> Resu
             ));
         }
         latest = step.at_ns;
+
         match &step.action {
             ClientAction::Open { to, .. } if usize::from(*to) >= listeners => {
                 return wrong(format!(

@@ -12,27 +12,29 @@ pub(super) fn write_evidence(
     args: &[Arg],
     reply: &RespToken,
 ) -> Option<WriteEvidence> {
-    if !kind.may_change_data()
-        || matches!(
-            (reply.kind, &*reply.text),
-            (b'-' | b'!', _) | (b'+', b"QUEUED")
-        )
-    {
+    let is_error_or_queued = matches!(
+        (reply.kind, &*reply.text),
+        (b'-' | b'!', _) | (b'+', b"QUEUED")
+    );
+    if !kind.may_change_data() || is_error_or_queued {
         return None;
     }
-    let has_result = !reply.is_null()
-        && !matches!(
-            (reply.kind, &*reply.text),
-            (b':' | b'*' | b'%' | b'~', b"0")
-        );
+
+    let is_zero_or_empty = matches!(
+        (reply.kind, &*reply.text),
+        (b':' | b'*' | b'%' | b'~', b"0")
+    );
+    let has_result = !reply.is_null() && !is_zero_or_empty;
+
     // `HSET` counts only the new fields in its reply, but it stores all. `FLUSHALL` may save a
     // snapshot, which resets the server's count of changes.
     if ["hset", "hmset", "flushall"]
         .iter()
-        .any(|it| args[0].is_keyword(it))
+        .any(|name| args[0].is_keyword(name))
     {
         return Some(WriteEvidence::Certain);
     }
+
     if !WriteEvidence::is_in_reply(kind) {
         return Some(if has_result {
             WriteEvidence::Likely
@@ -40,6 +42,8 @@ pub(super) fn write_evidence(
             WriteEvidence::Unlikely
         });
     }
+
+    // A `SET` has its options after the command's name, the key and the value.
     let has_option = |name| args.iter().skip(3).any(|arg| arg.is_keyword(name));
     let wrote = match &*args[0].to_keyword() {
         "incr" | "incrby" | "decr" | "decrby" | "getset" => true,

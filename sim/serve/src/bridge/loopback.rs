@@ -16,7 +16,9 @@ pub(super) fn encode_request(config: &SessionConfig, args: &[Arg]) -> Vec<u8> {
         // The client sent something that is not RESP. This gets it the same kind of answer.
         return b"*not-resp\r\n".to_vec();
     }
-    let (words, mut bytes) = (with_simulated_addresses(config, args), Vec::new());
+
+    let words = with_simulated_addresses(config, args);
+    let mut bytes = Vec::new();
     RespFrame::array(words.into_iter().map(RespFrame::Bulk)).encode(RespVersion::Resp2, &mut bytes);
     bytes
 }

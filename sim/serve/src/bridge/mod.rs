@@ -244,6 +244,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         effects.push((ClientId(machine as u32), effect));
     }
 
+    /// Registers a real client's new connection, and dials `address` in the simulated network.
     fn open(
         &mut self,
         address: Addr,
@@ -253,20 +254,27 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
     ) {
         let conn = self.connections.len() as u32;
         let sentinel = self.config.plan.sentinel_listening(address);
-        let server_kind = sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel);
+        let server_kind = if sentinel.is_some() {
+            ServerKind::Sentinel
+        } else {
+            ServerKind::Node
+        };
         let (program, process) = origin.map(|origin| (origin.index, origin.process)).unzip();
         let process = process.or_else(|| *self.config.processes.get(conn as usize)?);
         self.observer
             .on_dial((address, server_kind), port, program, process);
+
         let is_direct = origin.is_some_and(|origin| origin.is_direct);
         let mut reader = RequestReader::new(self.config.behaviour);
         if self.is_real && is_direct {
             reader.accept_any_length();
         }
+
         let mut client = ServerSideClientState::new(conn + 1, address, port);
-        if let Some(program) = program.filter(|_| is_direct) {
+        if is_direct && let Some(program) = program {
             client.ip = program_ip(program);
         }
+
         self.connections.push(BridgedConnection {
             is_direct,
             reader: Some(reader),
@@ -281,6 +289,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             postponed: Vec::new(),
         });
         self.size += size_of::<(BridgedConnection, ObservedConnection)>();
+
         self.emit(conn, Effect::Dial(ConnSlot(conn), address), effects);
     }
 
@@ -339,6 +348,7 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
 
     fn step(&mut self, now: Time, effects: &mut Effects) {
         self.observer.now = now;
+
         match self.frontend.take_step(now) {
             BridgeStep::Client(action) => self.apply_action(action, effects),
             BridgeStep::Open(to, origin) => self.open(to, origin.port, Some(origin), effects),
@@ -352,12 +362,12 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
             }
             BridgeStep::Read { conn, count } => self.observer.on_read(conn, count),
             BridgeStep::HalfClose { conn, is_stopping } => {
-                let by = if is_stopping {
+                let cause = if is_stopping {
                     ConnectionCloseCause::End
                 } else {
                     ConnectionCloseCause::Client
                 };
-                self.connections[conn as usize].half_closed_by = Some(by);
+                self.connections[conn as usize].half_closed_by = Some(cause);
             }
             BridgeStep::Abandon(conn) => self.close(conn, ConnectionCloseCause::End, effects),
             BridgeStep::Event(program, event) => {

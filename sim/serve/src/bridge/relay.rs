@@ -102,58 +102,70 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         server: &ReplyingRealServer<'_>,
     ) -> Vec<RealReply> {
         let connection = &mut self.connections[conn as usize];
-        let (is_direct, mut relay) = (connection.is_direct, std::mem::take(&mut connection.relay));
+        let is_direct = connection.is_direct;
+        let mut relay = std::mem::take(&mut connection.relay);
         let at_sentinel = self.observer.connection(conn).server_kind == ServerKind::Sentinel;
         relay.partial.extend(bytes);
-        let (mut replies, mut used) = (Vec::new(), 0);
+
+        let mut replies = Vec::new();
+        let mut used = 0;
         while let Some((mut frame, length)) = split_reply(&relay.partial[used..]) {
-            let asked = relay
+            // Match the frame with the oldest open request, unless the server pushed it.
+            let args = relay
                 .pending
                 .front()
                 .map_or(&[][..], |(_, call)| &self.requests[call].args);
-            let is = |names: &[&str]| {
-                asked
-                    .first()
+            let is_one_of = |names: &[&str]| {
+                args.first()
                     .is_some_and(|arg| names.iter().any(|name| arg.is_keyword(name)))
             };
-            let names_servers = at_sentinel || is(&["cluster", "role", "info"]);
-            let pushed = relay.subscriber.is_pushed(&frame, asked);
-            let answered = (!pushed).then(|| relay.pending.pop_front()).flatten();
+            let names_servers = at_sentinel || is_one_of(&["cluster", "role", "info"]);
+            let is_pushed = relay.subscriber.is_pushed(&frame, args);
+            let answered = if is_pushed {
+                None
+            } else {
+                relay.pending.pop_front()
+            };
+
             if let Some((_, call)) = answered {
-                let evidence = match (frame[0].kind, &frame[0].text[..]) {
-                    (b'+', b"QUEUED") => ExecutionEvidence::Queued,
-                    (b'-' | b'!' | b'_', _) | (b':', b"0") | (b'*', b"-1") => {
-                        ExecutionEvidence::NoEffect
-                    }
-                    _ => ExecutionEvidence::Executed,
-                };
-                let found = relay.reader.read(asked.iter().map(|arg| &**arg), evidence);
-                relay.interventions.extend(found);
+                let evidence = execution_evidence(&frame[0]);
+                let interventions = relay.reader.read(args.iter().map(|arg| &**arg), evidence);
+                relay.interventions.extend(interventions);
                 self.record_evidence(call, &frame, &mut relay.last_slot);
                 self.record_execution(call, &frame, &mut relay);
             }
-            let error = (frame[0].kind == b'-')
-                .then(|| (server.read_error)(&String::from_utf8_lossy(&frame[0].text)));
+
+            let is_error = frame[0].kind == b'-';
+            let error = if is_error {
+                (server.read_error)(&String::from_utf8_lossy(&frame[0].text))
+            } else {
+                None
+            };
+
             // Values that merely look like an address belong to the application.
-            let bytes = if !is_direct && (names_servers || error.is_some()) {
+            let bytes = if !is_direct && (names_servers || is_error) {
                 loopback::rewrite_reply(self.config, &mut frame);
                 join(&frame)
             } else {
-                relay.partial[used + std::mem::take(&mut relay.sent_ahead)..used + length].to_vec()
+                let start = used + std::mem::take(&mut relay.sent_ahead);
+                relay.partial[start..used + length].to_vec()
             };
             used += length;
             self.size += bytes.len();
+
+            // Keep the head of the frame, and the first failure in the rest.
             let failure = frame.drain(frame.len().min(KEPT_TOKENS)..).find(is_failure);
-            frame.extend(failure);
+            if let Some(failure) = failure {
+                frame.push(failure);
+            }
             relay.incoming.push_back(OutputPiece { bytes, frame });
+
             replies.push(match answered {
-                Some((request, call)) => (
-                    Some(request),
-                    error.flatten().unwrap_or(Reply::Module(call)),
-                ),
+                Some((request, call)) => (Some(request), error.unwrap_or(Reply::Module(call))),
                 None => (None, Reply::Ok),
             });
         }
+
         relay.partial.drain(..used);
         self.connections[conn as usize].relay = relay;
         replies
@@ -269,11 +281,23 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         counts: impl Iterator<Item = i64>,
     ) {
         let request = &self.requests[&call];
-        if request.kind == CommandKind::Wait
-            && let counts @ [_, ..] = &Vec::from_iter(counts)[..]
-        {
-            self.observer
-                .on_wait_counted(call, is_wait_satisfied(&request.args, counts));
+        if request.kind != CommandKind::Wait {
+            return;
         }
+
+        let counts: Vec<i64> = counts.collect();
+        if !counts.is_empty() {
+            self.observer
+                .on_wait_counted(call, is_wait_satisfied(&request.args, &counts));
+        }
+    }
+}
+
+/// Returns what the first token of a reply shows about the execution of its request.
+fn execution_evidence(header: &RespToken) -> ExecutionEvidence {
+    match (header.kind, &header.text[..]) {
+        (b'+', b"QUEUED") => ExecutionEvidence::Queued,
+        (b'-' | b'!' | b'_', _) | (b':', b"0") | (b'*', b"-1") => ExecutionEvidence::NoEffect,
+        _ => ExecutionEvidence::Executed,
     }
 }

@@ -71,8 +71,11 @@ fn closest_requests(requests: &[ReplicatingRequest], unit: &ReplicationUnit) -> 
     let words: BTreeSet<&Arg> = unit.iter().flatten().collect();
 
     (0..requests.len()).max_set_by_key(|index| {
-        let own = &requests[*index].words;
-        own.iter().filter(|word| words.contains(word)).count()
+        let request_words = &requests[*index].words;
+        request_words
+            .iter()
+            .filter(|word| words.contains(word))
+            .count()
     })
 }
 

@@ -45,15 +45,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         if let Reply::Error(error) = reply {
             return self.send(conn, &RespFrame::Error(error.text()[1..].to_owned()));
         }
+
         let message = if let Reply::Published(message) = reply {
             self.model.store.messages.get(&message).cloned()
         } else if let Reply::Sentinel(answer) = reply {
-            event(
-                self.connections[conn as usize]
-                    .client
-                    .announced(self.config),
-                answer,
-            )
+            let client = &self.connections[conn as usize].client;
+            event(client.announced(self.config), answer)
         } else {
             None
         };
@@ -61,12 +58,16 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return;
         };
         self.size += size_of::<(u64, u64)>();
+
+        // A publisher gets its own copy after the reply to its `PUBLISH`.
         let connection = &mut self.connections[conn as usize];
         if let Reply::Published(message) = reply
             && let Some(frames) = connection.client.own_messages.remove(&message)
         {
-            return connection.postponed.extend(frames);
+            connection.postponed.extend(frames);
+            return;
         }
+
         for frame in connection.mode.deliveries(&channel, &text) {
             self.send(conn, &frame);
         }
@@ -77,6 +78,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let unanswered = &mut self.connections[conn as usize].unanswered;
         let call = unanswered.pop_front().expect("each reply has a request");
         self.awaited_requests -= usize::from(self.is_awaited(call));
+
         let summary = if self.is_real {
             let frame = self.deliver_relayed(conn);
             self.observe_wait(call, frame.iter().filter_map(RespToken::to_integer));
@@ -93,6 +95,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             if let RespFrame::Integer(count) = frame {
                 self.observe_wait(call, [count].into_iter());
             }
+
             self.send(conn, &frame);
             let postponed = &mut self.connections[conn as usize].postponed;
             for message in std::mem::take(postponed) {
@@ -100,8 +103,10 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             }
             nested_failure(&frame).unwrap_or(&frame).summary()
         };
+
         self.observer.on_reply(call, reply, &summary);
-        let (connection, kind) = (&self.connections[conn as usize], self.requests[&call].kind);
+        let connection = &self.connections[conn as usize];
+        let kind = self.requests[&call].kind;
         let is_last = connection.unanswered.is_empty();
         let delivered = DeliveredReply {
             connection: conn,
@@ -111,10 +116,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             is_last,
         };
         self.frontend.on_reply(&self.observer, &delivered);
+
         // The model executes a queued request at `EXEC`.
         if reply != Reply::Queued {
             self.requests.remove(&call);
         }
+
         // A real server's own FIN follows, but stored sessions end the connection with the reply.
         let awaits_fin = self.is_real && self.connections[conn as usize].is_direct;
         if connection.is_quitting && is_last && !awaits_fin {
@@ -128,10 +135,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             // `EXEC` may have prepared its result already.
             return RespFrame::Status("QUEUED");
         }
+
         let prepared = self.take_prepared(call);
         if let Some(mode) = prepared.mode {
             self.connections[conn as usize].mode = mode;
         }
+
         match (prepared.frame, reply) {
             (Some(frame), _) => frame,
             (None, Reply::Array(_)) => {

@@ -79,28 +79,32 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             }
             return;
         }
+
         let connection = &mut self.connections[conn as usize];
         let is_unchanged = self.is_real && connection.is_direct;
-        let (mut reader, mut rest) = (connection.reader.take(), bytes);
-        reader.iter_mut().for_each(|reader| reader.feed(bytes));
-        while let Some(parser) = reader
-            .as_mut()
-            .filter(|_| !self.connections[conn as usize].is_quitting)
-            && let Some(request) = parser.request().transpose()
-        {
-            let unread = request.as_ref().map_or(0, |_| parser.unread());
-            let (piece, later) = rest.split_at(rest.len() - unread);
-            self.request(conn, thread, request, is_unchanged.then_some(piece));
-            rest = later;
+        let mut reader = connection.reader.take();
+        let mut rest = bytes;
+        if let Some(parser) = &mut reader {
+            parser.feed(bytes);
+            while !self.connections[conn as usize].is_quitting
+                && let Some(request) = parser.request().transpose()
+            {
+                // A protocol error takes all the remaining bytes.
+                let unread = if request.is_ok() { parser.unread() } else { 0 };
+                let (piece, later) = rest.split_at(rest.len() - unread);
+                self.request(conn, thread, request, is_unchanged.then_some(piece));
+                rest = later;
+            }
         }
+
         let connection = &mut self.connections[conn as usize];
-        connection.reader = reader.filter(|_| !connection.is_quitting);
+        connection.reader = if connection.is_quitting { None } else { reader };
+
         // The model ignores an incomplete request, but it stays in the send buffer until it arrives.
         if connection.is_direct && !rest.is_empty() {
-            connection
-                .relay
-                .outgoing
-                .extend(is_unchanged.then(|| rest.to_vec()));
+            if is_unchanged {
+                connection.relay.outgoing.push_back(rest.to_vec());
+            }
             self.forward(conn, opaque_message(rest));
         }
     }
@@ -114,36 +118,49 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         request: Result<Vec<Arg>, String>,
         last_piece: Option<&[u8]>,
     ) {
-        let (args, error) =
-            request.map_or_else(|error| (Vec::new(), Some(error)), |args| (args, None));
-        // The model and the recording of a session keep the arguments.
-        let kept = args.iter().filter(|_| last_piece.is_none());
-        self.size += REQUEST_BYTES + kept.map(Arg::size).sum::<usize>();
-        let (observed, connection) = (
-            self.observer.connection(conn),
-            &mut self.connections[conn as usize],
-        );
+        let (args, error) = match request {
+            Ok(args) => (args, None),
+            Err(error) => (Vec::new(), Some(error)),
+        };
+        self.size += REQUEST_BYTES;
+        if last_piece.is_none() {
+            // The model and the recording of a session keep the arguments.
+            self.size += args.iter().map(Arg::size).sum::<usize>();
+        }
+
+        let observed = self.observer.connection(conn);
+        let connection = &mut self.connections[conn as usize];
         if observed.closed.is_some() || connection.is_quitting {
             return;
         }
-        let (spec, store) = (lookup(&args, observed.server_kind), &mut self.model.store);
+
+        // Find the command's kind and keys. A real node's command table overrides the model's.
+        let spec = lookup(&args, observed.server_kind);
+        let store = &mut self.model.store;
         let mut kind = spec.map_or(CommandKind::Unknown, |spec| store.request_kind(spec, &args));
-        let mut keys = Vec::from_iter(spec.into_iter().flat_map(|spec| spec.keys.of(&args)));
-        let routed = keys
-            .iter()
-            .filter(|_| !self.is_real && self.config.plan.cluster.is_some());
-        let key_ids = routed.filter_map(|key| store.key(0, key)).collect();
+        let mut keys: Vec<&Arg> = spec.iter().flat_map(|spec| spec.keys.of(&args)).collect();
+        let is_modelled_cluster = !self.is_real && self.config.plan.cluster.is_some();
+        let key_ids = if is_modelled_cluster {
+            keys.iter().filter_map(|key| store.key(0, key)).collect()
+        } else {
+            Vec::new()
+        };
         if self.is_real && observed.server_kind == ServerKind::Node {
             (kind, keys) =
                 describe_at_real_node(self.catalog.as_deref(), spec.map(|_| kind), &args);
         }
+
+        // Channels take the place of keys, but only sharded ones belong to a slot.
         let channels = channels_of(kind, &args);
         let has_slot = channels.is_none() || kind.is_sharded_pubsub();
-        let keys = channels.map_or(keys, Vec::from_iter);
-        let slot = keys
-            .first()
-            .filter(|_| has_slot)
-            .map(|key| HashSlot::of(key));
+        if let Some(channels) = channels {
+            keys = channels.iter().collect();
+        }
+        let slot = match keys.first() {
+            Some(key) if has_slot => Some(HashSlot::of(key)),
+            _ => None,
+        };
+
         let expects_reply = !self.is_real || connection.reply_mode.admit(&args);
         let sent = SentRequest {
             connection: conn,
@@ -156,17 +173,20 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         };
         let call = self.observer.on_request(&sent);
         connection.is_quitting = args.is_empty() || kind == CommandKind::Quit || is_http(&args);
+
         if self.is_real {
-            let piece = last_piece.map_or_else(
-                || loopback::encode_request(self.config, &args),
-                <[u8]>::to_vec,
-            );
-            let silent = (!expects_reply).then(|| opaque_message(&piece));
-            connection.relay.outgoing.push_back(piece);
-            if let Some(message) = silent {
+            let piece = match last_piece {
+                Some(piece) => piece.to_vec(),
+                None => loopback::encode_request(self.config, &args),
+            };
+            if !expects_reply {
+                let message = opaque_message(&piece);
+                connection.relay.outgoing.push_back(piece);
                 return self.forward(conn, message);
             }
+            connection.relay.outgoing.push_back(piece);
         }
+
         connection.unanswered.push_back(call);
         let sent_at = self.observer.now;
         let open = OpenRequest {
@@ -181,8 +201,10 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         };
         self.requests.insert(call, open);
         self.awaited_requests += usize::from(self.is_awaited(call));
+
         // The tag lets the trace name the request until its command is known.
-        let (tag, command) = (RequestTag::command(call.0), Command::Module(kind, call));
+        let tag = RequestTag::command(call.0);
+        let command = Command::Module(kind, call);
         self.forward(conn, Message::Request(Request { tag, command }));
         if let Some(error) = error {
             self.prepare(

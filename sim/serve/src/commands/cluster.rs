@@ -37,15 +37,17 @@ pub(super) fn keyslot(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
     Ok(RespFrame::number(HashSlot::of(&call.args[2]).0))
 }
 
+/// `CLUSTER SLOTS`: each range of slots, followed by its primary and then its replicas.
 pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let members = cluster_info(node)?.members;
     let Reply::Topology(topology) = node.call(Command::ClusterSlots) else {
         unreachable!("a node of a cluster has slots to tell");
     };
+
     // Several nodes may announce one name.
-    let described = |endpoint: &Addr, is_replica: bool| {
-        let there = members.iter().filter(|member| member.endpoint == *endpoint);
-        let member = there.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
+    let describe_node = |endpoint: &Addr, is_replica: bool| {
+        let candidates = members.iter().filter(|member| member.endpoint == *endpoint);
+        let member = candidates.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
         let port = RespFrame::number(call.announced().port(*endpoint));
         let mut fields = vec![
             RespFrame::text(call.announced().host(*endpoint)),
@@ -57,23 +59,27 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         }
         Some(RespFrame::Array(fields))
     };
-    Ok(RespFrame::array(node.topology(topology).iter().map(
-        |range| {
-            let ends = [range.first.0, range.last.0]
-                .map(RespFrame::number)
-                .into_iter();
-            let replicas = range.replicas.iter().filter_map(|at| described(at, true));
-            RespFrame::array(ends.chain(described(&range.primary, false)).chain(replicas))
-        },
-    )))
+
+    let ranges = node.topology(topology).iter().map(|range| {
+        let ends = [range.first.0, range.last.0].map(RespFrame::number);
+        let primary = describe_node(&range.primary, false);
+        let replicas = range
+            .replicas
+            .iter()
+            .filter_map(|endpoint| describe_node(endpoint, true));
+        RespFrame::array(ends.into_iter().chain(primary).chain(replicas))
+    });
+    Ok(RespFrame::array(ranges))
 }
 
+/// `CLUSTER SHARDS`: the slots and the nodes of each shard, as this node knows them.
 pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let mut shards: BTreeMap<NodeId, Vec<ReportedClusterNode>> = BTreeMap::new();
     for member in cluster_info(node)?.members {
         shards.entry(member.shard).or_default().push(member);
     }
-    let described = |member: &ReportedClusterNode| {
+
+    let describe_node = |member: &ReportedClusterNode| {
         let health = match (member.failed, member.replica_of, member.offset) {
             (true, ..) => "fail",
             (false, Some(_), 0) => "loading",
@@ -99,12 +105,13 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             ("health", RespFrame::text(health)),
         ])
     };
+
     Ok(RespFrame::array(shards.iter().map(|(shard, members)| {
         let slots = members.iter().flat_map(|member| &member.slots);
         let ends = slots.flat_map(|slots| [slots.first.0, slots.last.0]);
         let mut fields = vec![
             ("slots", RespFrame::array(ends.map(RespFrame::number))),
-            ("nodes", RespFrame::array(members.iter().map(described))),
+            ("nodes", RespFrame::array(members.iter().map(describe_node))),
         ];
         if call.server.behaviour.base >= BaseVersion::V9_1 {
             fields.push(("id", RespFrame::text(cluster_id(*shard))));
@@ -115,7 +122,8 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 /// `clusterGenNodeDescription`. The bus port and both ping times are always zero.
 pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (cluster_info, (myself, _)) = (cluster_info(node)?, node.connection());
+    let cluster_info = cluster_info(node)?;
+    let (myself, _) = node.connection();
     let mut text = String::new();
     for member in &cluster_info.members {
         let flags = [
@@ -133,13 +141,16 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             member.epoch,
             if member.connected { "" } else { "dis" },
         );
-        text.extend(member.slots.iter().map(|slots| {
+
+        for slots in &member.slots {
             if slots.first == slots.last {
-                format!(" {}", slots.first.0)
+                text += &format!(" {}", slots.first.0);
             } else {
-                format!(" {slots}")
+                text += &format!(" {slots}");
             }
-        }));
+        }
+
+        // Only the node's own line shows the slots that are migrating or importing.
         if member.node == myself {
             for (arrow, moving) in [
                 ("->-", &cluster_info.migrating),
@@ -155,17 +166,20 @@ pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     Ok(RespFrame::Verbatim(text))
 }
 
+/// `CLUSTER INFO`
 pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (cluster_info, (myself, _)) = (cluster_info(node)?, node.connection());
+    let cluster_info = cluster_info(node)?;
+    let (myself, _) = node.connection();
     let members = || cluster_info.members.iter();
-    let slots = |counts: fn(&ReportedClusterNode) -> bool| -> u64 {
+    let slots = |is_counted: fn(&ReportedClusterNode) -> bool| -> u64 {
         let owned = members()
-            .filter(|member| counts(member))
+            .filter(|member| is_counted(member))
             .flat_map(|member| &member.slots);
         owned.map(|slots| u64::from(slots.count())).sum()
     };
-    let own = members().find(|member| member.node == myself);
+    let this_node = members().find(|member| member.node == myself);
     let owners = members().filter(|member| !member.slots.is_empty());
+
     let figures = [
         ("slots_assigned", slots(|_| true)),
         ("slots_ok", slots(|owner| !owner.suspected && !owner.failed)),
@@ -174,8 +188,9 @@ pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
         ("known_nodes", members().count() as u64),
         ("size", owners.count() as u64),
         ("current_epoch", cluster_info.epoch),
-        ("my_epoch", own.map_or(0, |own| own.epoch)),
+        ("my_epoch", this_node.map_or(0, |member| member.epoch)),
     ];
+
     let is_ok = cluster_info.health == ClusterHealth::Ok;
     let mut text = format!("cluster_state:{}\r\n", if is_ok { "ok" } else { "fail" });
     text.extend(figures.map(|(name, figure)| format!("cluster_{name}:{figure}\r\n")));

@@ -64,12 +64,14 @@ impl CommandCall<'_> {
 
     /// `ACLAuthenticateUser`: the only user is `default`.
     fn authenticate(&mut self, user: &[u8], password: &[u8]) -> HandlerResult {
-        let wanted = self.config.plan.password.as_ref();
-        let wanted = wanted.filter(|_| self.server.requirepass);
-        if user != b"default" || wanted.is_some_and(|wanted| wanted.as_bytes() != password) {
+        let configured = self.config.plan.password.as_ref();
+        let is_wrong_password = self.server.requirepass
+            && configured.is_some_and(|expected| expected.as_bytes() != password);
+        if user != b"default" || is_wrong_password {
             let text = "WRONGPASS invalid username-password pair or user is disabled.";
             return Err(CommandError::Usage(text.to_owned()));
         }
+
         self.client.authenticated = true;
         Ok(RespFrame::OK)
     }
@@ -86,6 +88,7 @@ fn attribute(what: &str, value: &Arg) -> Result<Option<Arg>, CommandError> {
     }
 }
 
+/// `HELLO [protover [AUTH username password] [SETNAME clientname]]`
 pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
     let protocol = match call.args.get(1).map(Arg::to_integer) {
         None => call.client.mode.protocol,
@@ -102,7 +105,9 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
             ));
         }
     };
-    let (mut login, mut name) = (None, None);
+
+    let mut login = None;
+    let mut name = None;
     let mut options = call.args.get(2..).unwrap_or_default();
     while let [option, rest @ ..] = options {
         options = match rest {
@@ -122,6 +127,8 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
             }
         };
     }
+
+    // The name and the protocol change only once the client is authenticated.
     if let Some((user, password)) = login {
         call.authenticate(user, password)?;
     }
@@ -135,6 +142,7 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
         call.client.name = name;
     }
     call.client.mode.protocol = protocol;
+
     let is_valkey = call.server.behaviour.base >= BaseVersion::V8_0_0Rc1;
     let server = if is_valkey { "valkey" } else { "redis" };
     let mut fields = vec![
@@ -144,10 +152,13 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
         ("id", id(call)?),
         ("mode", RespFrame::text(call.server_mode())),
     ];
-    fields.extend(call.server.role.map(|role| match role {
-        Role::Primary => ("role", RespFrame::text("master")),
-        Role::Replica => ("role", RespFrame::text("replica")),
-    }));
+    if let Some(role) = call.server.role {
+        let role = match role {
+            Role::Primary => "master",
+            Role::Replica => "replica",
+        };
+        fields.push(("role", RespFrame::text(role)));
+    }
     fields.push(("modules", RespFrame::array([])));
     Ok(RespFrame::Map(fields))
 }

@@ -41,7 +41,8 @@ impl CommandCall<'_> {
     }
 
     pub(super) fn server_section(&self, run_id: &str, port: u16) -> InfoSection {
-        let (base, version) = (self.server.behaviour.base, self.version());
+        let base = self.server.behaviour.base;
+        let version = self.version();
         let mut lines = if base < BaseVersion::V7_2_7 || base.is_redis_after_fork() {
             vec![format!("redis_version:{version}")]
         } else {
@@ -51,6 +52,7 @@ impl CommandCall<'_> {
                 format!("valkey_version:{version}"),
             ]
         };
+
         let prefix = if base < BaseVersion::V8_0_0Rc1 {
             "redis"
         } else {
@@ -79,10 +81,13 @@ impl CommandCall<'_> {
 }
 
 pub(super) fn info(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (replication_info, (id, _)) = (node.replication(), node.connection());
+    let replication_info = node.replication();
+    let (id, _) = node.connection();
     let port = call.announced().port(AddressBook::of(id));
     let in_cluster = u8::from(call.config.plan.cluster.is_some());
-    let (clients, loading) = (replication_info.clients, u8::from(replication_info.loading));
+    let clients = replication_info.clients;
+    let loading = u8::from(replication_info.loading);
+
     Ok(call.sections(&[
         call.server_section(&run_id(id, replication_info.run_id), port),
         ("Clients", vec![format!("connected_clients:{clients}")]),
@@ -97,11 +102,16 @@ pub(super) fn run_id(node: NodeId, process: u32) -> String {
     long_id(u64::from(process) << 16 | u64::from(node.0))
 }
 
+/// Returns the lines of `INFO replication`.
 fn replication(call: &CommandCall, node: &Node, replication_info: &ReplicationInfo) -> Vec<String> {
-    let (server, config, link) = (node.server(), node.config(), replication_info.belief.link);
+    let server = node.server();
+    let config = node.config();
+    let link = replication_info.belief.link;
+
     let mut lines = Vec::new();
     if let Some(primary) = server.primary() {
-        let (is_up, syncing) = (link == LinkState::Up, u8::from(link == LinkState::Sync));
+        let is_up = link == LinkState::Up;
+        let syncing = u8::from(link == LinkState::Sync);
         lines.extend([
             "role:slave".to_owned(),
             format!("master_host:{}", call.announced().host(primary)),
@@ -120,11 +130,12 @@ fn replication(call: &CommandCall, node: &Node, replication_info: &ReplicationIn
     } else {
         lines.push("role:master".to_owned());
     }
+
     lines.push(format!(
         "connected_slaves:{}",
         replication_info.replicas.len()
     ));
-    for (place, replica) in replication_info.replicas.iter().enumerate() {
+    for (index, replica) in replication_info.replicas.iter().enumerate() {
         let host = call.announced().host(replica.address);
         let port = call.announced().port(replica.address);
         let state = if replica.online {
@@ -133,27 +144,30 @@ fn replication(call: &CommandCall, node: &Node, replication_info: &ReplicationIn
             "wait_bgsave"
         };
         lines.push(format!(
-            "slave{place}:ip={host},port={port},state={state},offset={},lag={}",
+            "slave{index}:ip={host},port={port},state={state},offset={},lag={}",
             replica.offset, replica.lag
         ));
     }
-    let (first, second) = server.replids();
-    let second = second.map_or(0, ReplId::word);
+
+    let (replid, replid2) = server.replids();
+    let replid2 = replid2.map_or(0, ReplId::word);
     lines.extend([
         format!(
             "master_failover_state:{}",
             replication_info.belief.failover.name()
         ),
-        format!("master_replid:{}", long_id(first.word().into())),
-        format!("master_replid2:{}", long_id(second.into())),
+        format!("master_replid:{}", long_id(replid.word().into())),
+        format!("master_replid2:{}", long_id(replid2.into())),
         format!("master_repl_offset:{}", server.offset()),
     ]);
     lines
 }
 
+/// `ROLE`: a primary lists its online replicas, and a replica describes its link to the primary.
 pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let replication_info = node.replication();
     let offset = RespFrame::number(node.server().offset());
+
     let Some(primary) = node.server().primary() else {
         let online = replication_info
             .replicas
@@ -170,6 +184,7 @@ pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             RespFrame::array(replicas),
         ]));
     };
+
     let is_up = replication_info.belief.link == LinkState::Up;
     Ok(RespFrame::array([
         RespFrame::text("slave"),

@@ -47,7 +47,8 @@ fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
     let (arity, flags, keys) = spec.map_or((-2, Flags::NONE, KeySpec::None), |spec| {
         (spec.arity, spec.kind.flags(), spec.keys)
     });
-    let named = [
+
+    let flag_table = [
         ("write", flags.any(Flags::WRITE)),
         ("readonly", flags.any(Flags::READ)),
         // redis-py routes by the channel if a command has this flag.
@@ -58,15 +59,21 @@ fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
         ("no_multi", flags.any(Flags::NO_MULTI)),
         ("movablekeys", keys == KeySpec::Counted),
     ];
-    let set = named.into_iter().filter(|(_, set)| *set);
-    let set = RespFrame::Set(set.map(|(flag, _)| RespFrame::Status(flag)).collect());
-    let mut fields = vec![RespFrame::text(name), RespFrame::Integer(arity), set];
+    let set_flags = flag_table.into_iter().filter(|(_, is_set)| *is_set);
+    let flag_names = RespFrame::Set(set_flags.map(|(flag, _)| RespFrame::Status(flag)).collect());
+
+    let mut fields = vec![RespFrame::text(name), RespFrame::Integer(arity), flag_names];
     fields.extend(keys.range().map(RespFrame::Integer));
     fields.push(RespFrame::Set(Vec::new()));
+
+    // 7.0 adds the tips, the key specifications and the subcommands.
     if call.server.behaviour.base >= BaseVersion::V7_0 {
-        let is_own =
-            |spec: &&CommandTableEntry| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
-        let subcommands = call.commands().filter(is_own);
+        let is_subcommand = |spec: &&CommandTableEntry| {
+            spec.name
+                .split_once('|')
+                .is_some_and(|(parent, _)| parent == name)
+        };
+        let subcommands = call.commands().filter(is_subcommand);
         fields.extend([
             RespFrame::Set(Vec::new()),
             RespFrame::Set(key_spec(keys, flags).into_iter().collect()),
@@ -87,7 +94,8 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<RespFrame> {
             ("spec", RespFrame::Map(fields.collect())),
         ])
     };
-    let (index, find) = match keys {
+
+    let (first_index, find_keys) = match keys {
         KeySpec::None => return None,
         KeySpec::Counted => {
             let fields = [("keynumidx", 0), ("firstkey", 1), ("keystep", 1)];
@@ -95,16 +103,18 @@ fn key_spec(keys: KeySpec, flags: Flags) -> Option<RespFrame> {
         }
         KeySpec::One | KeySpec::Two | KeySpec::All | KeySpec::ButLast | KeySpec::Pairs => {
             let [first, last, step] = keys.range();
+            // `lastkey` is relative to the first key, unless it counts from the end.
             let last = if last < 0 { last } else { last - first };
             let fields = [("lastkey", last), ("keystep", step), ("limit", 0)];
             (first, part("range", &fields))
         }
     };
+
     let access = if flags.any(Flags::READ) { "RO" } else { "RW" };
     Some(RespFrame::Map(vec![
         ("flags", RespFrame::Set(vec![RespFrame::Status(access)])),
-        ("begin_search", part("index", &[("index", index)])),
-        ("find_keys", find),
+        ("begin_search", part("index", &[("index", first_index)])),
+        ("find_keys", find_keys),
     ]))
 }
 

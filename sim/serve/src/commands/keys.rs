@@ -68,7 +68,9 @@ pub(super) fn type_of(call: &mut CommandCall, node: &mut Node) -> HandlerResult 
 /// `EXPIRE`, `PEXPIRE`, `EXPIREAT` and `PEXPIREAT`
 pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     const OPTIONS: [&str; 4] = ["nx", "xx", "gt", "lt"];
-    let (key, given) = (&call.args[1], &call.args[3..]);
+
+    let key = &call.args[1];
+    let given = &call.args[3..];
     if let Some(other) = given
         .iter()
         .find(|arg| !OPTIONS.contains(&&*arg.to_keyword()))
@@ -78,8 +80,10 @@ pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             other.for_error_message()
         )));
     }
+
     let [nx, xx, gt, lt] = OPTIONS.map(|option| given.iter().any(|arg| arg.is_keyword(option)));
-    if (nx && (xx || gt || lt)) || (gt && lt) {
+    let conflicts_with_nx = nx && (xx || gt || lt);
+    if conflicts_with_nx || (gt && lt) {
         let which = if nx {
             "NX and XX, GT or LT"
         } else {
@@ -89,17 +93,15 @@ pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             "{which} options at the same time are not compatible"
         )));
     }
-    let at = ExpiryFormat::of(&call.args[0].to_keyword()).instant(
-        call,
-        node,
-        &call.args[2],
-        i64::MIN,
-    )?;
+
+    let format = ExpiryFormat::of(&call.args[0].to_keyword());
+    let expiry = format.instant(call, node, &call.args[2], i64::MIN)?;
     let entry = call.get(node, key).filter(|entry| match entry.expires {
+        // For `GT` and `LT`, a key without an expiry lives forever.
         None => !xx && !gt,
-        Some(before) => !nx && (!gt || at > before) && (!lt || at < before),
+        Some(current) => !nx && (!gt || expiry > current) && (!lt || expiry < current),
     });
-    set_expiry(call, node, entry, Some(at))
+    set_expiry(call, node, entry, Some(expiry))
 }
 
 pub(super) fn persist(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
@@ -140,8 +142,10 @@ fn matching(
 ) -> RespFrame {
     let mut keys = call.all_keys(node);
     keys.retain(|key| {
-        let entry = call.get(node, key).filter(|_| glob::matches(pattern, key));
-        entry.is_some() && of_type.is_none_or(|wanted| wanted.is_keyword(type_name(entry)))
+        let entry = call.get(node, key);
+        entry.is_some()
+            && glob::matches(pattern, key)
+            && of_type.is_none_or(|wanted| wanted.is_keyword(type_name(entry)))
     });
     RespFrame::array(keys.into_iter().map(RespFrame::Bulk))
 }
@@ -155,7 +159,9 @@ pub(super) fn scan(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     if call.args[1].for_error_message().parse::<u64>().is_err() {
         return Err(CommandError::err("invalid cursor"));
     }
-    let (mut pattern, mut of_type) = (&b"*"[..], None);
+
+    let mut pattern = &b"*"[..];
+    let mut of_type = None;
     for pair in call.args[2..].chunks(2) {
         match pair {
             [option, value] if option.is_keyword("match") => pattern = value,
@@ -164,6 +170,7 @@ pub(super) fn scan(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             _ => return Err(ErrorKind::Syntax.into()),
         }
     }
+
     let keys = matching(call, node, pattern, of_type);
     Ok(RespFrame::array([RespFrame::text(0), keys]))
 }
@@ -179,13 +186,16 @@ pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         [how] if how.is_keyword("sync") || how.is_keyword("async") => {}
         _ => return Err(ErrorKind::Syntax.into()),
     }
-    let (own, all) = (call.client.database, call.args[0].is_keyword("flushall"));
-    for database in (0..DATABASES).filter(|database| all || *database == own) {
+
+    let selected = call.client.database;
+    let flushes_all = call.args[0].is_keyword("flushall");
+    for database in (0..DATABASES).filter(|database| flushes_all || *database == selected) {
         call.client.database = database;
         for key in call.all_keys(node) {
             call.remove(node, &key)?;
         }
     }
-    call.client.database = own;
+
+    call.client.database = selected;
     Ok(RespFrame::OK)
 }

@@ -56,10 +56,8 @@ impl ListEnd {
 /// Converts an inclusive range of indexes to positions in the list. Negative indexes count from the
 /// end.
 fn position_range(list: &List, from: i64, to: i64) -> Range<i64> {
-    let (first, length) = (
-        list.first().map_or(0, |(place, _)| *place),
-        list.size() as i64,
-    );
+    let first = list.first().map_or(0, |(position, _)| *position);
+    let length = list.size() as i64;
     let [from, to] = [from, to].map(|index| if index < 0 { index + length } else { index });
     let from = from.clamp(0, length);
     first + from..first + to.saturating_add(1).clamp(from, length)
@@ -86,7 +84,8 @@ fn block(call: &mut CommandCall, keys: &[Arg], timeout_ms: u32) -> HandlerResult
 
 /// `LPUSH` and `RPUSH`
 pub(super) fn push(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (key, end) = (&call.args[1], ListEnd::of(call));
+    let key = &call.args[1];
+    let end = ListEnd::of(call);
     let mut list = call.list(node, key)?;
     for element in &call.args[2..] {
         end.push(&mut list, element);
@@ -134,7 +133,9 @@ pub(super) fn pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 /// `BLPOP` and `BRPOP`
 pub(super) fn blocking_pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let last = call.args.len() - 1;
-    let (keys, timeout_ms) = (&call.args[1..last], timeout(&call.args[last])?);
+    let keys = &call.args[1..last];
+    let timeout_ms = timeout(&call.args[last])?;
+
     for key in keys {
         if let Some(element) = take(call, node, key, ListEnd::of(call), 1)?.pop() {
             return Ok(RespFrame::array(
@@ -142,6 +143,7 @@ pub(super) fn blocking_pop(call: &mut CommandCall, node: &mut Node) -> HandlerRe
             ));
         }
     }
+
     if node.may_block() {
         block(call, keys, timeout_ms)
     } else {
@@ -151,22 +153,25 @@ pub(super) fn blocking_pop(call: &mut CommandCall, node: &mut Node) -> HandlerRe
 
 /// `LMOVE`, `BLMOVE`, `RPOPLPUSH` and `BRPOPLPUSH`
 pub(super) fn lmove(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (source, target) = (&call.args[1], &call.args[2]);
+    let source = &call.args[1];
+    let target = &call.args[2];
     let (from, to, rest) = match &call.args[3..] {
         [from, to, rest @ ..] => (ListEnd::named(from)?, ListEnd::named(to)?, rest),
         rest => (ListEnd::Right, ListEnd::Left, rest),
     };
     let timeout_ms = rest.first().map(timeout).transpose()?;
+
     let mut list = call.list(node, source)?;
     let Some(element) = from.pop(&mut list) else {
-        return match timeout_ms.filter(|_| node.may_block()) {
-            Some(timeout_ms) => block(call, &call.args[1..2], timeout_ms),
-            None => Ok(RespFrame::Null),
+        return match timeout_ms {
+            Some(timeout_ms) if node.may_block() => block(call, &call.args[1..2], timeout_ms),
+            _ => Ok(RespFrame::Null),
         };
     };
+
     if source != target {
-        let left = std::mem::replace(&mut list, call.list(node, target)?);
-        call.update(node, source, ValueObject::List(left))?;
+        let source_list = std::mem::replace(&mut list, call.list(node, target)?);
+        call.update(node, source, ValueObject::List(source_list))?;
     }
     to.push(&mut list, &element);
     call.update(node, target, ValueObject::List(list))?;
@@ -179,10 +184,11 @@ pub(super) fn llen(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 
 /// Returns the list and the positions that `LRANGE` or `LTRIM` selects.
 fn section(call: &CommandCall, node: &mut Node) -> Result<(List, Range<i64>), CommandError> {
-    let (from, to) = (integer(&call.args[2])?, integer(&call.args[3])?);
+    let from = integer(&call.args[2])?;
+    let to = integer(&call.args[3])?;
     let list = call.list(node, &call.args[1])?;
-    let places = position_range(&list, from, to);
-    Ok((list, places))
+    let positions = position_range(&list, from, to);
+    Ok((list, positions))
 }
 
 pub(super) fn lrange(call: &mut CommandCall, node: &mut Node) -> HandlerResult {

@@ -112,12 +112,16 @@ impl CommandCall<'_> {
         checked
     }
 
+    /// Returns the error for an unknown command or subcommand, as the server's version words it.
     fn unknown(&self) -> CommandError {
-        let (name, arguments) = (&self.args[0], &self.args[1..]);
+        let name = &self.args[0];
+        let arguments = &self.args[1..];
         let is_6_2 = self.server.behaviour.base < BaseVersion::V7_0;
-        let mut what = name.to_string().to_ascii_uppercase();
-        let text = if self.server.server_kind().subcommands(name).next().is_some() {
-            let Some(second) = arguments.first() else {
+        let what = name.to_string().to_ascii_uppercase();
+
+        let has_subcommands = self.server.server_kind().subcommands(name).next().is_some();
+        if has_subcommands {
+            let Some(subcommand) = arguments.first() else {
                 return CommandError::Refused(ErrorKind::Arity, wrong_arity(&name.to_keyword()));
             };
             let problem = if is_6_2 {
@@ -127,22 +131,25 @@ impl CommandCall<'_> {
             };
             let text = format!(
                 "ERR {problem} '{}'. Try {what} HELP.",
-                second.for_error_message()
+                subcommand.for_error_message()
             );
-            what = format!("{what} {second}").to_ascii_uppercase();
-            text
-        } else {
-            let (quote, gap) = if is_6_2 { ('`', ", ") } else { ('\'', " ") };
-            let mut listed = String::new();
-            for argument in arguments {
-                let Some(room @ 1..) = 128_usize.checked_sub(listed.len()) else {
-                    break;
-                };
-                listed += &format!("{quote}{:.room$}{quote}{gap}", argument.for_error_message());
-            }
-            let name = name.for_error_message();
-            format!("ERR unknown command {quote}{name}{quote}, with args beginning with: {listed}")
-        };
+            let what = format!("{what} {subcommand}").to_ascii_uppercase();
+            return CommandError::Unknown { what, text };
+        }
+
+        // The error quotes about 128 bytes of the arguments.
+        let (quote, gap) = if is_6_2 { ('`', ", ") } else { ('\'', " ") };
+        let mut listed = String::new();
+        for argument in arguments {
+            let Some(room @ 1..) = 128_usize.checked_sub(listed.len()) else {
+                break;
+            };
+            listed += &format!("{quote}{:.room$}{quote}{gap}", argument.for_error_message());
+        }
+
+        let name = name.for_error_message();
+        let text =
+            format!("ERR unknown command {quote}{name}{quote}, with args beginning with: {listed}");
         CommandError::Unknown { what, text }
     }
 }

@@ -35,12 +35,18 @@ pub(super) fn parse(source: &[u8]) -> Option<Vec<LuaExpression>> {
     } else {
         source
     };
-    let (mut parser, mut statements) = (LuaParser { source, rest }, Vec::new());
+
+    let mut parser = LuaParser { source, rest };
+    let mut statements = Vec::new();
     while !parser.eat("return") && !parser.rest.is_empty() {
-        let statement = parser.expression(0);
-        statements.push(statement.filter(|it| matches!(it, LuaExpression::Call { .. }))?);
+        let statement = parser.expression(0)?;
+        if !matches!(statement, LuaExpression::Call { .. }) {
+            return None;
+        }
+        statements.push(statement);
         parser.eat(";");
     }
+
     statements.push(if parser.rest.trim().is_empty() {
         LuaExpression::Nil
     } else {
@@ -70,6 +76,7 @@ impl<'a> LuaParser<'a> {
         Some(inside)
     }
 
+    /// Parses a literal, a table, an element of `KEYS` or `ARGV`, or a command call.
     fn expression(&mut self, depth: u32) -> Option<LuaExpression> {
         if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.eat(quote)) {
             let text = self.until(quote).filter(|text| !text.contains('\\'))?;
@@ -78,11 +85,12 @@ impl<'a> LuaParser<'a> {
         if self.eat("{") {
             return self.list("}", depth).map(LuaExpression::Table);
         }
+
         let end = self
             .rest
             .find(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c));
-        let name;
-        (name, self.rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
+        let (name, rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
+        self.rest = rest;
         Some(match name {
             "nil" => LuaExpression::Nil,
             "true" | "false" => LuaExpression::Boolean(name == "true"),

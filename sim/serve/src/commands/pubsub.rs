@@ -91,18 +91,22 @@ pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
 }
 
 pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let (channel, text) = (&call.args[1], &call.args[2]);
+    let channel = &call.args[1];
+    let text = &call.args[2];
     let (message, subscribers) = node.publish(call.store.intern_channel(channel));
     call.store
         .messages
         .insert(message, (channel.clone(), text.clone()));
-    let (here, own) = node.connection();
+
+    let (node_id, publisher) = node.connection();
     // `_addReplyToBufferOrList` (7.2.7, networking.c:420) sends the publisher's copy after the reply.
-    if call.server.behaviour.base >= BaseVersion::V7_0 && subscribers.contains(&own) {
+    if call.server.behaviour.base >= BaseVersion::V7_0 && subscribers.contains(&publisher) {
         let frames = call.client.mode.deliveries(channel, text);
         call.client.own_messages.insert(message, frames);
     }
-    let modes = (subscribers.iter()).filter_map(|slot| call.store.subscribers.get(&(here, *slot)));
+
+    let modes =
+        (subscribers.iter()).filter_map(|slot| call.store.subscribers.get(&(node_id, *slot)));
     let deliveries = modes.flat_map(|mode| mode.deliveries(channel, text));
     Ok(RespFrame::number(deliveries.count()))
 }

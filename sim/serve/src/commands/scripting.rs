@@ -67,14 +67,14 @@ pub(super) fn load(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
 }
 
 pub(super) fn exists(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let there = |sha| RespFrame::number(cached_script(call, node, sha).is_some());
-    Ok(RespFrame::array(call.args[2..].iter().map(there)))
+    let is_cached = |sha| RespFrame::number(cached_script(call, node, sha).is_some());
+    Ok(RespFrame::array(call.args[2..].iter().map(is_cached)))
 }
 
 pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
-    let own = process(node);
+    let this_process = process(node);
     for (_, processes) in call.store.scripts.values_mut() {
-        processes.remove(&own);
+        processes.remove(&this_process);
     }
     Ok(RespFrame::OK)
 }
@@ -89,7 +89,9 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             "Number of keys can't be greater than number of args",
         ));
     };
-    let (name, base) = (call.args[0].to_keyword(), call.server.behaviour.base);
+
+    let name = call.args[0].to_keyword();
+    let base = call.server.behaviour.base;
     let source = if name.contains("sha") {
         cached_script(call, node, &call.args[1]).ok_or_else(|| {
             let advice = if base < BaseVersion::V8_0_0Rc1 {
@@ -103,17 +105,20 @@ pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         call.args[1].clone()
     };
     let (sha, statements) = compile(call, node, &source)?;
+
     // `scriptPrepareForRun` (8.0.1, script.c:209). Outside `EXEC`, the gate has checked this.
     if node.refuses_stale_data() {
         let error = ErrorKind::MasterDown;
         return Err(CommandError::Refused(error, error.text()[1..].to_owned()));
     }
+
     let script = LuaScriptContext {
         sha,
         keys,
         arguments,
         read_only: name.ends_with("_ro") || declared_kind(&source) == CommandKind::EvalNoWrites,
     };
+    // The last statement is the return value.
     let mut result = None;
     for statement in &statements {
         result = script.value(call, node, statement)?;
@@ -136,8 +141,9 @@ impl LuaScriptContext<'_> {
         &self,
         call: &mut CommandCall,
         node: &mut Node,
-        of: &LuaExpression,
+        expression: &LuaExpression,
     ) -> Result<Option<RespFrame>, CommandError> {
+        // Lua counts from one.
         let nth =
             |args: &[Arg], n: usize| args.get(n.wrapping_sub(1)).cloned().map(RespFrame::Bulk);
         let mut values = |items: &[LuaExpression]| -> Result<Vec<_>, CommandError> {
@@ -146,7 +152,8 @@ impl LuaScriptContext<'_> {
                 .map(|item| self.value(call, node, item))
                 .collect()
         };
-        Ok(match of {
+
+        Ok(match expression {
             LuaExpression::Nil => None,
             LuaExpression::Boolean(false) => Some(RespFrame::Null),
             LuaExpression::Boolean(true) => Some(RespFrame::Integer(1)),

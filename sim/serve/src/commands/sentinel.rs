@@ -53,27 +53,33 @@ pub(crate) fn event(
     else {
         return None;
     };
+
     let primary = InstanceId::Node(primary);
     let (kind, name) = instance(announced, about, primary);
-    let [at, primary_at] = [about, primary].map(|instance_id| {
+    let [endpoint, primary_endpoint] = [about, primary].map(|instance_id| {
         let (host, port) = host_and_port(announced, instance_id);
         format!("{host} {port}")
     });
     let quorum = announced.config.plan.sentinel.as_ref()?.config.quorum;
     let service = announced.config.plan.sentinel_service();
+
     let text = match (what, about == primary) {
-        (SentinelEvent::SwitchPrimary, _) => format!("{service} {at} {primary_at}"),
+        (SentinelEvent::SwitchPrimary, _) => format!("{service} {endpoint} {primary_endpoint}"),
         (SentinelEvent::NewEpoch, _) => number.to_string(),
         (SentinelEvent::VoteForLeader, _) => format!("{name} {number}"),
         (SentinelEvent::TiltBegins, _) => "#tilt mode entered".to_owned(),
         (SentinelEvent::TiltEnds, _) => "#tilt mode exited".to_owned(),
         (SentinelEvent::ObjectivelyDown, _) => {
-            format!("{kind} {name} {at} #quorum {number}/{quorum}")
+            format!("{kind} {name} {endpoint} #quorum {number}/{quorum}")
         }
-        (_, true) => format!("{kind} {name} {at}"),
-        (_, false) => format!("{kind} {name} {at} @ {service} {primary_at}"),
+        (_, true) => format!("{kind} {name} {endpoint}"),
+        (_, false) => format!("{kind} {name} {endpoint} @ {service} {primary_endpoint}"),
     };
-    (!what.is_refusal()).then(|| (Arg::new(what.name()), Arg::new(text)))
+
+    if what.is_refusal() {
+        return None;
+    }
+    Some((Arg::new(what.name()), Arg::new(text)))
 }
 
 /// `addReplySentinelValkeyInstance`
@@ -83,12 +89,14 @@ fn describe(
     entry: &MonitoredInstanceInfo,
 ) -> RespFrame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
-    let (announced, config) = (call.announced(), sentinel_info.config);
+    let announced = call.announced();
+    let config = sentinel_info.config;
     let (host, port) = host_and_port(announced, entry.who);
-    let process = match entry.who {
+    let instance_run_id = match entry.who {
         InstanceId::Node(node) => entry.run_id.map(|process| run_id(node, process)),
         InstanceId::Sentinel(sentinel) => Some(id(sentinel)),
     };
+
     let mut fields = vec![
         (
             "name",
@@ -96,12 +104,14 @@ fn describe(
         ),
         ("ip", host),
         ("port", port.to_string()),
-        ("runid", process.unwrap_or_default()),
+        ("runid", instance_run_id.unwrap_or_default()),
         ("flags", entry.flags.join(",")),
         ("link-pending-commands", entry.pending.to_string()),
         ("last-ok-ping-reply", ms(entry.silent_for)),
         ("down-after-milliseconds", ms(config.down_after)),
     ];
+
+    // The primary and its replicas have further fields. A Sentinel has none.
     let role = match entry.role {
         Role::Primary => "master".to_owned(),
         Role::Replica => "slave".to_owned(),
@@ -120,11 +130,12 @@ fn describe(
             ("parallel-syncs", config.parallel_syncs.to_string()),
         ]);
     } else if let InstanceId::Node(_) = entry.who {
-        let (follows, down_ms) = (entry.follows, i32::from(entry.link_down_seconds) * 1_000);
+        let follows = entry.follows;
+        let down_ms = i32::from(entry.link_down_seconds) * 1_000;
         let is_up = follows.is_some() && down_ms == 0;
         let status = if is_up { "ok" } else { "err" };
-        let host = follows.map_or("?".to_owned(), |at| announced.host(at));
-        let port = follows.map_or(0, |at| announced.port(at));
+        let host = follows.map_or("?".to_owned(), |primary| announced.host(primary));
+        let port = follows.map_or(0, |primary| announced.port(primary));
         fields.extend([
             ("role-reported", role),
             ("master-link-down-time", down_ms.to_string()),
@@ -135,6 +146,7 @@ fn describe(
             ("slave-repl-offset", entry.offset.to_string()),
         ]);
     }
+
     let fields = fields
         .into_iter()
         .map(|(name, value)| (name, RespFrame::text(value)));

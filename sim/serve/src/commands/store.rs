@@ -222,7 +222,7 @@ impl CommandCall<'_> {
     pub(super) fn all_keys(&self, node: &Node) -> Vec<Arg> {
         let numbers = node.server().data().keys();
         let names = numbers.filter_map(|number| self.store.names.get(&number));
-        let own = names.filter(|(database, _)| *database == self.client.database);
-        own.map(|(_, key)| key.clone()).collect()
+        let selected = names.filter(|(database, _)| *database == self.client.database);
+        selected.map(|(_, key)| key.clone()).collect()
     }
 }

@@ -34,7 +34,8 @@ struct SetOptions<'a> {
 impl<'a> SetOptions<'a> {
     /// `parseExtendedStringArgumentsOrReply`: an option may be repeated, but not contradicted.
     fn parse(args: &'a [Arg], base: BaseVersion) -> Option<SetOptions<'a>> {
-        let (mut options, mut args) = (SetOptions::default(), args.iter());
+        let mut options = SetOptions::default();
+        let mut args = args.iter();
         while let Some(arg) = args.next() {
             match (&*arg.to_keyword(), options.condition, options.lifetime) {
                 ("get", ..) => options.get = true,
@@ -50,12 +51,14 @@ impl<'a> SetOptions<'a> {
                 ("keepttl", _, None | Some(SetExpiry::Kept)) => {
                     options.lifetime = Some(SetExpiry::Kept)
                 }
-                (unit @ ("ex" | "px" | "exat" | "pxat"), _, before) => {
+                (unit @ ("ex" | "px" | "exat" | "pxat"), _, earlier) => {
                     let unit = ExpiryFormat::of(unit);
-                    let same =
-                        |before| matches!(before, SetExpiry::Given(other, _) if other == unit);
-                    let time = args.next().filter(|_| before.is_none_or(same))?;
-                    options.lifetime = Some(SetExpiry::Given(unit, time));
+                    let has_same_unit =
+                        |expiry| matches!(expiry, SetExpiry::Given(other, _) if other == unit);
+                    if !earlier.is_none_or(has_same_unit) {
+                        return None;
+                    }
+                    options.lifetime = Some(SetExpiry::Given(unit, args.next()?));
                 }
                 _ => return None,
             }

@@ -34,6 +34,14 @@ struct MatchedCall<'a> {
     has_unserved: bool,
 }
 
+/// A period in which calls failed or were slow.
+#[derive(Copy, Clone)]
+struct DisturbedPeriod<'a> {
+    first: &'a MatchedCall<'a>,
+    since: Time,
+    until: Time,
+}
+
 /// The calls of one program.
 pub(super) struct CallJudge<'a> {
     plan: &'a Plan,
@@ -46,15 +54,14 @@ pub(super) struct CallJudge<'a> {
 impl<'a> CallJudge<'a> {
     /// Returns `None` unless the program has sent commands, and reported calls as they happened.
     pub(super) fn new(plan: &'a Plan, all: &'a ClientCommands, program: usize) -> Option<Self> {
-        let (facts, log) = (&all.facts, &all.facts.callers[program]);
-        let is_own = |attempt| all.connection_of(attempt).program == Some(program);
-        let first = all
-            .commands
-            .iter()
-            .find(|command| is_own(facts.attempt(command.first)))?;
+        let log = &all.facts.callers[program];
+        let first = all.commands.iter().find(|command| {
+            all.connection_of(all.facts.attempt(command.first)).program == Some(program)
+        })?;
         if log.calls.is_empty() || log.is_buffered() {
             return None;
         }
+
         let unmatched = |call| MatchedCall {
             call,
             attempts: Vec::new(),
@@ -68,25 +75,41 @@ impl<'a> CallJudge<'a> {
             calls: log.calls.iter().map(unmatched).collect(),
             unacknowledged: BTreeSet::new(),
         };
+        let has_wire_keys = judge.match_attempts(program);
+        judge.place_calls(has_wire_keys);
+        Some(judge)
+    }
+
+    /// Gives each attempt of the program to the calls that may have sent it. Returns whether any
+    /// request had the key that an open call names.
+    fn match_attempts(&mut self, program: usize) -> bool {
+        let all = self.all;
+        let facts = &all.facts;
+        let calls = &facts.callers[program].calls;
         // Texts are compared in the form in which the observer keeps them.
-        let keys = Vec::from_iter(
-            log.calls
-                .iter()
-                .map(|call| Some(Arg::new(call.key.as_ref()?).to_string())),
-        );
-        let (mut open, mut started, mut has_wire_keys) = (Vec::new(), 0, false);
-        for (id, attempt) in (0..)
-            .zip(&facts.attempts)
-            .filter(|(_, attempt)| is_own(attempt))
-        {
+        let keys: Vec<Option<String>> = calls
+            .iter()
+            .map(|call| Some(Arg::new(call.key.as_ref()?).to_string()))
+            .collect();
+
+        let mut open = Vec::new();
+        let mut started = 0;
+        let mut has_wire_keys = false;
+        for (id, attempt) in (0..).zip(&facts.attempts) {
+            if all.connection_of(attempt).program != Some(program) {
+                continue;
+            }
             let Some(command) = all.command_of(id) else {
                 continue;
             };
-            let due = log
-                .calls
-                .partition_point(|call| call.started <= attempt.begun);
-            open.extend(std::mem::replace(&mut started, due)..due);
-            open.retain(|index| attempt.begun < log.calls[*index].ended);
+
+            // Advance to the calls that were open when the attempt began.
+            let due = calls.partition_point(|call| call.started <= attempt.begun);
+            open.extend(started..due);
+            started = due;
+            open.retain(|index| attempt.begun < calls[*index].ended);
+
+            // If some of them name the request's key, the others did not send it.
             let key = facts.texts.key(attempt.request);
             let names_key = |index: &usize| key.is_some() && keys[*index].as_deref() == key;
             let is_named = open.iter().any(names_key);
@@ -95,58 +118,59 @@ impl<'a> CallJudge<'a> {
                 .iter()
                 .rev()
                 .filter(|index| !is_named || names_key(index));
+
             // A request for a key that no open call names may be that of another thread.
             let may_own = |index: &&usize| is_named || !has_wire_keys || keys[**index].is_none();
-            let mut outcomes = callers
-                .clone()
-                .filter(may_own)
-                .map(|index| log.calls[*index].has_succeeded())
-                .peekable();
+            let mut owners = callers.clone().filter(may_own).peekable();
+            let has_owner = owners.peek().is_some();
+            let has_succeeded = owners.any(|index| calls[*index].has_succeeded());
             // A library may resend a request after its caller has given up.
-            let is_abandoned = judge.unacknowledged.contains(&command.first);
-            if (is_abandoned || outcomes.peek().is_some())
-                && !outcomes.any(|has_succeeded| has_succeeded)
-            {
-                judge.unacknowledged.insert(id);
+            let is_abandoned = self.unacknowledged.contains(&command.first);
+            if (has_owner || is_abandoned) && !has_succeeded {
+                self.unacknowledged.insert(id);
             }
+
             for index in callers.take(MAX_CANDIDATES) {
-                let matched = &mut judge.calls[*index];
+                let matched = &mut self.calls[*index];
                 // A call is named after the request that failed it, not after a later one.
                 if matched.call.has_succeeded()
                     || !matched.has_unserved
                     || matched.is_unserved(attempt)
                 {
-                    (matched.example, matched.shard) = (command, shard_of(plan, attempt));
+                    matched.example = command;
+                    matched.shard = shard_of(self.plan, attempt);
                 }
                 matched.has_unserved |= matched.is_unserved(attempt);
                 matched.attempts.push(attempt);
             }
         }
-        judge.place_calls(has_wire_keys);
-        Some(judge)
+        has_wire_keys
     }
 
     /// Finds the shards that the calls' own keys show, and an example for each call that sent nothing.
     fn place_calls(&mut self, has_wire_keys: bool) {
         let mut latest = BTreeMap::new();
         for matched in &mut self.calls {
-            // A framework may add a prefix to each key, and then the slot is another.
-            let key = matched.call.key.as_ref().filter(|_| has_wire_keys);
-            matched.shard = match (&self.plan.cluster, key) {
+            matched.shard = match (&self.plan.cluster, &matched.call.key) {
                 (None, _) => Some(NodeId(0)),
-                (Some(cluster), Some(key)) => cluster.initial_owner(HashSlot::of(key.as_bytes())),
-                (Some(_), None) => matched.shard,
+                // A framework may add a prefix to each key, and then the slot is another.
+                (Some(cluster), Some(key)) if has_wire_keys => {
+                    cluster.initial_owner(HashSlot::of(key.as_bytes()))
+                }
+                (Some(_), _) => matched.shard,
             };
-            let alike = (
+
+            let scope = (
                 matched.call.process,
                 matched.call.kind as usize,
                 matched.shard,
             );
             if matched.attempts.is_empty() {
-                matched.example = latest.get(&alike).copied().unwrap_or(matched.example);
+                matched.example = latest.get(&scope).copied().unwrap_or(matched.example);
             }
-            latest.insert(alike, matched.example);
+            latest.insert(scope, matched.example);
         }
+
         self.calls.compact_sort_by_key(|matched| matched.call.ended);
     }
 
@@ -158,50 +182,54 @@ impl<'a> CallJudge<'a> {
         })
     }
 
+    /// Returns the errors that the program reported, in the order in which their calls ended.
     pub(super) fn errors(&self) -> impl Iterator<Item = SurfacedError> {
         self.calls
             .iter()
             .filter(|matched| matched.call.error.is_some())
-            .map(|matched| {
-                let (call, command @ (client, _, kind)) =
-                    (matched.call, self.all.identify(matched.example));
-                let unserved = matched
-                    .attempts
-                    .iter()
-                    .copied()
-                    .rfind(|attempt| matched.is_unserved(attempt));
-                let failed = unserved.filter(|attempt| attempt.ended <= call.ended);
-                // A pipeline fails as a whole if any of its shards does.
-                let shard = matched.shard.filter(|_| {
-                    matched
-                        .attempts
-                        .iter()
-                        .all(|attempt| shard_of(self.plan, attempt) == matched.shard)
-                });
-                let mut demand = Demand::new(client, kind, shard);
-                if matched.attempts.is_empty() {
-                    demand = demand.of_unsent_command();
-                }
-                let request = UnservedRequest {
-                    demand: Demand {
-                        writes: call.kind == ReadOrWrite::Write,
-                        ..demand
-                    },
-                    period: call.started..call.ended,
-                    kind: failed
-                        .and_then(|attempt| self.all.facts.failure_of(attempt))
-                        .unwrap_or(FailureKind::Unanswered),
-                    node: unserved.and_then(|attempt| self.all.connection_of(attempt).node),
-                };
-                let outcome = failed.and_then(|attempt| attempt.outcome.for_command());
-                SurfacedError {
-                    command,
-                    request,
-                    outcome,
-                    message: call.error.clone(),
-                    is_stand_in: !matched.has_unserved,
-                }
-            })
+            .map(|matched| self.surfaced_error(matched))
+    }
+
+    /// Describes a failed call by what the wire shows of its last unserved attempt.
+    fn surfaced_error(&self, matched: &MatchedCall<'_>) -> SurfacedError {
+        let call = matched.call;
+        let command @ (client, _, kind) = self.all.identify(matched.example);
+        let unserved = matched
+            .attempts
+            .iter()
+            .copied()
+            .rfind(|attempt| matched.is_unserved(attempt));
+        let failed = unserved.filter(|attempt| attempt.ended <= call.ended);
+
+        // A pipeline fails as a whole if any of its shards does.
+        let has_one_shard = matched
+            .attempts
+            .iter()
+            .all(|attempt| shard_of(self.plan, attempt) == matched.shard);
+        let shard = if has_one_shard { matched.shard } else { None };
+        let mut demand = Demand::new(client, kind, shard);
+        if matched.attempts.is_empty() {
+            demand = demand.of_unsent_command();
+        }
+
+        let request = UnservedRequest {
+            demand: Demand {
+                writes: call.kind == ReadOrWrite::Write,
+                ..demand
+            },
+            period: call.started..call.ended,
+            kind: failed
+                .and_then(|attempt| self.all.facts.failure_of(attempt))
+                .unwrap_or(FailureKind::Unanswered),
+            node: unserved.and_then(|attempt| self.all.connection_of(attempt).node),
+        };
+        SurfacedError {
+            command,
+            request,
+            outcome: failed.and_then(|attempt| attempt.outcome.for_command()),
+            message: call.error.clone(),
+            is_stand_in: !matched.has_unserved,
+        }
     }
 
     fn undisturbed_calls(&self) -> impl Iterator<Item = &MatchedCall<'a>> {
@@ -211,76 +239,100 @@ impl<'a> CallJudge<'a> {
             .filter(move |matched| matched.call.ended < until && matched.call.has_succeeded())
     }
 
-    /// Returns the outages, each with its stall if it never ended or nothing on the wire shows it.
-    pub(super) fn outages(&self) -> Vec<(ClientOutage, Option<ClientStall>)> {
-        let (all, mut found, mut ongoing) = (self.all, Vec::new(), BTreeMap::new());
-        // A call includes the program's own work, so its usual length is the measure of a slow one.
-        let prompt = self
-            .undisturbed_calls()
-            .filter(|matched| !matched.is_wait());
-        let usual = prompt
+    /// Returns the length of the longest call before the first disturbance, waits excepted.
+    fn usual_call_length(&self) -> Duration {
+        self.undisturbed_calls()
+            .filter(|matched| !matched.is_wait())
             .map(|matched| matched.call.ended.since(matched.call.started))
             .max()
-            .unwrap_or(Duration::ZERO);
-        let healthy = self
+            .unwrap_or(Duration::ZERO)
+    }
+
+    /// Returns the pauses between each successful call and the next call.
+    fn usual_pauses(&self) -> UsualIntervals {
+        let pauses = self
             .calls
             .windows(2)
-            .filter(|it| it[0].call.has_succeeded());
-        let pauses = healthy.map(|pair| pair[1].call.started.since(pair[0].call.ended));
-        let pauses = UsualIntervals(pauses.collect());
+            .filter(|pair| pair[0].call.has_succeeded())
+            .map(|pair| pair[1].call.started.since(pair[0].call.ended));
+        UsualIntervals(pauses.collect())
+    }
+
+    /// Returns the outages, each with its stall if it never ended or nothing on the wire shows it.
+    pub(super) fn outages(&self) -> Vec<(ClientOutage, Option<ClientStall>)> {
+        let all = self.all;
+        // A call includes the program's own work, so its usual length is the measure of a slow one.
+        let usual = self.usual_call_length();
+        let pauses = self.usual_pauses();
+
+        let mut outages = Vec::new();
+        let mut ongoing = BTreeMap::new();
         for matched in &self.calls {
-            let (call, example) = (matched.call, all.facts.attempt(matched.example.last));
+            let call = matched.call;
+            let example = all.facts.attempt(matched.example.last);
             let exit = all
                 .facts
                 .next_exit(all.connection_of(example), call.started);
             let end = call.ended.min(exit.unwrap_or(all.facts.now));
-            let exceeds = |time| !matched.is_wait() && end.since(call.started) > usual + time;
-            let scope = (all.owner_of(example), call.kind as usize, matched.shard);
+            let is_late_by =
+                |margin| !matched.is_wait() && end.since(call.started) > usual + margin;
+            let period_since = |since| DisturbedPeriod {
+                first: matched,
+                since,
+                until: end,
+            };
+            let scope = |shard| (all.owner_of(example), call.kind as usize, shard);
+
             if call.has_succeeded() {
-                let served_at = if matched.is_wait() {
+                // A success ends the failures of its shard, and those whose shard is unknown.
+                let failing = [matched.shard, None].map(|shard| ongoing.remove(&scope(shard)));
+                let is_slow = is_late_by(all.facts.healthy_latency(example.connection));
+                let slow = is_slow.then_some(period_since(call.started));
+                let periods = failing.into_iter().chain([slow]).flatten();
+                let Some(period) = periods.min_by_key(|period| period.since) else {
+                    continue;
+                };
+
+                // A caller that succeeds at its next regular turn has asked for nothing meanwhile.
+                let was_idle = !is_slow && pauses.is_period(call.started.since(period.until));
+                let until = if was_idle {
+                    period.until
+                } else if matched.is_wait() {
                     example.begun
                 } else {
                     end
                 };
-                let failing = [scope, (scope.0, scope.1, None)].map(|scope| ongoing.remove(&scope));
-                let slow = exceeds(all.facts.healthy_latency(example.connection)).then_some((
-                    matched,
-                    call.started,
-                    end,
+                outages.push(self.describe(
+                    period.first,
+                    [period.since, until.max(period.since)],
+                    true,
                 ));
-                let first = failing
-                    .into_iter()
-                    .chain([slow])
-                    .flatten()
-                    .min_by_key(|(_, since, _)| *since);
-                found.extend(first.map(|(first, since, failed_at)| {
-                    // A caller that succeeds at its next regular turn has asked for nothing meanwhile.
-                    let was_idle =
-                        slow.is_none() && pauses.is_period(call.started.since(failed_at));
-                    let until = if was_idle { failed_at } else { served_at };
-                    self.describe(first, [since, until.max(since)], true)
-                }));
-            } else if call.error.is_some() || exceeds(MAX_RESEND_DELAY) {
+            } else if call.error.is_some() || is_late_by(MAX_RESEND_DELAY) {
+                // A healthy server may hold a wait, so only its end shows a failure.
                 let since = if matched.is_wait() { end } else { call.started };
-                let period = ongoing.entry(scope).or_insert((matched, since, end));
-                (period.1, period.2) = (since.min(period.1), end);
+                let period = ongoing
+                    .entry(scope(matched.shard))
+                    .or_insert(period_since(since));
+                period.since = since.min(period.since);
+                period.until = end;
             }
         }
-        found.extend(
-            ongoing
-                .into_values()
-                .map(|(first, since, until)| self.describe(first, [since, until], false)),
-        );
-        found
+
+        for period in ongoing.into_values() {
+            outages.push(self.describe(period.first, [period.since, period.until], false));
+        }
+        outages
     }
 
+    /// Builds the outage that began with the call `first`, and its stall if it counts as one.
     fn describe(
         &self,
         first: &MatchedCall<'_>,
         [since, until]: [Time; 2],
         has_ended: bool,
     ) -> (ClientOutage, Option<ClientStall>) {
-        let (command, length) = (self.all.identify(first.example), until.since(since));
+        let command @ (client, ..) = self.all.identify(first.example);
+        let length = until.since(since);
         let (reason, description) = match (&first.call.error, has_ended) {
             (None, true) => (
                 StallReason::NoConnection,
@@ -297,22 +349,23 @@ impl<'a> CallJudge<'a> {
                 ),
             ),
         };
+
         let mut stall = ClientStall::new(reason, command, [since, until], description);
         stall.has_ended = has_ended;
         stall.is_unsent |= first.attempts.is_empty();
         stall.is_stand_in = !first.has_unserved && !has_ended;
+
         // A single failure of the last call says nothing about recovery.
-        let is_stall = first.call.error.is_none() || (!has_ended && until > first.call.ended);
-        (
-            ClientOutage::new(
-                command.0,
-                first.call.kind,
-                first.shard,
-                [since, until],
-                has_ended,
-            ),
-            is_stall.then_some(stall),
-        )
+        let failed_again = !has_ended && until > first.call.ended;
+        let is_stall = first.call.error.is_none() || failed_again;
+        let outage = ClientOutage::new(
+            client,
+            first.call.kind,
+            first.shard,
+            [since, until],
+            has_ended,
+        );
+        (outage, is_stall.then_some(stall))
     }
 
     /// Returns a finding for each write that the program called successful, and no node executed.
@@ -326,9 +379,11 @@ impl<'a> CallJudge<'a> {
                 .iter()
                 .any(|attempt| attempt.was_executed() || attempt.is_served())
         };
+
         // A program whose writes need no server in a healthy deployment buffers them on purpose.
         let mut healthy = self.undisturbed_calls().filter(is_write).peekable();
         let is_synchronous = healthy.peek().is_some() && healthy.all(was_executed);
+
         let lost = self
             .calls
             .iter()

@@ -36,22 +36,30 @@ impl InferredClients {
         senders: &[Option<ConnectionSender>],
         resends: &BTreeMap<AttemptId, Resend>,
     ) -> InferredClients {
-        let own_names = connection_names(facts, senders, resends);
-        let mut has_commands = vec![false; own_names.len()];
+        let connection_names = connection_names(facts, senders, resends);
+        let mut has_commands = vec![false; connection_names.len()];
         for attempt in &facts.attempts {
             has_commands[attempt.connection as usize] = true;
         }
+
         let mut clients = InferredClients {
             by_program: Vec::new(),
-            owners: vec![0; own_names.len()],
+            owners: vec![0; connection_names.len()],
         };
         for program in 0..programs.max(1) {
             let numbered = facts.connections.iter().enumerate();
-            let own = numbered.filter(|(_, connection)| connection.program.unwrap_or(0) == program);
-            let (mut names, mut by_process) = (Vec::new(), BTreeMap::new());
+            let connections =
+                numbered.filter(|(_, connection)| connection.program.unwrap_or(0) == program);
+
+            // The connections with commands define the program's clients.
+            let mut names = Vec::new();
+            let mut by_process = BTreeMap::new();
             let mut by_library: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
-            for (number, connection) in own.clone().filter(|(number, _)| has_commands[*number]) {
-                let index = intern_name(&mut names, &own_names[number]);
+            for (number, connection) in connections
+                .clone()
+                .filter(|(number, _)| has_commands[*number])
+            {
+                let index = intern_name(&mut names, &connection_names[number]);
                 by_library
                     .entry(&connection.identity.library)
                     .or_default()
@@ -63,24 +71,32 @@ impl InferredClients {
             if names.is_empty() {
                 names.push(OTHERS);
             }
-            let (first, only) = (clients.count(), (names.len() == 1).then_some(0));
+
+            // Give every connection to one of those clients.
+            let first_client = clients.count();
+            let only_client = (names.len() == 1).then_some(0);
             let mut readers = BTreeSet::new();
-            for (number, connection) in own {
-                let named = names.iter().position(|name| *name == own_names[number]);
-                let sibling = connection
+            for (number, connection) in connections {
+                let named = names
+                    .iter()
+                    .position(|name| *name == connection_names[number]);
+                let same_process = connection
                     .process
                     .and_then(|process| by_process.get(&process));
-                let alike = by_library
+                let same_library = by_library
                     .get(&connection.identity.library)
-                    .filter(|alike| alike.len() == 1);
+                    .filter(|indices| indices.len() == 1);
                 let index = named
-                    .or(sibling.copied())
-                    .or(only)
-                    .or(alike.and_then(BTreeSet::first).copied());
+                    .or(same_process.copied())
+                    .or(only_client)
+                    .or(same_library.and_then(BTreeSet::first).copied());
                 let index = index.unwrap_or_else(|| intern_name(&mut names, OTHERS));
-                clients.owners[number] = first + index;
-                readers.extend(connection.is_readonly.then_some(index));
+                clients.owners[number] = first_client + index;
+                if connection.is_readonly {
+                    readers.insert(index);
+                }
             }
+
             let identities =
                 names
                     .into_iter()
@@ -91,6 +107,7 @@ impl InferredClients {
                     });
             clients.by_program.push(identities.collect());
         }
+
         clients
     }
 
@@ -126,11 +143,14 @@ fn connection_names(
         }
         conn
     };
+
+    // A resend shows that its two connections belong to one client.
     for (later, resend) in resends {
-        let [one, other] = [resend.earlier, *later]
+        let [earlier_root, later_root] = [resend.earlier, *later]
             .map(|id| root(&mut parents, facts.attempt(id).connection as usize));
-        parents[one.max(other)] = one.min(other);
+        parents[earlier_root.max(later_root)] = earlier_root.min(later_root);
     }
+
     let names = (0..parents.len()).map(|conn| {
         let first = root(&mut parents, conn);
         let Some(sender) = senders[first] else {

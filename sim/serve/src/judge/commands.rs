@@ -65,21 +65,28 @@ pub(crate) struct ClientCommands {
 }
 
 impl ClientCommands {
+    /// Infers the clients from the traffic, and joins each attempt with its resends into a command.
     pub(super) fn of(config: &SessionConfig, mut facts: TrafficObserver) -> ClientCommands {
         unanswered::settle(&mut facts);
         scripts::fail_unloaded(&mut facts);
+
         let senders = senders::identify_senders(&facts);
         let resends = resends::find(&facts, &senders);
         let clients = InferredClients::of(&facts, config.program_count(), &senders, &resends);
+
+        // A client departs when the last of its connections ends.
         let mut departures = vec![ClientExitState::default(); clients.count()];
         for (connection, owner) in facts.connections.iter().zip(&clients.owners) {
             departures[*owner].at = facts.end_of(connection).max(departures[*owner].at);
         }
+
+        let first_client = if config.plan.programs().is_some() {
+            config.plan.modelled_clients()
+        } else {
+            0
+        };
         let mut all = ClientCommands {
-            first_client: config
-                .plan
-                .programs()
-                .map_or(0, |_| config.plan.modelled_clients()),
+            first_client,
             by_number: vec![Vec::new(); clients.count()],
             commands: Vec::new(),
             command_indices: Vec::new(),
@@ -96,12 +103,14 @@ impl ClientCommands {
             resends,
             departures,
         };
+
         all.number_commands();
         all.add_hops();
         all.end_commands();
         all
     }
 
+    /// Makes a command of each attempt that is not a resend, and numbers it within its client.
     fn number_commands(&mut self) {
         for (id, attempt) in (0..).zip(&self.facts.attempts) {
             let resend = self.resends.get(&id);
@@ -113,14 +122,15 @@ impl ClientCommands {
             } else {
                 self.resends.remove(&id);
                 if attempt.outcome != AttemptOutcome::Withdrawn {
-                    let own = &mut self.by_number[self.clients.owners[attempt.connection as usize]];
+                    let client_commands =
+                        &mut self.by_number[self.clients.owners[attempt.connection as usize]];
                     index = self.commands.len() as u32;
                     self.commands.push(ObservedCommand {
                         first: id,
                         last: id,
-                        number: own.len() as u32,
+                        number: client_commands.len() as u32,
                     });
-                    own.push(index);
+                    client_commands.push(index);
                 }
             }
             self.command_indices.push(index);
@@ -129,34 +139,47 @@ impl ClientCommands {
 
     /// Counts every resend after a redirect as a hop, wherever it goes.
     fn add_hops(&mut self) {
-        let (mut chains, mut records) = (BTreeMap::new(), Vec::new());
+        let mut chains = BTreeMap::new();
+        let mut records = Vec::new();
         let mut mishandled = BTreeSet::new();
         for command in self.resent_commands() {
             let (client, number, _) = self.identify(command);
-            let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
+            let mut hops = 0;
+            let mut bounces = 0;
+            let mut redirected_by = BTreeSet::new();
+
             for (id, next) in self.attempts_of(command).into_iter().tuple_windows() {
-                let (attempt, next) = (self.facts.attempt(id), self.facts.attempt(next));
-                let (AttemptOutcome::Redirected(index), Some(from), true) = (
-                    attempt.outcome,
-                    self.connection_of(attempt).node,
-                    attempt.ended <= next.begun,
-                ) else {
+                let attempt = self.facts.attempt(id);
+                let next = self.facts.attempt(next);
+                let AttemptOutcome::Redirected(index) = attempt.outcome else {
                     continue;
                 };
+                let Some(from) = self.connection_of(attempt).node else {
+                    continue;
+                };
+                // A resend that began before the redirect arrived was not caused by it.
+                if next.begun < attempt.ended {
+                    continue;
+                }
+
                 redirected_by.insert(from);
                 let bounce = is_bounce(self.connection_of(next).node, |node| {
                     redirected_by.contains(&node)
                 });
-                (hops, bounces) = (hops + 1, bounces + u32::from(bounce));
+                hops += 1;
+                bounces += u32::from(bounce);
                 chains.insert(command.last, [hops, bounces]);
+
                 let redirect = self.facts.redirects[index as usize];
                 let target = self.connection_of(next);
                 // An older connection to a name may lead to the name's former target.
                 let follows = target.server() == redirect.to
                     || (target.address == redirect.to && target.opened_at >= attempt.ended);
-                if !follows || (matches!(redirect.kind, RedirectKind::Ask(_)) && !next.is_asking) {
+                let omits_asking = matches!(redirect.kind, RedirectKind::Ask(_)) && !next.is_asking;
+                if !follows || omits_asking {
                     mishandled.insert(command.last);
                 }
+
                 let hop = ClientEvent::Hop {
                     command: number,
                     kind: attempt.kind,
@@ -176,7 +199,9 @@ impl ClientCommands {
                 ));
             }
         }
-        (self.chains, self.mishandled) = (chains, mishandled);
+
+        self.chains = chains;
+        self.mishandled = mishandled;
         self.add_records(records);
     }
 
@@ -187,14 +212,18 @@ impl ClientCommands {
             .compact_sort_by_key(|(id, record)| (record.at, *id));
     }
 
+    /// Orders the commands that have ended, and lists the others as their clients' unfinished ones.
     fn end_commands(&mut self) {
         for (index, command) in (0..).zip(&self.commands) {
             let last = self.facts.attempt(command.last);
-            if last.is_served() || (last.has_failed() && !self.is_cut_off(command)) {
+            let has_failed_for_good = last.has_failed() && !self.is_cut_off(command);
+            if last.is_served() || has_failed_for_good {
                 self.end_order.push(index);
                 continue;
             }
-            let (connection, first) = (self.connection_of(last), self.facts.attempt(command.first));
+
+            let connection = self.connection_of(last);
+            let first = self.facts.attempt(command.first);
             let is_blocked = last.kind.is_blocking_pop()
                 && !last.has_failed()
                 && last.ended <= connection.held_until;
@@ -213,6 +242,7 @@ impl ClientCommands {
                 over: None,
             });
         }
+
         self.end_order.sort_unstable_by_key(|index| {
             let last = self.commands[*index as usize].last;
             (self.facts.attempt(last).ended, last)
@@ -272,10 +302,10 @@ impl ClientCommands {
     }
 
     pub(super) fn numbered(&self, client: ClientId, number: u32) -> Option<&ObservedCommand> {
-        let own = self
+        let client_commands = self
             .by_number
             .get(client.0.checked_sub(self.first_client)? as usize)?;
-        Some(&self.commands[*own.get(number as usize)? as usize])
+        Some(&self.commands[*client_commands.get(number as usize)? as usize])
     }
 
     pub(super) fn resent_commands(&self) -> impl Iterator<Item = &ObservedCommand> {
@@ -287,7 +317,7 @@ impl ClientCommands {
     /// Returns a command's attempts in order.
     pub(super) fn attempts_of(&self, command: &ObservedCommand) -> Vec<AttemptId> {
         let earlier = |id: &AttemptId| Some(self.resends.get(id)?.earlier);
-        let mut attempts = Vec::from_iter(std::iter::successors(Some(command.last), earlier));
+        let mut attempts: Vec<_> = std::iter::successors(Some(command.last), earlier).collect();
         attempts.reverse();
         attempts
     }
@@ -316,8 +346,8 @@ impl ClientCommands {
     }
 
     fn issue_record(&self, command: &ObservedCommand) -> Record {
-        let ((client, number, kind), operation) =
-            (self.identify(command), self.history.operation(command.last));
+        let (client, number, kind) = self.identify(command);
+        let operation = self.history.operation(command.last);
         let event = ClientEvent::Issued {
             command: number,
             kind,
@@ -332,11 +362,12 @@ impl ClientCommands {
     }
 
     fn end_record(&self, command: &ObservedCommand) -> Record {
-        let ((client, number, kind), operation) =
-            (self.identify(command), self.history.operation(command.last));
+        let (client, number, kind) = self.identify(command);
+        let operation = self.history.operation(command.last);
         let last = self.facts.attempt(command.last);
         let outcome = last.outcome.for_command().expect("the command has ended");
         let [hops, bounces] = self.chains.get(&command.last).copied().unwrap_or_default();
+
         let event = ClientEvent::Ended {
             command: number,
             kind,

@@ -27,6 +27,8 @@ const FETCH_DELAY: Duration = Duration::millis(20);
 /// its outage.
 pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOutage, ClientStall)> {
     let facts = &all.facts;
+
+    // Group the waits by client and key.
     let mut consumers: BTreeMap<(usize, &Arg), Vec<AttemptId>> = BTreeMap::new();
     let mut latest_wait = BTreeMap::new();
     for (id, wait) in (0..)
@@ -41,6 +43,8 @@ pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOuta
         }
         latest_wait.insert((all.owner_of(wait), wait.kind), wait.begun);
     }
+
+    // Index the end of each lost subscription by its attempt and channel.
     let lost = facts
         .pubsub
         .subscriptions
@@ -49,19 +53,24 @@ pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOuta
     let losses: BTreeMap<_, _> = lost
         .map(|lost| ((lost.attempt, &lost.target.1), lost.until))
         .collect();
-    let (mut stalled, mut late) = (BTreeMap::new(), BTreeMap::new());
+
+    let mut stalled = BTreeMap::new();
+    let mut late = BTreeMap::new();
     for (&(client, key), waits) in &consumers {
-        for found in find_late(plan, all, key, waits) {
+        for (outage, stall) in find_late(plan, all, key, waits) {
             // One pop can wait for several keys.
-            late.entry((client, found.0.since)).or_insert(found);
+            late.entry((client, outage.since))
+                .or_insert((outage, stall));
         }
+
         let last_id = waits[waits.len() - 1];
         let last = facts.attempt(last_id);
         // A key that is waited for once, such as that of one reply, is finished when the next begins.
-        let is_superseded = all
+        let is_only_wait = all
             .command_of(last_id)
-            .is_some_and(|command| command.first == waits[0])
-            && latest_wait[&(client, last.kind)].since(last.begun) > MAX_RESEND_DELAY;
+            .is_some_and(|command| command.first == waits[0]);
+        let is_superseded =
+            is_only_wait && latest_wait[&(client, last.kind)].since(last.begun) > MAX_RESEND_DELAY;
         if !is_superseded && !stalled.contains_key(&client) {
             let unsubscribed_at = losses.get(&(last_id, key)).copied();
             let consumer = ConsumerTraffic {
@@ -71,9 +80,12 @@ pub(super) fn find_stalled(plan: &Plan, all: &ClientCommands) -> Vec<(ClientOuta
                 last,
                 unsubscribed_at,
             };
-            stalled.extend(consumer.find_stall(plan).map(|stall| (client, stall)));
+            if let Some(stall) = consumer.find_stall(plan) {
+                stalled.insert(client, stall);
+            }
         }
     }
+
     stalled.into_values().chain(late.into_values()).collect()
 }
 
@@ -92,10 +104,11 @@ fn find_late(
     let served = pairs.clone().filter(|[last, _]| last.is_served());
     // The shortest pause is the period of a polling loop. Longer ones are the work on jobs.
     let usual = served.map(pause).min().unwrap_or_default();
+
     let late = pairs.enumerate().filter(|&(_, [last, next])| {
         last.has_failed() && was_blocked(next) && pause([last, next]) > usual + MAX_RESEND_DELAY
     });
-    Vec::from_iter(late.filter_map(|(index, [last, _])| {
+    late.filter_map(|(index, [last, _])| {
         let consumer = ConsumerTraffic {
             all,
             key,
@@ -104,7 +117,8 @@ fn find_late(
             unsubscribed_at: None,
         };
         consumer.find_late_resumption(plan)
-    }))
+    })
+    .collect()
 }
 
 /// One client's waits for one key or channel, with the rest of the run.
@@ -118,15 +132,16 @@ struct ConsumerTraffic<'a> {
 }
 
 impl ConsumerTraffic<'_> {
+    /// Returns the outage of a consumer that was interrupted and never resumed.
     fn find_stall(&self, plan: &Plan) -> Option<(ClientOutage, ClientStall)> {
         let (wait, since, what) = self.find_interruption()?;
         let until = self.all.present_until(self.last);
         // A program may stop its consumers once the load has ended.
-        if until.min(plan.limits.load_until).since(since) <= MAX_RESEND_DELAY
-            || self.resumed_at(since).is_some()
-        {
+        let remaining = until.min(plan.limits.load_until).since(since);
+        if remaining <= MAX_RESEND_DELAY || self.resumed_at(since).is_some() {
             return None;
         }
+
         let write = self
             .own_attempts(since)
             .find(|attempt| attempt.is_served() && !attempt.writes.is_empty());
@@ -141,6 +156,7 @@ impl ConsumerTraffic<'_> {
             self.key,
             until.since(since)
         );
+
         let command @ (client, _, kind) = self.all.identify(self.all.command_of(wait)?);
         let mut stall = ClientStall::new(
             StallReason::NeverResumed,
@@ -156,18 +172,25 @@ impl ConsumerTraffic<'_> {
         Some((outage, stall))
     }
 
+    /// Returns the outage of a consumer that resumed long after its shard served its process again.
     fn find_late_resumption(&self, plan: &Plan) -> Option<(ClientOutage, ClientStall)> {
         let (wait, since, what) = self.find_interruption()?;
-        let (until, shard) = (self.resumed_at(since)?, shard_of(plan, self.last));
-        let mut others = self.own_attempts(self.last.ended);
-        let other = others.find(|it| it.is_served() && shard_of(plan, it) == shard);
-        let other = other.filter(|it| until.since(it.ended) > MAX_RESEND_DELAY)?;
+        let until = self.resumed_at(since)?;
+        let shard = shard_of(plan, self.last);
+        let served = self
+            .own_attempts(self.last.ended)
+            .find(|attempt| attempt.is_served() && shard_of(plan, attempt) == shard)?;
+        if until.since(served.ended) <= MAX_RESEND_DELAY {
+            return None;
+        }
+
         let description = format!(
             "The client waited for \"{}\", and {what} at {since}. The consumer resumed only after {}, although its process was served at {}.",
             self.key,
             until.since(since),
-            other.ended
+            served.ended
         );
+
         let command @ (client, _, kind) = self.all.identify(self.all.command_of(wait)?);
         let mut stall = ClientStall::new(
             StallReason::NoConnection,
@@ -175,10 +198,12 @@ impl ConsumerTraffic<'_> {
             [since, until],
             description,
         );
-        stall.writable_at = (!other.writes.is_empty()).then_some(other.ended);
+        stall.has_ended = true;
+        stall.writable_at = (!served.writes.is_empty()).then_some(served.ended);
+
         let mut outage =
             ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], true);
-        (stall.has_ended, outage.of_consumer) = (true, true);
+        outage.of_consumer = true;
         Some((outage, stall))
     }
 
@@ -204,7 +229,9 @@ impl ConsumerTraffic<'_> {
 
     /// Returns the wait, the time and a description of a failure after which no wait succeeded.
     fn find_interruption(&self) -> Option<(AttemptId, Time, String)> {
-        let (facts, last) = (&self.all.facts, self.last);
+        let facts = &self.all.facts;
+        let last = self.last;
+
         let mut failed = self
             .waits
             .iter()
@@ -212,13 +239,12 @@ impl ConsumerTraffic<'_> {
             .take_while(|id| facts.attempt(**id).has_failed());
         // A pop that a node has blocked shows that the consumer was working until that one failed.
         let earliest = failed.clone().last();
-        if let Some(&first) = failed
-            .find(|id| was_blocked(facts.attempt(**id)))
-            .or(earliest)
-        {
+        let blocked = failed.find(|id| was_blocked(facts.attempt(**id)));
+        if let Some(&first) = blocked.or(earliest) {
             let (at, what) = self.describe_failure(facts.attempt(first))?;
             return Some((first, at, what));
         }
+
         let (at, what) = if is_subscription(last.kind) {
             (self.unsubscribed_at?, "lost its subscription".to_owned())
         } else if self.waits.len() > 1 && last.is_served() {
@@ -244,15 +270,20 @@ impl ConsumerTraffic<'_> {
             .iter()
             .map(|attempt| self.all.owner_of(attempt))
             .collect();
-        let fetch = self
-            .find_fetch_script()
-            .filter(|_| !is_subscription(self.last.kind));
+
+        let fetch = if is_subscription(self.last.kind) {
+            None
+        } else {
+            self.find_fetch_script()
+        };
         let resumed = later.iter().find(|attempt| {
             // A job that was under way may still end with a fetch.
             let is_fetch = fetch.is_some()
                 && attempt.script() == fetch
                 && attempt.begun.since(since) > MAX_RESEND_DELAY;
-            (self.is_own(attempt) || !old_clients.contains(&self.all.owner_of(attempt)))
+            let is_same_or_new_client =
+                self.is_own(attempt) || !old_clients.contains(&self.all.owner_of(attempt));
+            is_same_or_new_client
                 && !attempt.has_failed()
                 && (is_fetch || self.all.facts.consumed_keys(attempt).contains(self.key))
         });

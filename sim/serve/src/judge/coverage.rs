@@ -33,48 +33,52 @@ pub(super) fn count_traffic(
             .to_owned(),
         ..ClientTraffic::default()
     };
-    let mut traffic = Vec::from_iter((0..all.clients.by_program.len()).map(named));
+    let mut traffic: Vec<_> = (0..all.clients.by_program.len()).map(named).collect();
     let program_of = |connection: u32| facts.connection(connection).program.unwrap_or(0);
+
     for connection in &facts.connections {
-        let own = &mut traffic[connection.program.unwrap_or(0)];
+        let counts = &mut traffic[connection.program.unwrap_or(0)];
         match connection.failure {
-            Some(ConnectFailure::Refused) => own.refused_connections += 1,
-            Some(ConnectFailure::TimedOut) => own.unanswered_connections += 1,
-            None => own.lost_connections += u64::from(connection.lost_at().is_some()),
+            Some(ConnectFailure::Refused) => counts.refused_connections += 1,
+            Some(ConnectFailure::TimedOut) => counts.unanswered_connections += 1,
+            None => counts.lost_connections += u64::from(connection.lost_at().is_some()),
         }
     }
+
     for resend in all.resends.values() {
         let earlier = facts.attempt(resend.earlier);
-        if !matches!(
+        let was_turned_away = matches!(
             earlier.outcome,
             AttemptOutcome::Redirected(_) | AttemptOutcome::Declined
-        ) {
-            let own = &mut traffic[program_of(earlier.connection)];
-            own.resent_requests += 1;
-            own.uncertain_resends += u64::from(!resend.is_certain);
+        );
+        if !was_turned_away {
+            let counts = &mut traffic[program_of(earlier.connection)];
+            counts.resent_requests += 1;
+            counts.uncertain_resends += u64::from(!resend.is_certain);
         }
     }
-    for last in all
-        .commands
-        .iter()
-        .map(|command| facts.attempt(command.last))
-    {
+
+    for command in &all.commands {
+        let last = facts.attempt(command.last);
         let is_unread = last.is_served() && !last.is_read && !last.is_wait();
         traffic[program_of(last.connection)].unread_replies += u64::from(is_unread);
     }
+
     for (program, repeat) in repeats {
         traffic[program].unjudged_repeats.push(repeat);
     }
     for (program, _) in &facts.servers.failed_lookups {
         traffic[*program].failed_lookups += 1;
     }
-    for (own, caller) in traffic.iter_mut().zip(&facts.callers) {
-        own.calls = caller.counts();
-        own.repeated_message = facts
+
+    for (counts, caller) in traffic.iter_mut().zip(&facts.callers) {
+        counts.calls = caller.counts();
+        counts.repeated_message = facts
             .servers
             .disturbed_at
             .and_then(|since| caller.most_repeated_message(since));
     }
+
     for command in overtaken.iter().filter(|command| !command.is_answered) {
         traffic[all.program_of(command.client).unwrap_or(0)].unanswered_requests += 1;
     }
@@ -84,6 +88,7 @@ pub(super) fn count_traffic(
     for connection in &missed.unjudged {
         traffic[program_of(*connection)].unjudged_subscriptions += 1;
     }
+
     traffic
 }
 
@@ -113,17 +118,20 @@ pub(super) fn find_idle_programs(config: &SessionConfig, all: &ClientCommands) -
 
 /// Returns the reason why the clients did not see the whole scenario, if there is one.
 pub(super) fn describe_early_end(config: &SessionConfig, all: &ClientCommands) -> Option<String> {
-    let (plan, servers) = (&config.plan, &all.facts.servers);
+    let plan = &config.plan;
+    let servers = &all.facts.servers;
     if all.facts.end == Some(ServeEndReason::Full) {
         return Some(format!(
             "requests and values took more than {} bytes, a third of budget.max_memory",
             config.memory_limit()
         ));
     }
+
     // Modelled clients beside the programs stay until the end.
     if plan.programs().is_some() && plan.modelled_clients() > 0 {
         return None;
     }
+
     let left = all.departures.iter().map(|departure| departure.at).max()?;
     let (at, what) = match servers.last_promotion {
         Some((at, node)) => (at, format!("{} became a primary", plan.quoted_node(node))),
@@ -143,42 +151,46 @@ pub(super) fn ordinary_dial_counts(
     outages: &[ClientOutage],
 ) -> Vec<u32> {
     let facts = &all.facts;
-    let mut periods = Vec::from_iter(
-        outages
-            .iter()
-            .map(|outage| (outage.since, outage.until, outage.client)),
-    );
+
+    let mut periods: Vec<_> = outages
+        .iter()
+        .map(|outage| (outage.since, outage.until, outage.client))
+        .collect();
     periods.sort_unstable();
     let mut periods = periods.into_iter().peekable();
+
     let failed = facts.attempts.iter().filter(|attempt| attempt.has_failed());
     let failed: BTreeSet<u32> = failed.map(|attempt| attempt.connection).collect();
-    let mut unserved_until = vec![Time::ZERO; all.clients.count()];
-    let mut windows = vec![VecDeque::new(); all.clients.count()];
-    let mut peaks = vec![0; all.clients.count()];
     let mut has_served = vec![false; facts.connections.len()];
     for attempt in facts.attempts.iter().filter(|attempt| attempt.is_served()) {
         has_served[attempt.connection as usize] = true;
     }
+
+    let mut unserved_until = vec![Time::ZERO; all.clients.count()];
+    let mut windows = vec![VecDeque::new(); all.clients.count()];
+    let mut peaks = vec![0; all.clients.count()];
+
     for ((number, connection), &owner) in (0..).zip(&facts.connections).zip(&all.clients.owners) {
+        // Take in the outages that had begun when the connection was opened.
         let now = connection.opened_at;
         while let Some((_, until, client)) = periods.next_if(|(since, ..)| *since <= now) {
             let latest = &mut unserved_until[(client.0 - all.client_id(0).0) as usize];
             *latest = until.max(*latest);
         }
+
         // A client without a slot map is redirected in a healthy cluster too.
         let is_undisturbed = facts.servers.disturbed_at.is_none_or(|at| now < at);
         let is_useful = now >= unserved_until[owner] && !failed.contains(&number);
-        if connection.failure.is_none()
-            && (is_undisturbed || is_useful || has_served[number as usize])
-        {
+        let is_ordinary = is_undisturbed || is_useful || has_served[number as usize];
+        if connection.failure.is_none() && is_ordinary {
             let window = &mut windows[owner];
-            window.drain(
-                ..window
-                    .partition_point(|at| now.since(*at) >= plan.checks.connection_storm.within),
-            );
+            let expired =
+                window.partition_point(|at| now.since(*at) >= plan.checks.connection_storm.within);
+            window.drain(..expired);
             window.push_back(now);
             peaks[owner] = peaks[owner].max(window.len() as u32);
         }
     }
+
     peaks
 }

@@ -44,65 +44,77 @@ struct SimpleKeyCommand<'a> {
     write: Option<WriteId>,
 }
 
+impl<'a> SimpleKeyCommand<'a> {
+    /// Returns the command whose last attempt is `id`, if it has this form.
+    fn of(all: &'a ClientCommands, id: AttemptId) -> Option<Self> {
+        let facts = &all.facts;
+        let attempt = facts.attempt(id);
+        let &(key, value) = facts.subjects.get(&id)?;
+
+        let is_error = facts
+            .texts
+            .reply(attempt.request)
+            .is_some_and(|reply| reply.starts_with('-'));
+        let is_unacknowledged = attempt.is_served() && !all.is_acknowledged(id);
+        if is_error || attempt.kind == CommandKind::Exec || is_unacknowledged {
+            return None;
+        }
+
+        let write = attempt.writes.clone().next().map(WriteId);
+        Some(SimpleKeyCommand {
+            id,
+            attempt,
+            key,
+            value,
+            write,
+        })
+    }
+}
+
 impl SessionOperationHistory {
+    /// Collects the operations on the keys that the checks can model.
     pub(super) fn of(
         all: &ClientCommands,
         store: &KeyspaceForRealClients,
     ) -> SessionOperationHistory {
-        let facts = &all.facts;
-        let simple = all.commands.iter().filter_map(|command| {
-            let (id, attempt) = (command.last, facts.attempt(command.last));
-            let &(key, value) = facts.subjects.get(&id)?;
-            let is_error = facts
-                .texts
-                .reply(attempt.request)
-                .is_some_and(|reply| reply.starts_with('-'));
-            if is_error
-                || attempt.kind == CommandKind::Exec
-                || (attempt.is_served() && !all.is_acknowledged(id))
-            {
-                return None;
-            }
-            let write = attempt.writes.clone().next().map(WriteId);
-            Some(SimpleKeyCommand {
-                id,
-                attempt,
-                key,
-                value,
-                write,
-            })
-        });
-        let mut simple: Vec<SimpleKeyCommand> = simple.collect();
+        let mut simple: Vec<SimpleKeyCommand> = all
+            .commands
+            .iter()
+            .filter_map(|command| SimpleKeyCommand::of(all, command.last))
+            .collect();
         let left_out = excluded_keys(store, &simple);
         simple.retain(|command| !left_out.contains(&command.key));
         let mut history = SessionOperationHistory {
             left_out: left_out.len(),
             ..SessionOperationHistory::default()
         };
+
+        // Number the writes first, because each read refers to the write that it saw.
         let writing = simple
             .iter()
             .filter(|command| command.attempt.kind != CommandKind::Get);
-        let (mut numbers, mut values) = (BTreeMap::new(), BTreeMap::new());
+        let mut numbers = BTreeMap::new();
+        let mut values = BTreeMap::new();
         for (first, command) in (0..).map(WriteId).zip(writing) {
             history.server_write_ids.push(command.write);
             numbers.insert(command.id, WriteRange { first, count: 1 });
             if let Some(write) = command.write {
-                let counted = store.counter_value(write);
-                let counted = counted.filter(|_| command.attempt.kind == CommandKind::Incr);
-                let value = counted.map_or(StoredValue::Text(first), StoredValue::Number);
+                let value = match store.counter_value(write) {
+                    Some(count) if command.attempt.kind == CommandKind::Incr => {
+                        StoredValue::Number(count)
+                    }
+                    _ => StoredValue::Text(first),
+                };
                 values.insert(write, value);
             }
         }
+
+        // Number the keys in the order of their first use.
         let mut keys = BTreeMap::new();
         for command in simple {
             let key = *keys.entry(command.key).or_insert_with(|| {
-                history.keys.push(
-                    facts
-                        .texts
-                        .key(command.attempt.request)
-                        .unwrap_or_default()
-                        .to_owned(),
-                );
+                let name = all.facts.texts.key(command.attempt.request);
+                history.keys.push(name.unwrap_or_default().to_owned());
                 history.keys.len() as u32 - 1
             });
             let writes = numbers
@@ -145,8 +157,10 @@ impl SessionOperationHistory {
 /// Returns the keys that something else has written, or that were both set and incremented.
 fn excluded_keys(store: &KeyspaceForRealClients, simple: &[SimpleKeyCommand]) -> BTreeSet<u32> {
     let [set, counted] = [CommandKind::Set, CommandKind::Incr].map(|kind| {
-        let own = simple.iter().filter(|command| command.attempt.kind == kind);
-        own.map(|command| command.key).collect::<BTreeSet<u32>>()
+        let of_kind = simple.iter().filter(|command| command.attempt.kind == kind);
+        of_kind
+            .map(|command| command.key)
+            .collect::<BTreeSet<u32>>()
     });
     let known: BTreeSet<WriteId> = simple.iter().filter_map(|command| command.write).collect();
     let writes = store.writes();

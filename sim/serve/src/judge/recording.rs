@@ -56,7 +56,8 @@ pub(crate) struct JudgedRecording {
 /// A wait covers all earlier writes of its connection, so a retry can make up for a timeout. It
 /// cannot after an error, which means that the node has been a replica in between.
 fn confirmations(facts: &TrafficObserver) -> BTreeMap<(u32, AttemptId), bool> {
-    let (mut by_connection, mut by_wait) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_connection = BTreeMap::new();
+    let mut by_wait = BTreeMap::new();
     for wait in facts.waits.values().rev() {
         let later = by_connection.entry(wait.connection).or_insert(false);
         *later = wait
@@ -68,13 +69,15 @@ fn confirmations(facts: &TrafficObserver) -> BTreeMap<(u32, AttemptId), bool> {
 }
 
 impl JudgedRecording {
+    /// Draws all conclusions from the traffic and the final state of a run.
     pub(crate) fn new(
         config: &SessionConfig,
         facts: TrafficObserver,
         model: &ModelledRequestState,
         run: UnjudgedRun,
     ) -> JudgedRecording {
-        let (plan, mut all) = (&*config.plan, ClientCommands::of(config, facts));
+        let plan = &*config.plan;
+        let mut all = ClientCommands::of(config, facts);
         all.overtaken = overtaken::find(plan, &all);
         let overtaken = overtaken::commands(plan, &all);
         let mut service = ServiceFindings::of(plan, &all);
@@ -87,16 +90,20 @@ impl JudgedRecording {
         if all.client_id(0) == ClientId(0) {
             all.history = SessionOperationHistory::of(&all, &model.store);
         }
+
         let cut_short = coverage::describe_early_end(config, &all);
         let mut unjudged = coverage::find_idle_programs(config, &all);
         // A fault that has held up a program has touched it, whatever it was aimed at.
         let is_long =
             |outage: &ClientOutage| !outage.has_ended || outage.until > outage.since + REPLY_TIME;
-        if cut_short.is_none() && !service.outages.iter().any(is_long) {
-            unjudged.extend(untouched::find(plan, &all));
+        if cut_short.is_none()
+            && !service.outages.iter().any(is_long)
+            && let Some(finding) = untouched::find(plan, &all)
+        {
+            unjudged.push(finding);
         }
-        let owned_by = |owner| move |found| (found, Attribution::To(owner));
-        let mut findings = Vec::from_iter(unjudged.into_iter().map(owned_by(Owner::Unknown)));
+        let owned_by = |owner| move |finding| (finding, Attribution::To(owner));
+        let mut findings: Vec<_> = unjudged.into_iter().map(owned_by(Owner::Unknown)).collect();
 
         let writes = SurvivingWrites::new(plan, &all, &run);
         let resends = JudgedResends::of(plan, &all, &writes);
@@ -198,16 +205,24 @@ impl RecordedClients for JudgedRecording {
 
     fn command_name(&self, client: ClientId, command: u32) -> Option<&str> {
         let attempt = self.last_attempt(client, command)?;
-        let name = self.request(attempt.request)?.split(' ').next();
-        name.filter(|_| attempt.kind != CommandKind::Exec)
+        if attempt.kind == CommandKind::Exec {
+            return None;
+        }
+        self.request(attempt.request)?.split(' ').next()
     }
 
     fn topology_queries(&self, client: ClientId) -> Vec<Time> {
-        let (all, facts) = (&self.commands, &self.commands.facts);
+        let all = &self.commands;
+        let facts = &all.facts;
         // A library may ask on a connection with another name, which counts as another client.
-        let own = (facts.connections.iter().zip(&all.clients.owners))
-            .filter(|(_, owner)| all.client_id(**owner) == client);
-        let processes = BTreeSet::from_iter(own.map(|(it, _)| (it.program, it.process)));
+        let processes: BTreeSet<_> = facts
+            .connections
+            .iter()
+            .zip(&all.clients.owners)
+            .filter(|(_, owner)| all.client_id(**owner) == client)
+            .map(|(connection, _)| (connection.program, connection.process))
+            .collect();
+
         let queries = facts.topology_queries.iter().filter(|(number, _)| {
             let connection = facts.connection(*number);
             processes.contains(&(connection.program, connection.process))
@@ -236,11 +251,10 @@ impl RecordedClients for JudgedRecording {
     fn command_key(&self, client: ClientId, command: u32) -> Option<&str> {
         let attempt = self.last_attempt(client, command)?;
         let is_key = attempt.slot.is_some() && !attempt.kind.is_sharded_pubsub();
-        self.commands
-            .facts
-            .texts
-            .key(attempt.request)
-            .filter(|_| is_key)
+        if !is_key {
+            return None;
+        }
+        self.commands.facts.texts.key(attempt.request)
     }
 
     fn command_error(&self, client: ClientId, command: u32) -> Option<&str> {

@@ -88,18 +88,23 @@ pub(super) fn find<'a>(
         last_issues: BTreeMap::new(),
     };
     finder.ordinary = finder.find_ordinary_repetition();
+
     let mut candidates: BTreeMap<CandidateSet, Vec<AttemptId>> = BTreeMap::new();
     let mut resends = BTreeMap::new();
     for (id, attempt) in (0..).zip(&facts.attempts) {
         if facts.test_starts.contains(&id) {
             candidates.clear();
         }
-        let own = candidate_set(attempt);
-        let starts = [attempt.family, 0].map(CandidateSet::TransactionStart);
-        let starts = starts
-            .into_iter()
-            .filter(|_| attempt.kind == CommandKind::Exec);
-        let mut sets = std::iter::once(own).chain(starts);
+
+        // An `EXEC` may also repeat a transaction that failed before it was complete.
+        let home_set = candidate_set(attempt);
+        let transaction_starts = [attempt.family, 0].map(CandidateSet::TransactionStart);
+        let other_sets = if attempt.kind == CommandKind::Exec {
+            &transaction_starts[..]
+        } else {
+            &[]
+        };
+        let mut sets = std::iter::once(home_set).chain(other_sets.iter().copied());
         if let Some(resend) =
             sets.find_map(|set| finder.take_earlier(candidates.get_mut(&set)?, attempt))
         {
@@ -109,10 +114,12 @@ pub(super) fn find<'a>(
                 .last_issues
                 .insert(finder.thread_of(attempt), attempt.begun);
         }
+
+        // Keep the attempt as a candidate for later resends.
         if finder.doubt_period(attempt).is_some()
             && (was_refused(attempt) || !finder.is_repetitive(attempt))
         {
-            candidates.entry(own).or_default().push(id);
+            candidates.entry(home_set).or_default().push(id);
         }
     }
     resends
@@ -146,21 +153,26 @@ impl<'a> ResendFinder<'a> {
     /// Returns the period in which the client had a reason to send an attempt again.
     fn doubt_period(&self, attempt: &RequestAttempt) -> Option<[Time; 2]> {
         // A client's timeout need not close the connection, and then the wire does not show it.
-        let timeout =
-            Some(attempt.begun + REPLY_TIME).filter(|at| *at < attempt.ended && !attempt.is_wait());
+        let earliest_timeout = attempt.begun + REPLY_TIME;
+        let may_time_out = earliest_timeout < attempt.ended && !attempt.is_wait();
+        let timeout = may_time_out.then_some(earliest_timeout);
         if was_refused(attempt) {
             return Some([timeout.unwrap_or(attempt.ended), Time::NEVER]);
-        } else if attempt.is_wait() {
+        }
+        if attempt.is_wait() {
             return None;
         }
+
         // Libraries repeat a whole pipeline if a part of it fails.
         let pipeline_failure = self
             .failed_pipelines
             .get(&(attempt.connection, attempt.begun))
             .copied();
-        let unread = timeout
-            .or(self.facts.connection(attempt.connection).lost_at())
-            .filter(|_| !attempt.is_read);
+        let unread = if attempt.is_read {
+            None
+        } else {
+            timeout.or(self.facts.connection(attempt.connection).lost_at())
+        };
         match unread.or(pipeline_failure) {
             Some(since) => Some([since, Time::NEVER]),
             None => timeout.map(|since| [since, Time(attempt.ended.0 - 1)]),
@@ -172,8 +184,12 @@ impl<'a> ResendFinder<'a> {
             .is_some_and(|[since, until]| (since..=until).contains(&at))
     }
 
+    /// Learns which requests the clients repeat without a failure, and at what pace.
     fn find_ordinary_repetition(&self) -> OrdinaryRepetition<'a> {
-        let (facts, mut found) = (self.facts, OrdinaryRepetition::default());
+        let facts = self.facts;
+        let mut found = OrdinaryRepetition::default();
+
+        // Compare each attempt with the previous one that has the same bytes.
         let mut order: Vec<AttemptId> = (0..facts.attempts.len() as u32).collect();
         order.sort_unstable_by_key(|id| (facts.attempt(*id).fingerprint, *id));
         let mut follows_doubt = false;
@@ -182,14 +198,17 @@ impl<'a> ResendFinder<'a> {
             let is_same = earlier.fingerprint == later.fingerprint;
             let is_ordinary = is_same && !self.is_in_doubt(earlier, later.begun);
             // A timer can fire just after a resend.
-            if !std::mem::replace(&mut follows_doubt, is_same && !is_ordinary) && is_ordinary {
+            if is_ordinary && !follows_doubt {
                 let usual = found.intervals.entry(later.fingerprint).or_default();
                 usual.0.push(later.begun.since(earlier.begun));
             }
+            follows_doubt = is_same && !is_ordinary;
             if is_ordinary && found.fingerprints.insert(later.fingerprint) {
                 *found.counts_by_kind.entry(later.kind).or_default() += 1;
             }
         }
+
+        // Compare each attempt with the previous one of its thread.
         let mut previous = BTreeMap::new();
         for attempt in &facts.attempts {
             let thread = self.thread_of(attempt);
@@ -261,7 +280,11 @@ impl<'a> ResendFinder<'a> {
             .take(MAX_CANDIDATES);
         // A framework may add a prefix to each key.
         let related = started.filter(|call| {
-            call.ended > earlier.begun && call.key.as_ref().is_none_or(|own| key.ends_with(own))
+            call.ended > earlier.begun
+                && call
+                    .key
+                    .as_ref()
+                    .is_none_or(|call_key| key.ends_with(call_key))
         });
         let (old, new): (Vec<_>, Vec<_>) = related.partition(|call| call.started <= earlier.begun);
         let [continues, has_new] =

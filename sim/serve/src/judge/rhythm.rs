@@ -14,7 +14,7 @@ impl UsualIntervals {
 
     /// Returns whether a request after `interval` is clearly too early to be the next one.
     pub(super) fn is_early(&self, interval: Duration) -> bool {
-        self.0.len() >= Self::MIN_SAMPLES && self.0.iter().all(|it| interval.0 < it.0 / 4 * 3)
+        self.0.len() >= Self::MIN_SAMPLES && self.0.iter().all(|usual| interval.0 < usual.0 / 4 * 3)
     }
 
     /// Returns whether the client spends most of its time in pauses of this length, within a tenth.

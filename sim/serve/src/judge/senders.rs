@@ -31,11 +31,14 @@ pub(super) fn identify_senders<'a>(
             connection.process,
         )
     };
+
     let mut last_close = BTreeMap::new();
     for connection in &facts.connections {
         let latest: &mut Time = last_close.entry(origin(connection)).or_default();
         *latest = facts.end_of(connection).max(*latest);
     }
+
+    // Each process takes the first instance of its label that is free when it first connects.
     let mut busy_until: BTreeMap<_, Vec<Time>> = BTreeMap::new();
     let mut instances = BTreeMap::new();
     let senders = facts.connections.iter().map(|connection| {
@@ -48,11 +51,10 @@ pub(super) fn identify_senders<'a>(
                 instance: 0,
             });
         }
+
         let instance = *instances.entry(origin(connection)).or_insert_with(|| {
-            let (ends, end) = (
-                busy_until.entry((program, label)).or_default(),
-                last_close[&origin(connection)],
-            );
+            let ends = busy_until.entry((program, label)).or_default();
+            let end = last_close[&origin(connection)];
             // A predecessor's close can be noticed together with the new connection.
             let free = ends.iter().position(|end| *end <= connection.opened_at);
             match free {
@@ -78,12 +80,17 @@ type LabelInProcess<'a> = (Option<&'a Arg>, Option<u32>);
 /// A client that names only its first connection, as an RQ worker does, returns without that name.
 /// Another puts a counter into each name.
 fn successor_labels(facts: &TrafficObserver) -> BTreeMap<LabelInProcess<'_>, Option<&Arg>> {
-    let used = BTreeSet::from_iter(facts.attempts.iter().map(|attempt| attempt.connection));
+    let used: BTreeSet<u32> = facts
+        .attempts
+        .iter()
+        .map(|attempt| attempt.connection)
+        .collect();
     let used = || {
         used.iter()
             .map(|number| facts.connection(*number))
             .filter(|connection| connection.process.is_some())
     };
+
     let mut last_closes = BTreeMap::new();
     for connection in used().filter(|connection| connection.identity.name.is_some()) {
         let latest: &mut Time = last_closes
@@ -93,18 +100,21 @@ fn successor_labels(facts: &TrafficObserver) -> BTreeMap<LabelInProcess<'_>, Opt
     }
     // A name that ends before any fault has simply finished its work.
     last_closes.retain(|_, closed| facts.servers.disturbed_at.is_some_and(|at| at <= *closed));
-    let (mut renamed, mut seen) = (BTreeMap::new(), BTreeSet::new());
+
+    let mut renamed = BTreeMap::new();
+    let mut seen = BTreeSet::new();
     for connection in used() {
-        let own = (connection.identity.label(), connection.process);
+        let declared = (connection.identity.label(), connection.process);
         let has_ended = |(_, process): &LabelInProcess<'_>, closed: &mut Time| {
-            *process == own.1 && *closed <= connection.opened_at
+            *process == declared.1 && *closed <= connection.opened_at
         };
-        if (seen.insert(own) || connection.identity.name.is_none())
+        let is_new = seen.insert(declared);
+        if (is_new || connection.identity.name.is_none())
             && let Some((earlier, _)) = last_closes.extract_if(.., has_ended).next()
         {
             let label = renamed.get(&earlier).copied().unwrap_or(earlier.0);
             // Several names that return as unnamed connections can no longer be told apart.
-            let joined = *renamed.entry(own).or_insert(label);
+            let joined = *renamed.entry(declared).or_insert(label);
             renamed.insert(earlier, joined);
         }
     }

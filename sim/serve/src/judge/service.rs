@@ -29,15 +29,18 @@ pub(super) struct ServiceFindings {
 }
 
 impl ServiceFindings {
+    /// Takes the reported calls of a program wherever they cover an outage, and the wire elsewhere.
     pub(super) fn of(plan: &Plan, all: &ClientCommands) -> ServiceFindings {
         let mut found = ServiceFindings::default();
         // A stalled consumer comes first, because it explains the most.
         (found.outages, found.stalls) = consumers::find_stalled(plan, all).into_iter().unzip();
         let (mut wire_outages, mut wire_stalls) = outages::find(plan, all);
+
         for program in 0..all.facts.callers.len() {
             let Some(judge) = CallJudge::new(plan, all, program) else {
                 continue;
             };
+
             let is_covered = |client, kind, [since, until]: [Time; 2], has_ended| {
                 // A program that has stopped making calls is stuck all the same.
                 let since = if has_ended {
@@ -64,15 +67,19 @@ impl ServiceFindings {
                     stall.has_ended,
                 )
             });
+
             for (outage, stall) in judge.outages() {
                 found.outages.push(outage);
-                found.stalls.extend(stall);
+                if let Some(stall) = stall {
+                    found.stalls.push(stall);
+                }
             }
             found.failed_calls.extend(judge.errors());
             found.unexecuted_writes.extend(judge.unexecuted_writes());
             found.unacknowledged.extend(judge.unacknowledged);
             found.programs_with_calls.insert(program);
         }
+
         found.outages.extend(wire_outages);
         found.stalls.extend(wire_stalls);
         found
@@ -124,14 +131,18 @@ pub(super) fn refusals(plan: &Plan, all: &ClientCommands) -> Vec<(NodeId, Time)>
         let connection = all.connection_of(attempt);
         let node = if let AttemptOutcome::Redirected(index) = attempt.outcome {
             // A node that redirects to itself hides the slot's owner.
-            outages::shard_of(plan, attempt)
-                .filter(|_| facts.redirects[index as usize].to == connection.server())
+            if facts.redirects[index as usize].to != connection.server() {
+                return None;
+            }
+            outages::shard_of(plan, attempt)?
         } else {
-            connection
-                .node
-                .filter(|_| facts.failure_of(attempt) == Some(FailureKind::Refused))
+            let node = connection.node?;
+            if facts.failure_of(attempt) != Some(FailureKind::Refused) {
+                return None;
+            }
+            node
         };
-        Some((node?, attempt.ended))
+        Some((node, attempt.ended))
     });
     refusals.collect()
 }

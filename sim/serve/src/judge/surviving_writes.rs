@@ -35,11 +35,12 @@ impl<'a> SurvivingWrites<'a> {
                 .zip(run.nodes())
         };
         let serves = |node: &NodeAtEnd<'_>| node.is_primary && node.is_alive;
-        let served = Vec::from_iter(
-            nodes()
-                .filter(|(_, node)| serves(node))
-                .map(|(shard, _)| shard),
-        );
+
+        // The live primaries hold the final data. In a shard without one, every node counts.
+        let served: Vec<_> = nodes()
+            .filter(|(_, node)| serves(node))
+            .map(|(shard, _)| shard)
+            .collect();
         let holders = nodes().filter(|(shard, node)| serves(node) || !served.contains(shard));
         SurvivingWrites {
             plan,

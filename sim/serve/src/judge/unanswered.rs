@@ -50,16 +50,19 @@ pub(super) fn settle(facts: &mut TrafficObserver) {
     }
 }
 
+/// Decides by how long an attempt had waited whether its client dropped it, exited or timed out.
 fn outcome_of(
     facts: &TrafficObserver,
     attempt: &RequestAttempt,
     last_close: Time,
 ) -> AttemptOutcome {
-    let (connection, closed) = (facts.connection(attempt.connection), attempt.ended);
+    let connection = facts.connection(attempt.connection);
+    let closed = attempt.ended;
     let is_exit = matches!(connection.closed, Some((_, ConnectionCloseCause::End)))
         || facts
             .next_exit(connection, closed)
             .is_some_and(|at| at < closed + REPLY_TIME);
+
     let mut allowed = facts.healthy_latency(attempt.connection);
     if is_exit || connection.program.is_none() {
         allowed = allowed.max(REPLY_TIME);
@@ -69,6 +72,7 @@ fn outcome_of(
     } else {
         connection.held_until
     };
+
     if closed.since(late_from) <= allowed {
         // Closing the connection is the usual way to cancel a blocking pop.
         if attempt.was_executed() {

@@ -26,9 +26,10 @@ struct AffectedParts {
 impl AffectedParts {
     /// Returns `None` if the scenario may affect any request.
     fn of(plan: &Plan) -> Option<AffectedParts> {
-        plan.cluster
-            .as_ref()
-            .filter(|_| !plan.has_operator_program())?;
+        if plan.cluster.is_none() || plan.has_operator_program() {
+            return None;
+        }
+
         let mut parts = AffectedParts::default();
         for action in plan.actions() {
             let slots = action.commands().iter().map(|command| {
@@ -42,7 +43,9 @@ impl AffectedParts {
             });
             match (slots.collect::<Option<Vec<_>>>(), action.target()) {
                 (Some(slots), _) if !slots.is_empty() => parts.slots.extend(slots),
-                (_, ActionTarget::Node(node)) => _ = parts.shards.insert(plan.root_of(node)),
+                (_, ActionTarget::Node(node)) => {
+                    parts.shards.insert(plan.root_of(node));
+                }
                 (_, ActionTarget::Paths(paths)) => {
                     let hosts = plan.pairs(paths).into_iter().flat_map(<[_; 2]>::from);
                     parts
@@ -52,7 +55,9 @@ impl AffectedParts {
                 _ => return None,
             }
         }
-        Some(parts).filter(|parts| !parts.slots.is_empty() || !parts.shards.is_empty())
+
+        let is_empty = parts.slots.is_empty() && parts.shards.is_empty();
+        if is_empty { None } else { Some(parts) }
     }
 
     fn describe(&self, plan: &Plan) -> String {
@@ -74,7 +79,9 @@ impl AffectedParts {
 /// Returns a finding if no request of a program concerned what the steps and faults affected.
 pub(super) fn find(plan: &Plan, all: &ClientCommands) -> Option<RawFinding> {
     let facts = &all.facts;
-    let (since, parts) = (facts.servers.disturbed_at?, AffectedParts::of(plan));
+    let since = facts.servers.disturbed_at?;
+    let parts = AffectedParts::of(plan);
+
     let is_of_client = |attempt: &&RequestAttempt| {
         all.connection_of(attempt)
             .program
@@ -83,6 +90,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> Option<RawFinding> {
     let mut attempts = facts.attempts.iter().filter(is_of_client).peekable();
     // `no-commands` reports a program that sent nothing at all.
     attempts.peek()?;
+
     let touches = |attempt: &RequestAttempt| {
         let connection = all.connection_of(attempt);
         let shard = shard_of(plan, attempt).or(connection.node.map(|node| plan.root_of(node)));
@@ -103,6 +111,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> Option<RawFinding> {
     if attempts.any(touches) {
         return None;
     }
+
     let why = match parts {
         Some(parts) => format!(
             "No request of a program touched what the scenario affected from {since} on ({}), so the run tested nothing. Use keys there, or aim the steps at the program's keys.",

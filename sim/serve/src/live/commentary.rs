@@ -65,18 +65,20 @@ pub(super) struct RateLimitedReplyPrinter {
 }
 
 impl RateLimitedReplyPrinter {
+    /// Returns the line for a reply to a data command, unless a line on its topic is still recent.
     pub(super) fn story_line(
         &mut self,
         config: &SessionConfig,
         facts: &TrafficObserver,
         delivered: &DeliveredReply,
     ) -> Option<StoryLine> {
-        let (connection, reply) = (facts.connection(delivered.connection), delivered.reply);
+        let connection = facts.connection(delivered.connection);
         let error = facts.texts.reply(delivered.call)?.strip_prefix('-');
         let code = error.and_then(|error| error.split(' ').next());
         if !is_data_command(delivered.kind) {
             return None;
         }
+
         let client_label = connection
             .identity
             .label()
@@ -87,29 +89,33 @@ impl RateLimitedReplyPrinter {
             code.map(str::to_owned),
         );
         let has_room = self.topics.len() < MAX_TOPICS;
-        let more = match self.topics.get_mut(&topic) {
-            None => has_room.then_some(0)?,
-            Some((printed_at, more))
+        let skipped = match self.topics.get_mut(&topic) {
+            None if has_room => 0,
+            None => return None,
+            // A success is printed once, and an error once in each interval.
+            Some((printed_at, skipped))
                 if code.is_none() || facts.now.since(*printed_at) < REPEAT_INTERVAL =>
             {
-                *more += 1;
+                *skipped += 1;
                 return None;
             }
-            Some((_, more)) => *more,
+            Some((_, skipped)) => *skipped,
         };
         self.topics.insert(topic, (facts.now, 0));
+
         let server = config.name(connection.address);
-        let said = facts.texts.request(delivered.call)?;
-        let mut words = match (reply, code) {
+        let request = facts.texts.request(delivered.call)?;
+        let mut words = match (delivered.reply, code) {
             (Reply::Redirect(redirect), _) => {
-                let (to, kind) = (config.name(redirect.to), &redirect.kind);
-                format!("is redirected from {server} to {to} (-{kind}): {said}")
+                let to = config.name(redirect.to);
+                let kind = &redirect.kind;
+                format!("is redirected from {server} to {to} (-{kind}): {request}")
             }
-            (_, Some(code)) => format!("gets -{code} from {server}: {said}"),
-            (_, None) => format!("is served by {server} for the first time: {said}"),
+            (_, Some(code)) => format!("gets -{code} from {server}: {request}"),
+            (_, None) => format!("is served by {server} for the first time: {request}"),
         };
-        if more > 0 {
-            words += &format!("; {more} more since the last such line");
+        if skipped > 0 {
+            words += &format!("; {skipped} more since the last such line");
         }
         Some(StoryLine {
             at_ns: facts.now.nanos(),

@@ -109,16 +109,23 @@ impl SimServersOnLoopback {
             options,
             mut sockets,
         } = self;
+
+        // The scenario starts with the first action of a client.
         while sockets.actions.is_empty() {
             sockets.poll(MAX_SLEEP)?;
-            if sockets.actions.is_empty() {
-                sockets.actions.extend(ends().map(ClientAction::End));
+            if sockets.actions.is_empty()
+                && let Some(reason) = ends()
+            {
+                sockets.actions.push_back(ClientAction::End(reason));
             }
         }
+
+        // Set the servers' wall clock so that it shows the real date at the start.
         let start_time = config.start_time();
         let date = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         config.unix_ms =
             (date.as_nanos().saturating_sub(start_time.nanos().into()) / 1_000_000) as i64;
+
         let line_sink = LineSink::new(Some(emit_line));
         let live = SocketClientIo {
             config: &config,
@@ -131,9 +138,14 @@ impl SimServersOnLoopback {
         };
         let mut printer = ServerEventPrinter::new(&config, &line_sink, start_time);
         let bridge = RealClientBridge::run(&config, live, &mut printer);
-        let (digest, mut live) = (bridge.digest(), bridge.frontend);
+
+        let digest = bridge.digest();
+        let mut live = bridge.frontend;
         live.sockets.flush();
-        live.progress.failure.map_or(Ok(()), Err)?;
+        if let Some(error) = live.progress.failure {
+            return Err(error);
+        }
+
         Ok(ServeOutcome {
             session: RealClientRecording {
                 setting: SessionConfig {

@@ -86,8 +86,13 @@ impl SocketClientIo<'_> {
         let wait = Duration::from_nanos(until.since(self.clock()).as_nanos());
         self.sockets
             .poll(wait.div_f64(self.options.pace).min(MAX_SLEEP))?;
-        let (clock, progress) = (self.clock(), &mut self.progress);
-        (progress.arrived_at, progress.last_poll) = (clock, Some(Instant::now()));
+
+        let clock = self.clock();
+        let progress = &mut self.progress;
+        progress.arrived_at = clock;
+        progress.last_poll = Some(Instant::now());
+
+        // A half-closed connection lingers while it waits for a reply, and is then closed.
         for conn in self.sockets.half_closed.drain(..) {
             let due = progress
                 .waiting_since
@@ -102,6 +107,7 @@ impl SocketClientIo<'_> {
             progress.lingering.pop_first();
             self.sockets.close(conn);
         }
+
         if let Some(end) = self.end(reached, status) {
             self.sockets.actions.push_back(ClientAction::End(end));
         }

@@ -74,6 +74,7 @@ impl PeerProcessFinder {
         let (SocketAddr::V4(peer), Some(diagnostics)) = (peer, &mut self.diagnostics) else {
             return None;
         };
+
         let request = [
             &REQUEST_BYTES.to_ne_bytes()[..],
             &SOCK_DIAG_BY_FAMILY.to_ne_bytes(),
@@ -91,6 +92,7 @@ impl PeerProcessFinder {
             &[0xff; 8], // `INET_DIAG_NOCOOKIE`
         ];
         diagnostics.send(&request.concat()).ok()?;
+
         let mut reply = [0; 512];
         let length = diagnostics.read(&mut reply).ok()?;
         let inode = u32::from_ne_bytes(*reply.get(INODE_OFFSET..length)?.first_chunk()?);
@@ -101,6 +103,8 @@ impl PeerProcessFinder {
 /// Returns the numeric names in a directory of `/proc`, highest first.
 fn newest_entries(directory: &str) -> impl Iterator<Item = u32> + use<> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    Vec::from_iter(numbers).into_iter().rev()
+    let numbers: Vec<u32> = entries
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .collect();
+    numbers.into_iter().rev()
 }

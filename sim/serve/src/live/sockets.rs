@@ -128,18 +128,20 @@ impl SocketTable {
     /// Writes pending output, waits up to `longest` for input, then reads and accepts.
     pub(super) fn poll(&mut self, longest: Duration) -> io::Result<()> {
         self.flush();
+
         let is_idle = self.readable.is_empty() && self.actions.is_empty();
         let longest = if is_idle { longest } else { Duration::ZERO };
         // The poll's timeout rounds up to milliseconds, but a simulated round trip is shorter than
         // that.
-        let whole = Duration::from_millis(longest.as_millis() as u64);
-        match self.poll.poll(&mut self.events, Some(whole)) {
+        let timeout = Duration::from_millis(longest.as_millis() as u64);
+        match self.poll.poll(&mut self.events, Some(timeout)) {
             Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error),
             Ok(()) | Err(_) => {}
         }
-        if whole.is_zero() && self.events.is_empty() {
+        if timeout.is_zero() && self.events.is_empty() {
             std::thread::sleep(longest.min(Duration::from_micros(200)));
         }
+
         for event in &self.events {
             if let Some(conn) = event.token().0.checked_sub(self.listeners.len()) {
                 self.readable.insert(conn as u32);
@@ -148,6 +150,7 @@ impl SocketTable {
                 self.acceptable.insert(event.token().0);
             }
         }
+
         for conn in std::mem::take(&mut self.readable) {
             self.read(conn);
         }
@@ -157,6 +160,7 @@ impl SocketTable {
         Ok(())
     }
 
+    /// Accepts a listener's pending connections, and turns away those beyond the limit.
     fn accept(&mut self, listener: usize) {
         for _ in 0..MAX_ACCEPTS_PER_POLL {
             let (mut stream, from) = match self.listeners[listener].accept() {
@@ -166,17 +170,17 @@ impl SocketTable {
                 // poll.
                 Err(_) => break,
             };
+
             let token = Token(self.listeners.len() + self.opened_count as usize);
-            let both = Interest::READABLE | Interest::WRITABLE;
-            let (is_full, registry) = (
-                self.peers.len() >= self.max_connections,
-                self.poll.registry(),
-            );
-            if is_full || registry.register(&mut stream, token, both).is_err() {
+            let interest = Interest::READABLE | Interest::WRITABLE;
+            let is_full = self.peers.len() >= self.max_connections;
+            let registry = self.poll.registry();
+            if is_full || registry.register(&mut stream, token, interest).is_err() {
                 self.turned_away += 1;
                 let _ = stream.write(format!("{}\r\n", MaxClients.text()).as_bytes());
                 continue;
             }
+
             // This fails only if the client has already gone, which the first read detects.
             let _ = stream.set_nodelay(true);
             let peer = AcceptedConnection {
@@ -194,9 +198,12 @@ impl SocketTable {
                 port: from.port(),
             });
         }
+
+        // The backlog may hold more connections, so the next poll tries again.
         self.acceptable.insert(listener);
     }
 
+    /// Reads one chunk from a connection, and queues an action for each whole request.
     fn read(&mut self, conn: u32) {
         let Some(peer) = self.peers.get_mut(&conn) else {
             return;
@@ -204,16 +211,20 @@ impl SocketTable {
         let Some(reader) = &mut peer.reader else {
             return;
         };
-        let (mut bytes, before) = ([0; READ_CHUNK_BYTES], reader.size());
+
+        let mut bytes = [0; READ_CHUNK_BYTES];
+        let size_before = reader.size();
         match peer.stream.read(&mut bytes) {
             Ok(0) => {
                 peer.reader = None;
-                return self.half_closed.push(conn);
+                self.half_closed.push(conn);
+                return;
             }
             Ok(read) => reader.feed(&bytes[..read]),
             Err(error) if error.kind() == ErrorKind::WouldBlock => return,
             Err(_) => return self.close(conn),
         }
+
         loop {
             match reader.request() {
                 Ok(Some(args)) => self.actions.push_back(ClientAction::Send {
@@ -223,14 +234,16 @@ impl SocketTable {
                 Ok(None) => break,
                 Err(error) => {
                     peer.reader = None;
-                    return self
-                        .actions
+                    self.actions
                         .push_back(ClientAction::Garble { on: conn, error });
+                    return;
                 }
             }
         }
+
+        // The socket may hold more, so it stays readable until a read would block.
         self.readable.insert(conn);
-        let grown = reader.size().saturating_sub(before);
+        let grown = reader.size().saturating_sub(size_before);
         self.count(grown);
     }
 

@@ -139,11 +139,13 @@ impl CallerLog {
             })
     }
 
+    /// Applies one reported line, which either begins a call or ends it with its result.
     fn apply(&mut self, now: Time, process: u32, text: &str) -> Result<(), LineProblem> {
         let line: CallLine = serde_json::from_str(text)?;
         if !line.call.is_number() && !line.call.is_string() {
             return Err(LineProblem::BadId);
         }
+
         let id = line.call.to_string();
         match (line.kind, line.ok, line.error) {
             (Some(kind), None, None) => {
@@ -171,7 +173,8 @@ impl CallerLog {
                     .remove(&(id, process))
                     .or_else(|| Some(self.open.extract_if(of_any_process, |_, _| true).next()?.1));
                 let call = &mut self.calls[index.ok_or(LineProblem::NotOpen)?];
-                (call.ended, call.error) = (now, error.as_deref().map(quote));
+                call.ended = now;
+                call.error = error.as_deref().map(quote);
             }
             _ => return Err(LineProblem::Ambiguous),
         }
@@ -204,21 +207,27 @@ impl CallerLog {
             is_ordinary: bool,
             indices: Vec<usize>,
         }
+
+        // Group the lines by their words, leaving out any word with a digit.
         let mut by_wording: BTreeMap<Vec<&str>, Occurrences> = BTreeMap::new();
         for (index, (time, line)) in self.printed.iter().enumerate() {
-            let words = line.split(|letter: char| !letter.is_alphanumeric());
-            let words = Vec::from_iter(
-                words.filter(|word| !word.is_empty() && !word.contains(char::is_numeric)),
-            );
+            let words: Vec<&str> = line
+                .split(|letter: char| !letter.is_alphanumeric())
+                .filter(|word| !word.is_empty() && !word.contains(char::is_numeric))
+                .collect();
             // The frames of a stack trace outnumber its message, and so may Python's heading.
-            if !words.is_empty() && !line.starts_with([' ', '\t']) && !line.ends_with(':') {
-                let occurrences = by_wording.entry(words).or_default();
-                occurrences.is_ordinary |= *time < since;
-                occurrences
-                    .indices
-                    .extend((*time >= since).then_some(index));
+            if words.is_empty() || line.starts_with([' ', '\t']) || line.ends_with(':') {
+                continue;
+            }
+
+            let occurrences = by_wording.entry(words).or_default();
+            if *time < since {
+                occurrences.is_ordinary = true;
+            } else {
+                occurrences.indices.push(index);
             }
         }
+
         let repeated = by_wording
             .into_values()
             .filter(|line| line.indices.len() > 1);

@@ -167,18 +167,16 @@ impl TrafficObserver {
 
     /// Records that a request has changed a server's data, with these write IDs.
     pub(crate) fn on_write(&mut self, request: ExternalRequestId, writes: Range<u32>) {
-        if let Some(id) = self
-            .texts
-            .attempt_of(request)
-            .filter(|_| !writes.is_empty())
+        if let Some(id) = self.texts.attempt_of(request)
+            && !writes.is_empty()
         {
-            let own = &mut self.attempts[id as usize].writes;
-            let start = if Range::is_empty(own) {
+            let recorded = &mut self.attempts[id as usize].writes;
+            let start = if Range::is_empty(recorded) {
                 writes.start
             } else {
-                own.start
+                recorded.start
             };
-            *own = start..writes.end;
+            *recorded = start..writes.end;
         }
     }
 }

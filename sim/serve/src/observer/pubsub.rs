@@ -83,6 +83,7 @@ impl PubSubFacts {
         self.subscribers.contains_key(&connection)
     }
 
+    /// Records a request that publishes, or that changes the channels that a connection wants.
     pub(super) fn on_request(
         &mut self,
         request: &SentRequest<'_>,
@@ -92,6 +93,7 @@ impl PubSubFacts {
         let Some((name, args)) = request.args.split_first() else {
             return;
         };
+
         if let (Some(kind), Some(attempt), [channel, message]) =
             (kind_of(name, "publish"), attempt, args)
         {
@@ -99,22 +101,19 @@ impl PubSubFacts {
             let publishes = self.publishes.entry((kind, channel.clone())).or_default();
             publishes.push(ObservedPublish { attempt, content });
         } else if let (Some(kind), Some(attempt)) = (kind_of(name, "subscribe"), attempt) {
-            let wanted = &mut self
-                .subscribers
-                .entry(request.connection)
-                .or_default()
-                .wanted;
-            wanted.extend(
-                args.iter()
-                    .map(|channel| ((kind, channel.clone()), attempt)),
-            );
+            let subscriber = self.subscribers.entry(request.connection).or_default();
+            for channel in args {
+                subscriber.wanted.insert((kind, channel.clone()), attempt);
+            }
         } else if let Some(kind) = kind_of(name, "unsubscribe")
             && let Some(subscriber) = self.subscribers.get_mut(&request.connection)
         {
+            // Without arguments, the command ends all subscriptions of its kind.
             let is_named = |channel: &Arg| args.is_empty() || args.contains(channel);
             subscriber
                 .wanted
                 .retain(|target, _| target.0 != kind || !is_named(&target.1));
+
             // The client wants no more messages, even if a dead node never confirms that.
             for (target, index) in &subscriber.active {
                 if !subscriber.wanted.contains_key(target) {
@@ -134,6 +133,7 @@ impl PubSubFacts {
         else {
             return;
         };
+
         let target_of = |verb| Some((kind_of(&name.text, verb)?, Arg::new(&channel.text)));
         if let Some(target) = target_of("message") {
             if let Some(index) = subscriber.active.get(&target) {

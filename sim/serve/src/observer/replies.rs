@@ -94,6 +94,7 @@ impl TrafficObserver {
             .and_then(|error| error.split(' ').next());
         let failure = self.count_failure(number, reply, code);
         self.end_wait(number, false);
+
         let state = self
             .open
             .get_mut(&number)
@@ -105,17 +106,22 @@ impl TrafficObserver {
         if refuses_multi && state.transaction == awaited.attempt {
             state.transaction = None;
         }
+
+        // A request outside any attempt is housekeeping, which matters only as a setback.
         let Some(id) = awaited.attempt else {
             if failure.is_some() || self.is_late(number, held_until) {
                 self.add_setback(number, held_until.min(self.now));
             }
             return;
         };
+
         // Other errors count only for commands, because libraries ignore them in a handshake.
-        let failure = failure.or_else(|| outcome_of_error(text.strip_prefix('-')?));
+        let mut failure = failure.or_else(|| outcome_of_error(text.strip_prefix('-')?));
         // A subscriber gets no messages after an error, whatever its reason.
-        let is_unsubscribed = code.is_some() && is_subscription(awaited.kind);
-        let failure = failure.or(is_unsubscribed.then_some(AttemptOutcome::OTHER_ERROR));
+        if code.is_some() && is_subscription(awaited.kind) {
+            failure.get_or_insert(AttemptOutcome::OTHER_ERROR);
+        }
+
         let attempt = &mut self.attempts[id as usize];
         if awaited.ends_attempt {
             // The reads of a client in real time cannot be seen.
@@ -124,6 +130,7 @@ impl TrafficObserver {
                 state.unread.push_back((state.delivered_bytes, id));
             }
         }
+
         // 8.0.0-rc1 executes the rest of a transaction after a redirect, which is usually nothing.
         let is_open =
             attempt.outcome == AttemptOutcome::Unanswered || matches!(reply, Reply::Array(1..));
@@ -138,9 +145,11 @@ impl TrafficObserver {
             } else {
                 AttemptOutcome::Served
             };
-            (attempt.outcome, attempt.ended) = (failure.unwrap_or(healthy), self.now);
+            attempt.outcome = failure.unwrap_or(healthy);
+            attempt.ended = self.now;
             attempt.deciding_request = request;
         }
+
         if self.is_late(number, held_until) {
             self.delays.entry(id).or_insert(held_until);
         }

@@ -51,9 +51,12 @@ fn is_topology_query(args: &[Arg]) -> bool {
     let is_map = |word: &Arg| {
         ["slots", "shards", "nodes"]
             .iter()
-            .any(|it| word.is_keyword(it))
+            .any(|subcommand| word.is_keyword(subcommand))
     };
-    matches!(args, [name, what, ..] if name.is_keyword("sentinel") || (name.is_keyword("cluster") && is_map(what)))
+    let [name, subcommand, ..] = args else {
+        return false;
+    };
+    name.is_keyword("sentinel") || (name.is_keyword("cluster") && is_map(subcommand))
 }
 
 impl TrafficObserver {
@@ -65,15 +68,22 @@ impl TrafficObserver {
             kind,
             ..
         } = *request;
-        let (id, connection) = (self.texts.next_id(), &mut self.connections[number as usize]);
+
+        let id = self.texts.next_id();
+        let connection = &mut self.connections[number as usize];
         connection.requests += 1;
         connection.identity.observe(args);
         connection.is_readonly |= kind == CommandKind::ReadOnly;
         let is_at_node = connection.server_kind == ServerKind::Node;
+
+        // Inside a transaction, the request joins the attempt that `MULTI` began.
         let transaction = self.open[&number].transaction;
-        let begins = is_at_node
+        let can_begin_attempt = is_at_node
             && (kind == CommandKind::Multi || is_data_command(kind) || is_subscription(kind));
-        let attempt = transaction.or_else(|| begins.then(|| self.begin_attempt(request)));
+        let attempt = match transaction {
+            None if can_begin_attempt => Some(self.begin_attempt(request)),
+            _ => transaction,
+        };
         let ends_attempt = match transaction {
             Some(_) => matches!(
                 kind,
@@ -92,6 +102,7 @@ impl TrafficObserver {
             };
             self.waits.insert(id, wait);
         }
+
         if is_topology_query(args) {
             self.topology_queries.push((number, self.now));
         }
@@ -100,8 +111,9 @@ impl TrafficObserver {
         }
         self.texts
             .push(number, attempt, args, request.keys.first().copied());
+
         let state = self.open.entry(number).or_default();
-        state.transaction = attempt.filter(|_| !ends_attempt);
+        state.transaction = if ends_attempt { None } else { attempt };
         state.is_asking = kind == CommandKind::Asking;
         if request.expects_reply {
             // No command blocks inside a transaction.
@@ -136,9 +148,13 @@ impl TrafficObserver {
             .unwrap_or_default()
             .split(' ');
         let command = words.next().unwrap_or_default().to_ascii_uppercase();
-        let script = words
-            .next()
-            .filter(|_| command.starts_with("EVALSHA") || command.starts_with("FCALL"));
+        let qualifier = match words.next() {
+            _ if attempt.kind == CommandKind::Exec => "in MULTI".to_owned(),
+            Some(hash) if command.starts_with("EVALSHA") => format!("with {hash:.8}"),
+            Some(function) if command.starts_with("FCALL") => format!("with {function}"),
+            _ => String::new(),
+        };
+
         let risk = match attempt.repeat_effect {
             RepeatEffect::Claims | RepeatEffect::Removes => RequestRisk::Consumes,
             RepeatEffect::Accumulates => RequestRisk::Accumulates,
@@ -146,13 +162,15 @@ impl TrafficObserver {
             RepeatEffect::Overwrites if attempt.writes.is_empty() => RequestRisk::Reads,
             RepeatEffect::Overwrites => RequestRisk::Overwrites,
         };
+
+        let has_failed = !matches!(
+            attempt.outcome,
+            AttemptOutcome::Served | AttemptOutcome::Unanswered
+        );
+        let consumed_nothing = risk == RequestRisk::Consumes && attempt.writes.is_empty();
+
         ProgramRequest {
-            qualifier: match script {
-                _ if attempt.kind == CommandKind::Exec => "in MULTI".to_owned(),
-                Some(hash) if command.starts_with("EVALSHA") => format!("with {hash:.8}"),
-                Some(function) => format!("with {function}"),
-                None => String::new(),
-            },
+            qualifier,
             command,
             key: self
                 .texts
@@ -168,10 +186,7 @@ impl TrafficObserver {
                 attempt.outcome,
                 AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(_)
             ),
-            failed_or_empty: !matches!(
-                attempt.outcome,
-                AttemptOutcome::Served | AttemptOutcome::Unanswered
-            ) || (risk == RequestRisk::Consumes && attempt.writes.is_empty()),
+            failed_or_empty: has_failed || consumed_nothing,
         }
     }
 

@@ -69,6 +69,7 @@ impl TrafficObserver {
 }
 
 impl ServerEndReader<'_> {
+    /// Records the execution of a real client's request, a change of role or an operator's command.
     fn on_server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
         let TrafficObserver {
             servers,
@@ -76,6 +77,7 @@ impl ServerEndReader<'_> {
             texts,
             ..
         } = &mut *self.observer;
+
         if let ServerEvent::Gate {
             peer,
             number: Some(request),
@@ -90,11 +92,13 @@ impl ServerEndReader<'_> {
             && let Some(id) = texts.attempt_of(ExternalRequestId(request))
         {
             let attempt = &mut attempts[id as usize];
+            // A transaction executes with its `EXEC`, not with the commands that it queues.
             if attempt.kind != CommandKind::Exec || command == CommandKind::Exec {
                 attempt.executed = attempt.executed.min(at);
             }
         } else if let ServerEvent::Role { role, .. } = event {
-            if (servers.role_at(node, at), role) == (Some(Role::Replica), Role::Primary) {
+            let was_replica = servers.role_at(node, at) == Some(Role::Replica);
+            if was_replica && role == Role::Primary {
                 servers.last_promotion = Some((at, node));
                 // A failover that the operator asks of a Sentinel has no other event on a node.
                 servers.disturbed_at.get_or_insert(at);

@@ -36,10 +36,12 @@ impl RequestTexts {
         args: &[Arg],
         key: Option<&Arg>,
     ) {
-        let (lines, attempt) = (&mut self.request_lines, attempt.map_or(0, |id| id + 1));
+        let lines = &mut self.request_lines;
+        let attempt = attempt.map_or(0, |id| id + 1);
         self.rows
             .push([connection.into(), attempt.into(), lines.len() as u64]);
         self.reply_offsets.push(u32::MAX);
+
         // The words after `AUTH` are credentials.
         let auth = args
             .iter()
@@ -55,6 +57,7 @@ impl RequestTexts {
         } else if args.len() > shown {
             lines.push_str(" …");
         }
+
         lines.extend(["\n", &key.map(Arg::to_string).unwrap_or_default(), "\n"]);
     }
 

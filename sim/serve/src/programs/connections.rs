@@ -143,7 +143,11 @@ impl ProgramConnectionTable {
         socket: SocketOfProgram,
         count: usize,
     ) -> Option<ProgramEndpoint> {
-        let (endpoint, end) = self.end_of(socket).filter(|_| count > 0)?;
+        if count == 0 {
+            return None;
+        }
+
+        let (endpoint, end) = self.end_of(socket)?;
         end.window.on_write(now, count);
         end.has_written = true;
         self.sending.insert(endpoint);
@@ -250,8 +254,13 @@ impl ProgramConnectionTable {
 
     /// Closes the connections of a program that has ended.
     pub(super) fn abandon(&mut self, program: usize, resets: impl Fn(ProgramSocket) -> bool) {
-        let own = self.endpoints.keys().filter(|(owner, _)| *owner == program);
-        for socket in Vec::from_iter(own.copied()) {
+        let sockets: Vec<_> = self
+            .endpoints
+            .keys()
+            .filter(|(owner, _)| *owner == program)
+            .copied()
+            .collect();
+        for socket in sockets {
             self.close(socket, resets(socket.1), true);
         }
         self.processes.retain(|(owner, _), _| *owner != program);

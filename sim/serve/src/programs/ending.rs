@@ -57,9 +57,10 @@ pub(super) fn executions_of(
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
-        for used in executions.iter_mut().map(|it| &mut it.dependencies) {
-            used.dials_fixed_port = ended.dials_fixed_port.load(Ordering::Relaxed);
-            add_connections(used, traffic, index);
+        for execution in &mut executions {
+            let dependencies = &mut execution.dependencies;
+            dependencies.dials_fixed_port = ended.dials_fixed_port.load(Ordering::Relaxed);
+            add_connections(dependencies, traffic, index);
         }
         executions
     };

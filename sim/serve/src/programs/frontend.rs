@@ -71,7 +71,7 @@ impl<'a> ProgramClientIo<'a> {
     fn next_turn(&self) -> Option<(Time, usize)> {
         let instances = self.instances.iter().enumerate();
         instances
-            .filter_map(|(index, it)| Some((it.as_ref()?.next_turn(), index)))
+            .filter_map(|(index, instance)| Some((instance.as_ref()?.next_turn(), index)))
             .min()
     }
 
@@ -104,9 +104,11 @@ impl<'a> ProgramClientIo<'a> {
 
     /// Returns whether a step or a fault of the scenario acts on a program, and so may restart it.
     fn is_targeted(&self, program: usize) -> bool {
-        let own = self.config.group + program;
+        let program_group = self.config.group + program;
         let mut actions = self.config.plan.actions();
-        actions.any(|action| matches!(action, TimelineAction::Program(group, _) if *group == own))
+        actions.any(
+            |action| matches!(action, TimelineAction::Program(group, _) if *group == program_group),
+        )
     }
 
     fn find_blocked_senders(&mut self) {

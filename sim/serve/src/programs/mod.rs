@@ -86,7 +86,10 @@ impl ProgramSet {
 
 impl ProgramLauncher for ProgramSet {
     fn reports(&self) -> Vec<ProgramReport> {
-        self.programs.iter().map(|it| it.report().clone()).collect()
+        self.programs
+            .iter()
+            .map(|program| program.report().clone())
+            .collect()
     }
 
     fn password(&self) -> Option<String> {
@@ -108,6 +111,7 @@ impl ProgramLauncher for ProgramSet {
 }
 
 impl ProgramSet {
+    /// Runs the programs against the simulated servers, and returns the plan with their recording.
     fn execute(
         &self,
         plan: &Arc<Plan>,
@@ -122,8 +126,14 @@ impl ProgramSet {
         bridge.may_start_over = may_start_over;
         let mut controller = FailoverController::of(&config);
         let mut run = bridge
-            .execute_run(choices, controller.as_mut().map(|it| it as _))
+            .execute_run(
+                choices,
+                controller.as_mut().map(|controller| controller as _),
+            )
             .map_err(|error| error.to_string())?;
+
+        // The run has revealed the node or slot of a request that the scenario acts on. Start over,
+        // at most once, with the scenario aimed at it.
         if let Some(names) = bridge.request_names.take() {
             drop(bridge);
             self.discard_run(&programs);
@@ -132,12 +142,14 @@ impl ProgramSet {
                 .map_err(|error| error.to_string())?;
             return self.execute(&Arc::new(aimed), behaviour, choices, false);
         }
+
         for program in bridge.observer.programs_with_wrong_password() {
             programs[program]
                 .report()
                 .warnings
                 .insert(advice::WRONG_PASSWORD.to_owned());
         }
+
         let digest = run.extend_hash(bridge.traffic_hash());
         let overdue = bridge.frontend.describe_overdue();
         bridge.frontend.finish()?;
@@ -151,13 +163,20 @@ impl ProgramSet {
             }
             bridge.observer.callers.push(caller);
         }
+
         let executions = ending::executions_of(&programs, &bridge.observer);
-        let printed = bridge.observer.callers.iter().flat_map(|it| &it.printed);
-        let control = controller.map(|it| (it, printed.map(|(_, line)| line.clone()).collect()));
+        let printed = bridge
+            .observer
+            .callers
+            .iter()
+            .flat_map(|caller| &caller.printed);
+        let control = controller
+            .map(|controller| (controller, printed.map(|(_, line)| line.clone()).collect()));
         let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
         recording.program_digest = Some(format!("{digest:032x}"));
         recording.cut_short = overdue.or(recording.cut_short);
         let clients = recording.commands.clients.by_program.clone();
+
         let mut recorded = plan.with_program_recording(clients, Arc::new(recording));
         recorded.set_program_executions(executions);
         if let Some((controller, output)) = control {

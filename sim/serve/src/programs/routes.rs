@@ -30,7 +30,8 @@ pub(super) struct ProgramRoutes {
 impl ProgramRoutes {
     /// Builds the table. Each kind of address below takes precedence over those before it.
     pub(super) fn new(config: &SessionConfig) -> ProgramRoutes {
-        let (plan, mut servers) = (&config.plan, BTreeMap::new());
+        let plan = &config.plan;
+        let mut servers = BTreeMap::new();
         let mut add = |ip, port, address, is_direct| {
             servers.insert(
                 SocketAddrV4::new(ip, port),
@@ -38,9 +39,11 @@ impl ProgramRoutes {
             );
         };
         let addresses = || config.listeners().map(|(address, _)| address);
+
         for address in addresses() {
             add(HOST, config.port(address), address, false);
         }
+
         for (sentinel, port) in plan.sentinels().zip(FIRST_SENTINEL_PORT..) {
             add(HOST, port, plan.sentinel_address(sentinel), true);
         }
@@ -52,6 +55,7 @@ impl ProgramRoutes {
                 true,
             );
         }
+
         // No program asks DNS for a node or name that is called `localhost` or by an IP address, and
         // a host of `--map` hides the scenario's record of that name.
         let ip_of = |host: &str| {
@@ -65,15 +69,18 @@ impl ProgramRoutes {
                 add(ip, entry.port, address, true);
             }
         }
+
         for address in addresses() {
-            let own = config.simulated_socket(address);
-            add(*own.ip(), own.port(), address, true);
+            let socket = config.simulated_socket(address);
+            add(*socket.ip(), socket.port(), address, true);
         }
+
         for mapping in plan.address_map() {
             if let Some(ip) = ip_of(&mapping.host) {
                 add(ip, mapping.port, mapping.target, true);
             }
         }
+
         ProgramRoutes {
             servers,
             program_count: config.program_count(),

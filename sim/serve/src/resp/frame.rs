@@ -71,17 +71,20 @@ impl RespFrame {
 
     /// Appends the encoded frame to `out`.
     pub(crate) fn encode(&self, protocol: RespVersion, out: &mut Vec<u8>) {
-        let mut many = |sign: char, items: &[RespFrame]| {
+        let mut write_aggregate = |sign: char, items: &[RespFrame]| {
             write_line(out, sign, items.len());
-            items.iter().for_each(|item| item.encode(protocol, out));
+            for item in items {
+                item.encode(protocol, out);
+            }
         };
+
         match (self, protocol) {
             (RespFrame::Array(items), _)
             | (RespFrame::Set(items) | RespFrame::Push(items), RespVersion::Resp2) => {
-                many('*', items);
+                write_aggregate('*', items);
             }
-            (RespFrame::Set(items), RespVersion::Resp3) => many('~', items),
-            (RespFrame::Push(items), RespVersion::Resp3) => many('>', items),
+            (RespFrame::Set(items), RespVersion::Resp3) => write_aggregate('~', items),
+            (RespFrame::Push(items), RespVersion::Resp3) => write_aggregate('>', items),
             (RespFrame::Status(text), _) => write_line(out, '+', text),
             (RespFrame::Error(text), _) => write_line(out, '-', text.replace(['\r', '\n'], " ")),
             (RespFrame::Integer(number), _) => write_line(out, ':', number),
@@ -98,7 +101,9 @@ impl RespFrame {
                 write_line(out, '_', "")
             }
             (RespFrame::Several(items), _) => {
-                items.iter().for_each(|item| item.encode(protocol, out))
+                for item in items {
+                    item.encode(protocol, out);
+                }
             }
             (RespFrame::Map(pairs), _) => {
                 match protocol {

@@ -156,7 +156,8 @@ impl RequestReader {
 /// `sdssplitargs` (8.0.1, sds.c). 9.0 lets an argument continue after a closing quote, which is not
 /// implemented.
 fn split(line: &[u8]) -> Option<Vec<Arg>> {
-    let (mut args, mut rest) = (Vec::new(), line.trim_ascii());
+    let mut args = Vec::new();
+    let mut rest = line.trim_ascii();
     while !rest.is_empty() {
         let ends = |byte: &u8| byte.is_ascii_whitespace() || b"\"'".contains(byte);
         let (bare, after) = rest.split_at(rest.iter().position(ends).unwrap_or(rest.len()));
@@ -182,18 +183,20 @@ fn unquote<'a>(quote: u8, mut rest: &'a [u8], arg: &mut Vec<u8>) -> Option<&'a [
                 (u8::from_str_radix(digits, 16).ok()?, after)
             }
             (b'"', [b'\\', letter, after @ ..]) => {
-                let place = b"nrtba".iter().position(|known| known == letter);
-                (
-                    place.map_or(*letter, |place| b"\n\r\t\x08\x07"[place]),
-                    after,
-                )
+                let byte = match letter {
+                    b'n' => b'\n',
+                    b'r' => b'\r',
+                    b't' => b'\t',
+                    b'b' => 0x08,
+                    b'a' => 0x07,
+                    other => *other,
+                };
+                (byte, after)
             }
             (b'\'', [b'\\', b'\'', after @ ..]) => (b'\'', after),
             (_, [byte, after @ ..]) if *byte == quote => {
-                return after
-                    .first()
-                    .is_none_or(u8::is_ascii_whitespace)
-                    .then_some(after);
+                let ends_argument = after.first().is_none_or(u8::is_ascii_whitespace);
+                return ends_argument.then_some(after);
             }
             (_, [byte, after @ ..]) => (*byte, after),
             (_, []) => return None,

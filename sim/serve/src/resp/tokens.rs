@@ -38,13 +38,18 @@ impl RespToken {
     }
 
     pub(crate) fn to_integer(&self) -> Option<i64> {
-        super::arg::parse_integer(&self.text).filter(|_| self.kind == b':')
+        if self.kind != b':' {
+            return None;
+        }
+        super::arg::parse_integer(&self.text)
     }
 }
 
 /// Splits the first whole reply off `bytes`. Returns its tokens and its length in bytes.
 pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<RespToken>, usize)> {
-    let (mut tokens, mut rest, mut missing) = (Vec::new(), bytes, 1_usize);
+    let mut tokens = Vec::new();
+    let mut rest = bytes;
+    let mut missing = 1_usize;
     while missing > 0 {
         let RawRespToken {
             kind,
@@ -99,34 +104,37 @@ impl AddressRewrite {
             host: [old_host, host],
             port: [old_port, port],
         } = self;
+
         for index in 0..tokens.len() {
             if tokens[index].text == old_host.as_bytes() {
-                // `CLUSTER SLOTS` and `ROLE`; the fields of `SENTINEL`; those of `CLUSTER SHARDS`.
-                let places = [index + 1, index + 2, index.wrapping_sub(2)];
-                let is_port = |place: &usize| {
+                // The port follows the host in `CLUSTER SLOTS` and `ROLE`. It is the next field in
+                // the replies of `SENTINEL`, and the previous one in `CLUSTER SHARDS`.
+                let candidates = [index + 1, index + 2, index.wrapping_sub(2)];
+                let is_port = |candidate: &usize| {
                     tokens
-                        .get(*place)
+                        .get(*candidate)
                         .is_some_and(|token| token.text == old_port.as_bytes())
                 };
-                let place = places.into_iter().find(is_port);
+                let port_index = candidates.into_iter().find(is_port);
+
                 // A host name such as `master` can also be another value.
                 let is_endpoint = index > 0 && tokens[index - 1].text == b"endpoint";
-                if place.is_some() || is_endpoint || old_host.contains('.') {
+                if port_index.is_some() || is_endpoint || old_host.contains('.') {
                     tokens[index].text = host.clone().into_bytes();
                 }
-                if let Some(place) = place {
-                    tokens[place].text = port.clone().into_bytes();
+                if let Some(port_index) = port_index {
+                    tokens[port_index].text = port.clone().into_bytes();
                 }
             } else if let Ok(text) = str::from_utf8(&tokens[index].text)
                 && text.contains(old_host)
             {
-                let separators = [":", " ", ",port=", "\r\nmaster_port:"];
-                let replaced = separators.iter().fold(text.to_owned(), |text, between| {
-                    text.replace(
-                        &format!("{old_host}{between}{old_port}"),
-                        &format!("{host}{between}{port}"),
-                    )
-                });
+                let mut replaced = text.to_owned();
+                for separator in [":", " ", ",port=", "\r\nmaster_port:"] {
+                    replaced = replaced.replace(
+                        &format!("{old_host}{separator}{old_port}"),
+                        &format!("{host}{separator}{port}"),
+                    );
+                }
                 tokens[index].text = replaced.into_bytes();
             }
         }

@@ -64,20 +64,25 @@ impl ClientRecordingFile {
         if self.schema != ClientRecordingFile::SCHEMA {
             return Err(wrong("schema", &self.schema, ClientRecordingFile::SCHEMA));
         }
+
         let plan = scenario::parse(&self.scenario.to_string(), path);
         let mut plan = plan.map_err(|mut error: ScenarioError| {
             // The position refers to the re-serialised scenario, which the user cannot see.
-            (error.file, error.position) = ("scenario".to_owned(), None);
+            error.file = "scenario".to_owned();
+            error.position = None;
             error.to_string()
         })?;
         let hash = &self.scenario_hash;
         plan.hash = u128::from_str_radix(hash, 16)
             .map_err(|_| wrong("scenario_hash", hash, "32 hexadecimal digits"))?;
+
         let seed = (self.seed.parse()).map_err(|_| wrong("seed", &self.seed, "a number"))?;
         let behaviour = behaviour_named(&self.behaviour)?;
         let mut config =
             SessionConfig::new(Arc::new(plan), behaviour, seed, self.group.as_deref())?;
-        let (found, listeners) = (self.ports.len(), config.ports.len());
+
+        let found = self.ports.len();
+        let listeners = config.ports.len();
         if found != listeners {
             return Err(format!("there are {found} ports: expected {listeners}"));
         }
@@ -85,7 +90,9 @@ impl ClientRecordingFile {
             let found = self.unix_ms.to_string();
             return Err(wrong("unix_ms", &found, "a time since 1970"));
         }
-        (config.ports, config.unix_ms) = (self.ports, self.unix_ms);
+
+        config.ports = self.ports;
+        config.unix_ms = self.unix_ms;
         config.processes = self.processes;
         step::check(&self.steps, listeners)?;
         Ok(RealClientRecording {
@@ -99,7 +106,8 @@ impl ClientRecordingFile {
 impl RealClientRecording {
     /// Serialises the session as a [`ClientRecordingFile`], with one line for each step.
     pub fn json(&self) -> String {
-        let (config, plan) = (&self.setting, &self.setting.plan);
+        let config = &self.setting;
+        let plan = &config.plan;
         let mut text = to_json(&ClientRecordingFile {
             schema: ClientRecordingFile::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
@@ -117,9 +125,11 @@ impl RealClientRecording {
             digest: self.digest.clone(),
             steps: Vec::new(),
         });
+
+        // `steps` is the last field, so its items go just before the two closing brackets.
         let closing_brackets = text.split_off(text.len() - "]}".len());
-        for (place, step) in self.steps.iter().enumerate() {
-            text += if place == 0 { "\n" } else { ",\n" };
+        for (index, step) in self.steps.iter().enumerate() {
+            text += if index == 0 { "\n" } else { ",\n" };
             text += &to_json(step);
         }
         text + "\n" + &closing_brackets + "\n"

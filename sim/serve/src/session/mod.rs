@@ -38,6 +38,7 @@ impl RealClientRecording {
         steps: Vec<TimedClientSocketAction>,
     ) -> Result<(RealClientRecording, Vec<Vec<u8>>), String> {
         step::check(&steps, config.ports.len())?;
+
         let opened = steps
             .iter()
             .filter(|step| matches!(step.action, ClientAction::Open { .. }));
@@ -46,7 +47,9 @@ impl RealClientRecording {
             received: vec![Vec::new(); opened.count()],
         };
         let bridge = RealClientBridge::run(&config, replay, &mut NoTrace);
-        let (digest, received) = (bridge.digest(), bridge.frontend.received);
+        let digest = bridge.digest();
+        let received = bridge.frontend.received;
+
         let session = RealClientRecording {
             setting: config,
             steps,
@@ -60,13 +63,15 @@ impl RealClientRecording {
     ///
     /// Returns `None` if the servers' replies differ from the recorded ones.
     pub fn judge(self, file: &str) -> Option<(Arc<Plan>, WireTrafficReport)> {
-        let (config, steps) = (self.setting, self.steps);
+        let config = self.setting;
+        let steps = self.steps;
         let mut bridge = RealClientBridge::new(&config, ReplayClientIo::of(&steps));
         let run = bridge.execute_run(RunChoices::of(&config.plan, config.seed), None);
         let run = run.unwrap_or_else(ServerError::unwind);
         if bridge.digest() != self.digest {
             return None;
         }
+
         let mut recorded = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
         let wire = WireTrafficReport::of(&config, &recorded.commands, bridge.model.unknown);
         let identities = recorded.commands.clients.by_program.concat();

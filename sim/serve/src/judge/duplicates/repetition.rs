@@ -256,7 +256,7 @@ impl<'a> RepeatedCommand<'a> {
     }
 
     fn overwrites_another_command(&self) -> bool {
-        let own: BTreeSet<u64> = self.written[1..]
+        let rewritten_keys: BTreeSet<u64> = self.written[1..]
             .iter()
             .filter_map(|id| self.execution(*id))
             .flat_map(AttemptExecution::changed_keys)
@@ -265,7 +265,7 @@ impl<'a> RepeatedCommand<'a> {
         self.writers_between()
             .filter_map(|(id, _)| self.execution(id))
             .flat_map(AttemptExecution::changed_keys)
-            .any(|key| own.contains(&key))
+            .any(|key| rewritten_keys.contains(&key))
     }
 
     /// Returns the trace record of the second write, if there was one. A third adds none.

@@ -98,7 +98,7 @@ fn describe(
         |connection: &ObservedConnection| QuotedName(plan.names().host_at(connection.server()));
     let Publication { at, attempt, .. } = *lost.first()?;
     let current = parts.iter().rfind(|part| part.since < at)?;
-    let own = subscriber.connection(current);
+    let subscribed = subscriber.connection(current);
     let publisher = all.connection_of(all.facts.attempt(attempt));
 
     let (cause, state) = if current.until <= at {
@@ -109,18 +109,18 @@ fn describe(
                 current.until
             ),
         )
-    } else if own.node == publisher.node {
+    } else if subscribed.node == publisher.node {
         (
             Cause::ConnectionLost,
             format!(
                 "the client was subscribed at {}, but that connection ended before the message arrived",
-                name(own)
+                name(subscribed)
             ),
         )
     } else {
         (
             Cause::OtherNode,
-            format!("the client was subscribed at {}", name(own)),
+            format!("the client was subscribed at {}", name(subscribed)),
         )
     };
 

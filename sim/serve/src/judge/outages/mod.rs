@@ -109,7 +109,8 @@ pub(super) fn shard_of(plan: &Plan, attempt: &RequestAttempt) -> Option<NodeId> 
 /// Returns all outages, and the stalls among them that `stuck-client` judges.
 pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec<ClientStall>) {
     let dials = collect_dials(all);
-    let (mut outages, mut stalls) = (Vec::new(), Vec::new());
+    let mut outages = Vec::new();
+    let mut stalls = Vec::new();
     for ((client, shard), commands) in &collect_commands(plan, all) {
         // Reports lead with writes.
         for kind in [ReadOrWrite::Write, ReadOrWrite::Read] {
@@ -124,11 +125,14 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 dials: &dials[*client],
             };
             for (period, of_consumer) in find_by_role(finder) {
-                let (client, times) = (all.client_id(*client), [period.since, period.until]);
+                let client = all.client_id(*client);
+                let times = [period.since, period.until];
                 let mut outage = ClientOutage::new(client, kind, *shard, times, period.has_ended);
                 outage.of_consumer = of_consumer;
                 outages.push(outage);
-                stalls.extend(to_stall(&finder, &period, of_consumer));
+                if let Some(stall) = to_stall(&finder, &period, of_consumer) {
+                    stalls.push(stall);
+                }
             }
         }
     }
@@ -138,37 +142,53 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
 /// Returns a client's outages, each with whether it is only its consumer's. A role has one of its own
 /// if it stayed unserved after another role had been served.
 fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool)> {
-    let (mut shared, mut found) = (finder.find(), Vec::new());
-    let recoveries = Vec::from_iter(shared.iter().filter(|it| it.has_ended).map(|it| it.until));
-    let scripts = finder.commands.missing_scripts.iter();
-    let scripts =
-        scripts.filter_map(|(family, count)| (*count > 1).then_some(ClientRole::Script(*family)));
+    let mut shared = finder.find();
+    let recoveries: Vec<Time> = shared
+        .iter()
+        .filter(|period| period.has_ended)
+        .map(|period| period.until)
+        .collect();
+
+    let scripts = finder
+        .commands
+        .missing_scripts
+        .iter()
+        .filter(|(_, count)| **count > 1)
+        .map(|(family, _)| ClientRole::Script(*family));
+    let mut found = Vec::new();
     for role in scripts.chain([ClientRole::NonBlocking, ClientRole::Consumer]) {
         finder.role = Some(role);
         let of_consumer = role == ClientRole::Consumer;
-        for own in finder.find() {
+        for period in finder.find() {
             let is_missed =
-                |at: &Time| own.since < *at && *at + MAX_RESEND_DELAY < own.last_attempt_at;
-            let is_known = |it: &UnservedPeriod| it.since <= own.since && own.until <= it.until;
-            let keeps_failing = own.failed_attempts > 1 && recoveries.iter().any(is_missed);
+                |at: &Time| period.since < *at && *at + MAX_RESEND_DELAY < period.last_attempt_at;
+            let keeps_failing = period.failed_attempts > 1 && recoveries.iter().any(is_missed);
 
             // A consumer always has demand, so its outage lasts until it waits at a node again.
-            let is_earlier = |at: &Time| own.since < *at && *at + REPLY_TIME < own.until;
+            let is_earlier = |at: &Time| period.since < *at && *at + REPLY_TIME < period.until;
             let resumes_later = of_consumer
-                && own.has_ended
-                && own.failed_attempts > 0
+                && period.has_ended
+                && period.failed_attempts > 0
                 && recoveries.iter().any(is_earlier);
 
-            if (keeps_failing || resumes_later)
-                && !shared.iter().any(is_known)
-                && (of_consumer || !found.iter().any(|(it, _)| is_known(it)))
-            {
-                let is_own = |id| role.includes(finder.all.facts.attempt(id));
-                shared.retain(|it| {
-                    it.since <= own.since || own.until < it.until || !is_own(it.example)
-                });
-                found.push((own, of_consumer));
+            if !keeps_failing && !resumes_later {
+                continue;
             }
+
+            let covers =
+                |other: &UnservedPeriod| other.since <= period.since && period.until <= other.until;
+            let is_known = shared.iter().any(covers)
+                || (!of_consumer && found.iter().any(|(other, _)| covers(other)));
+            if is_known {
+                continue;
+            }
+
+            // The role's outage replaces the shared ones within it that its attempts caused.
+            shared.retain(|other| {
+                let is_within = period.since < other.since && other.until <= period.until;
+                !(is_within && role.includes(finder.all.facts.attempt(other.example)))
+            });
+            found.push((period, of_consumer));
         }
     }
 
@@ -183,6 +203,7 @@ fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool
     found
 }
 
+/// Returns the served attempts and the setbacks of each client's commands, by client and shard.
 fn collect_commands(
     plan: &Plan,
     all: &ClientCommands,
@@ -197,28 +218,30 @@ fn collect_commands(
         };
         let [first, last] = [command.first, command.last].map(|id| facts.attempt(id));
         let scope = (all.owner_of(attempt), shard_of(plan, last));
-        let own = by_shard.entry(scope).or_default();
+        let commands = by_shard.entry(scope).or_default();
+
         let overtaken_at = all.overtaken.get(&id).copied().unwrap_or(Time::NEVER);
         let mut add_setback = |since, until| {
             let until = overtaken_at.min(until);
-            let (kind, connection) = (SetbackKind::Command(id), Some(attempt.connection));
-            own.setbacks[ReadOrWrite::of(attempt.kind) as usize].push(Setback {
-                kind,
-                connection,
+            commands.setbacks[ReadOrWrite::of(attempt.kind) as usize].push(Setback {
+                kind: SetbackKind::Command(id),
+                connection: Some(attempt.connection),
                 since,
                 until,
             });
         };
+
         if attempt.has_failed() || attempt.outcome == AttemptOutcome::Unanswered {
             add_setback(unserved_since(facts, attempt), attempt.ended);
         }
         if attempt.has_failed()
             && facts
                 .error_of(attempt)
-                .is_some_and(|it| it.starts_with("NOSCRIPT"))
+                .is_some_and(|error| error.starts_with("NOSCRIPT"))
         {
-            *own.missing_scripts.entry(attempt.family).or_default() += 1;
+            *commands.missing_scripts.entry(attempt.family).or_default() += 1;
         }
+
         let is_publish = attempt.kind == CommandKind::Publish;
         if !is_publish && ReadOrWrite::of(attempt.kind) == ReadOrWrite::Write {
             if attempt.has_failed() {
@@ -227,11 +250,13 @@ fn collect_commands(
                 refused.remove(&scope);
             }
         }
+
+        // An attempt that was served is also a setback if it was late.
         let Some(at) = served_at(attempt) else {
             continue;
         };
         if is_publish && refused.contains(&scope) {
-            own.published_while_failing.insert(id);
+            commands.published_while_failing.insert(id);
         } else if attempt.kind.is_blocking_pop() {
             if at.since(attempt.begun) > facts.healthy_latency(attempt.connection) {
                 add_setback(attempt.begun, at);
@@ -241,41 +266,53 @@ fn collect_commands(
         } else if let Some(since) = facts.delays.get(&id) {
             add_setback(*since, at);
         }
-        own.served.push(id);
+        commands.served.push(id);
     }
-    for own in by_shard.values_mut() {
-        own.served
+
+    for commands in by_shard.values_mut() {
+        commands
+            .served
             .sort_unstable_by_key(|id| (served_at(facts.attempt(*id)), *id));
     }
     by_shard
 }
 
+/// Returns the dial history of each client.
 fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
     let facts = &all.facts;
     let mut with_commands = vec![false; facts.connections.len()];
     // The clients of each process, and under `None` those of each whole program.
     let mut residents: BTreeMap<(Option<usize>, Option<u32>), BTreeSet<usize>> = BTreeMap::new();
     for attempt in &facts.attempts {
-        if !std::mem::replace(&mut with_commands[attempt.connection as usize], true) {
-            let connection = all.connection_of(attempt);
-            for process in [connection.process, None] {
-                residents
-                    .entry((connection.program, process))
-                    .or_default()
-                    .insert(all.owner_of(attempt));
-            }
+        let is_seen = std::mem::replace(&mut with_commands[attempt.connection as usize], true);
+        if is_seen {
+            continue;
+        }
+        let connection = all.connection_of(attempt);
+        for process in [connection.process, None] {
+            residents
+                .entry((connection.program, process))
+                .or_default()
+                .insert(all.owner_of(attempt));
         }
     }
+
     // A connection that fails before its handshake has declared no client.
     let clients_of = |number: u32| -> Vec<usize> {
         let connection = facts.connection(number);
         if with_commands[number as usize] || connection.program.is_none() {
             return vec![all.clients.owners[number as usize]];
         }
-        let [own, any] =
+        let [of_process, of_program] =
             [connection.process, None].map(|process| residents.get(&(connection.program, process)));
-        own.or(any).into_iter().flatten().copied().collect()
+        of_process
+            .or(of_program)
+            .into_iter()
+            .flatten()
+            .copied()
+            .collect()
     };
+
     let mut dials = vec![ClientDialHistory::default(); all.clients.count()];
     let mut add = |kind, number: u32, since, until| {
         for client in clients_of(number) {
@@ -287,6 +324,8 @@ fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
             });
         }
     };
+
+    // Collect the setbacks: of dials and handshakes, lost subscriptions, closes and lookups.
     for setback in &facts.setbacks {
         add(
             SetbackKind::Connecting,
@@ -295,27 +334,26 @@ fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
             setback.until,
         );
     }
-    for lost in facts
-        .pubsub
-        .subscriptions
-        .iter()
-        .filter(|subscription| subscription.is_lost)
-    {
-        add(
-            SetbackKind::Connecting,
-            facts.attempt(lost.attempt).connection,
-            lost.until,
-            lost.until,
-        );
+    for subscription in &facts.pubsub.subscriptions {
+        if subscription.is_lost {
+            let number = facts.attempt(subscription.attempt).connection;
+            add(
+                SetbackKind::Connecting,
+                number,
+                subscription.until,
+                subscription.until,
+            );
+        }
     }
+
     for (number, connection) in (0..).zip(&facts.connections) {
-        if let Some(at) = connection
-            .lost_at()
-            .filter(|_| with_commands[number as usize])
+        if with_commands[number as usize]
+            && let Some(at) = connection.lost_at()
         {
             add(SetbackKind::IdleClose, number, at, at);
         }
     }
+
     for &(program, at) in &facts.servers.failed_lookups {
         for client in residents.get(&(Some(program), None)).into_iter().flatten() {
             dials[*client].setbacks.push(Setback {
@@ -326,16 +364,20 @@ fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
             });
         }
     }
+
+    // Only a connection to a node can show that a shard is reachable again.
     for (number, connection) in (0..).zip(&facts.connections) {
-        if let (Some(at), Some(_)) = (connection.connected_at, connection.node) {
-            clients_of(number)
-                .into_iter()
-                .for_each(|client| dials[client].established.push((at, number)));
+        if let Some(at) = connection.connected_at
+            && connection.node.is_some()
+        {
+            for client in clients_of(number) {
+                dials[client].established.push((at, number));
+            }
         }
     }
-    dials
-        .iter_mut()
-        .for_each(|own| own.established.compact_sort_by_key(|(at, _)| *at));
+    for history in &mut dials {
+        history.established.compact_sort_by_key(|(at, _)| *at);
+    }
     dials
 }
 
@@ -345,7 +387,8 @@ fn to_stall(
     period: &UnservedPeriod,
     of_consumer: bool,
 ) -> Option<ClientStall> {
-    let (plan, all) = (finder.plan, finder.all);
+    let plan = finder.plan;
+    let all = finder.all;
     let UnservedPeriod {
         since,
         until,
@@ -353,22 +396,27 @@ fn to_stall(
         ..
     } = *period;
     let length = until.since(since);
+
     // `serve` may have been stopped while its client was about to retry.
     let is_cut_off = plan.programs().is_none()
         && all.facts.end != Some(ServeEndReason::Left)
         && length < MAX_RESEND_DELAY;
-    if is_cut_off || (has_ended && period.failed_attempts > 0) {
+    let is_shown_by_commands = has_ended && period.failed_attempts > 0;
+    if is_cut_off || is_shown_by_commands {
         return None;
     }
+
     let noun = match finder.kind {
         _ if of_consumer => "blocking command or subscription",
         ReadOrWrite::Read => "read",
         ReadOrWrite::Write => "write",
     };
-    let shard = finder.shard.filter(|_| plan.cluster.is_some());
-    let scope = shard.map_or(String::new(), |node| {
-        format!(" for the shard of {}", plan.quoted_node(node))
-    });
+    let scope = match finder.shard {
+        Some(node) if plan.cluster.is_some() => {
+            format!(" for the shard of {}", plan.quoted_node(node))
+        }
+        _ => String::new(),
+    };
     let end = if has_ended {
         ""
     } else {
@@ -388,13 +436,19 @@ fn to_stall(
             format!("{count} attempts did not succeed from {since}"),
         ),
     };
+
     // Phases and counts have no name for an error that the model lacks.
-    let first = Some(all.facts.attempt(period.example))
-        .filter(|it| it.outcome == AttemptOutcome::OTHER_ERROR);
-    let error = first.and_then(|it| all.facts.error_of(it));
-    let error = error.map_or(String::new(), |it| format!(" The first got \"{it}\"."));
+    let first = all.facts.attempt(period.example);
+    let error = if first.outcome == AttemptOutcome::OTHER_ERROR
+        && let Some(error) = all.facts.error_of(first)
+    {
+        format!(" The first got \"{error}\".")
+    } else {
+        String::new()
+    };
     let description =
         format!("{start} on, and no {noun}{scope} was served for {length}.{end}{error}");
+
     let command = all.identify(all.command_of(period.example)?);
     let mut stall = ClientStall::new(reason, command, [since, until], description);
     stall.has_ended = has_ended;

@@ -78,28 +78,38 @@ pub(super) struct OutagePeriodFinder<'a> {
 }
 
 impl OutagePeriodFinder<'_> {
+    /// Returns the outages, by examining each gap between two served commands that has a setback.
     pub(super) fn find(&self) -> Vec<UnservedPeriod> {
         let facts = &self.all.facts;
         let has_role = |id| {
             self.role
                 .is_none_or(|role| role.includes(facts.attempt(id)))
         };
-        let mut own = self.commands.setbacks[self.kind as usize].clone();
-        own.retain(|it| matches!(it.kind, SetbackKind::Command(id) if has_role(id)));
-        let mut setbacks = [&own[..], &self.dials.setbacks].concat();
+
+        let mut command_setbacks = self.commands.setbacks[self.kind as usize].clone();
+        command_setbacks
+            .retain(|setback| matches!(setback.kind, SetbackKind::Command(id) if has_role(id)));
+        let mut setbacks = [&command_setbacks[..], &self.dials.setbacks].concat();
         setbacks.compact_sort_by_key(|setback| setback.until);
-        let first_failure = own.first().and_then(|setback| match setback.kind {
-            SetbackKind::Command(id) => Some(id),
-            SetbackKind::Connecting | SetbackKind::IdleClose => None,
-        });
+        let first_failure = command_setbacks
+            .first()
+            .and_then(|setback| match setback.kind {
+                SetbackKind::Command(id) => Some(id),
+                SetbackKind::Connecting | SetbackKind::IdleClose => None,
+            });
+
         let served = self.commands.served.iter().copied();
         let served = served
             .filter(|id| self.commands.proven_kind(*id, facts.attempt(*id)) == Some(self.kind))
             .filter(|id| has_role(*id));
         let usual = self.usual_pauses(served.clone(), &setbacks);
         let dialling = self.pauses_with_failed_dials();
-        let (mut periods, mut remaining) = (Vec::new(), &setbacks[..]);
-        let (mut previous_id, mut usual_length) = (None, Duration::ZERO);
+
+        let mut periods = Vec::new();
+        let mut remaining = &setbacks[..];
+        let mut previous_id = None;
+        let mut usual_length = Duration::ZERO;
+        // The final `None` stands for the gap after the last served command.
         for next_id in served.map(Some).chain([None]) {
             let Some(neighbour) = previous_id.or(next_id).or(first_failure) else {
                 break;
@@ -107,8 +117,12 @@ impl OutagePeriodFinder<'_> {
             let [previous, next] = [previous_id, next_id].map(|id| Some(facts.attempt(id?)));
             let since = previous.and_then(served_at).unwrap_or(Time::ZERO);
             let until = next.and_then(served_at).unwrap_or(Time::NEVER);
-            let [start, end] = [since, until].map(|at| dialling.partition_point(|it| it.0 < at));
-            let long = dialling[start..end].iter().filter(|it| it.1).count();
+            let [start, end] =
+                [since, until].map(|at| dialling.partition_point(|(began, _)| *began < at));
+            let long_pauses = dialling[start..end]
+                .iter()
+                .filter(|(_, is_long)| *is_long)
+                .count();
             let gap = ServiceGap {
                 previous,
                 next,
@@ -116,22 +130,25 @@ impl OutagePeriodFinder<'_> {
                 since,
                 until,
                 // Dials in the background leave the pace of the other shards' commands unchanged.
-                has_blocking_dials: long > 1 && 2 * long > end - start,
+                has_blocking_dials: long_pauses > 1 && 2 * long_pauses > end - start,
                 usual_length,
             };
+
             let count = remaining.partition_point(|setback| setback.until <= gap.until);
             if count > 0 {
                 self.split_gap(&gap, &remaining[..count], &usual, &mut periods);
             } else if previous.is_some() && next.is_some() {
                 usual_length = usual_length.max(gap.until.since(gap.since).times(2));
             }
-            (previous_id, remaining) = (next_id, &remaining[count..]);
+            previous_id = next_id;
+            remaining = &remaining[count..];
         }
+
         periods.retain(|period| {
             let healthy = facts.healthy_latency(facts.attempt(period.example).connection);
-            (period.has_ended && period.failed_attempts > 0)
-                || self.has_failed_in_test(period)
-                || (period.until.since(period.since) > healthy && !period.is_without_demand)
+            let ended_after_failure = period.has_ended && period.failed_attempts > 0;
+            let is_slow = period.until.since(period.since) > healthy && !period.is_without_demand;
+            ended_after_failure || self.has_failed_in_test(period) || is_slow
         });
         periods
     }
@@ -140,27 +157,40 @@ impl OutagePeriodFinder<'_> {
     /// shard failed, and whether it was clearly longer than any pause without such a dial.
     fn pauses_with_failed_dials(&self) -> Vec<(Time, bool)> {
         let facts = &self.all.facts;
-        let mut dials = Vec::from_iter(self.dials.setbacks.iter().filter_map(|it| {
-            let connection = facts.connection(it.connection?);
-            (connection.failure.is_some() && self.is_in_shard(connection.node?)).then_some(it.since)
-        }));
+        let mut dials: Vec<Time> = self
+            .dials
+            .setbacks
+            .iter()
+            .filter_map(|setback| {
+                let connection = facts.connection(setback.connection?);
+                let has_failed_in_shard =
+                    connection.failure.is_some() && self.is_in_shard(connection.node?);
+                has_failed_in_shard.then_some(setback.since)
+            })
+            .collect();
         if self.plan.cluster.is_none() || self.shard.is_none() || dials.is_empty() {
             return Vec::new();
         }
         dials.sort_unstable();
-        let own = facts.attempts.iter().filter(|it| {
-            self.all.owner_of(it) == self.client && ReadOrWrite::of(it.kind) == self.kind
+
+        let attempts = facts.attempts.iter().filter(|attempt| {
+            self.all.owner_of(attempt) == self.client && ReadOrWrite::of(attempt.kind) == self.kind
         });
-        let (mut usual, mut pauses) = (Duration::ZERO, Vec::new());
-        for (last, next) in own.clone().zip(own.skip(1)) {
+        let mut usual = Duration::ZERO;
+        let mut pauses = Vec::new();
+        for (last, next) in attempts.clone().zip(attempts.skip(1)) {
             let length = next.begun.since(last.ended);
             match dials.get(dials.partition_point(|at| *at < last.ended)) {
                 Some(at) if *at < next.begun => pauses.push((last.ended, length)),
                 Some(_) | None => usual = usual.max(length),
             }
         }
-        let is_long = |it: Duration| usual > Duration::ZERO && it.times(2) > usual.times(3);
-        Vec::from_iter(pauses.into_iter().map(|(at, it)| (at, is_long(it))))
+
+        let is_long = |length: Duration| usual > Duration::ZERO && length.times(2) > usual.times(3);
+        pauses
+            .into_iter()
+            .map(|(at, length)| (at, is_long(length)))
+            .collect()
     }
 
     /// Returns the pauses after served commands in which nothing failed.
@@ -171,13 +201,17 @@ impl OutagePeriodFinder<'_> {
     ) -> UsualIntervals {
         let failures = setbacks
             .iter()
-            .filter(|it| it.kind != SetbackKind::IdleClose);
-        let mut starts = Vec::from_iter(failures.map(|it| it.since));
+            .filter(|setback| setback.kind != SetbackKind::IdleClose);
+        let mut starts: Vec<Time> = failures.map(|setback| setback.since).collect();
         starts.sort_unstable();
+
         let mut served = served.map(|id| self.all.facts.attempt(id)).peekable();
         let mut pauses = Vec::new();
         while let Some(last) = served.next() {
-            let next = (served.peek()).map_or_else(|| self.all.present_until(last), |it| it.begun);
+            let next = match served.peek() {
+                Some(next) => next.begun,
+                None => self.all.present_until(last),
+            };
             let failure = starts.get(starts.partition_point(|at| *at < last.ended));
             pauses.push(failure.map_or(next, |at| next.min(*at)).since(last.ended));
         }
@@ -202,6 +236,7 @@ impl OutagePeriodFinder<'_> {
         let mut setbacks = setbacks.to_vec();
         setbacks.retain(|setback| !is_on_schedule || is_failure(setback));
         setbacks.compact_sort_by_key(|setback| setback.since);
+
         let mut open: Option<UnservedPeriod> = None;
         for setback in &setbacks {
             if !self.held_up_commands(gap, setback, open.is_some()) {
@@ -209,44 +244,64 @@ impl OutagePeriodFinder<'_> {
             }
             // If the same node refuses a test again, its other connections showed no recovery.
             let refuser = self.extend(gap, None, setback).refused_by;
-            let is_stuck = |it: &UnservedPeriod| refuser.is_some() && it.refused_by == refuser;
-            if let Some(ended) = open
-                .filter(|period| !(self.has_failed_in_test(period) && is_stuck(period)))
-                .and_then(|period| self.end_if_idle(gap, period, setback.since, MAX_RESEND_DELAY))
+            let is_refused_again = |period: &UnservedPeriod| {
+                self.has_failed_in_test(period) && refuser.is_some() && period.refused_by == refuser
+            };
+            if let Some(period) = open
+                && !is_refused_again(&period)
+                && let Some(ended) = self.end_if_idle(gap, period, setback.since, MAX_RESEND_DELAY)
             {
                 periods.push(ended);
                 open = None;
             }
             open = Some(self.extend(gap, open, setback));
         }
-        let Some(mut period) = open else { return };
-        let ended = if is_on_schedule {
-            period.has_ended = true;
-            None
-        } else if let Some(next) = gap.next {
-            let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
-            (period.until, period.has_ended) = (gap.until, true);
-            ended
-        } else {
-            let example = self.all.facts.attempt(period.example);
-            let mut left = self.all.departures[self.all.owner_of(example)]
-                .at
-                .max(period.until);
-            if self.has_given_up(gap, &period) || self.has_failed_in_test(&period) {
-                left = left.max(self.all.present_until(example));
-            }
-            // A client that reconnects before each failed attempt has not recovered by reconnecting.
-            let quiet = if period.failed_attempts > 0 || self.has_connected_in_vain(&period) {
-                period.retry_interval.times(2)
+
+        if let Some(period) = open {
+            periods.push(if is_on_schedule {
+                UnservedPeriod {
+                    has_ended: true,
+                    ..period
+                }
             } else {
-                Duration::ZERO
-            };
-            let ended = self.end_if_idle(gap, period, left, quiet);
-            period.until = left;
-            // A final check of the data on a new connection is no recovery.
-            ended.filter(|_| !period.is_still_waiting)
+                self.close(gap, period)
+            });
+        }
+    }
+
+    /// Ends the last period of a gap with the next served command or, if there is none, with the
+    /// client's departure. It ends earlier if the client was idle on a working connection.
+    fn close(&self, gap: &ServiceGap<'_>, period: UnservedPeriod) -> UnservedPeriod {
+        if let Some(next) = gap.next {
+            let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
+            return ended.unwrap_or(UnservedPeriod {
+                until: gap.until,
+                has_ended: true,
+                ..period
+            });
+        }
+
+        let example = self.all.facts.attempt(period.example);
+        let departure = &self.all.departures[self.all.owner_of(example)];
+        let mut left = departure.at.max(period.until);
+        if self.has_given_up(gap, &period) || self.has_failed_in_test(&period) {
+            left = left.max(self.all.present_until(example));
+        }
+
+        // A client that reconnects before each failed attempt has not recovered by reconnecting.
+        let quiet = if period.failed_attempts > 0 || self.has_connected_in_vain(&period) {
+            period.retry_interval.times(2)
+        } else {
+            Duration::ZERO
         };
-        periods.push(ended.unwrap_or(period));
+        match self.end_if_idle(gap, period, left, quiet) {
+            // A final check of the data on a new connection is no recovery.
+            Some(ended) if !period.is_still_waiting => ended,
+            _ => UnservedPeriod {
+                until: left,
+                ..period
+            },
+        }
     }
 
     /// Returns true if a period went on after the client had connected to a node that could serve it.
@@ -275,6 +330,7 @@ impl OutagePeriodFinder<'_> {
         gap.was_active_at(period.since) && silence > gap.usual_length + MAX_RESEND_DELAY
     }
 
+    /// Adds a setback to a period, or begins a new period with it.
     fn extend(
         &self,
         gap: &ServiceGap<'_>,
@@ -291,6 +347,7 @@ impl OutagePeriodFinder<'_> {
         } else {
             setback.since.max(gap.since)
         };
+
         let mut period = period.unwrap_or(UnservedPeriod {
             since,
             until: since,
@@ -304,19 +361,26 @@ impl OutagePeriodFinder<'_> {
             is_still_waiting: false,
             has_used_lost_connection: false,
         });
+
         let lost_at = setback
             .connection
-            .and_then(|it| self.all.facts.connection(it).lost_at());
+            .and_then(|number| self.all.facts.connection(number).lost_at());
         period.has_used_lost_connection |= lost_at.is_some_and(|at| at < setback.since);
         period.retry_interval = period.retry_interval.max(since.since(period.until));
-        (period.since, period.until) = (period.since.min(since), period.until.max(setback.until));
+        period.since = period.since.min(since);
+        period.until = period.until.max(setback.until);
+
         if let SetbackKind::Command(id) = setback.kind {
             let attempt = self.all.facts.attempt(id);
             let is_refusal = matches!(
                 attempt.outcome,
                 AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(CommandOutcome::Error(_))
             );
-            period.refused_by = self.all.connection_of(attempt).node.filter(|_| is_refusal);
+            period.refused_by = if is_refusal {
+                self.all.connection_of(attempt).node
+            } else {
+                None
+            };
             let is_given_up_at_end = attempt.outcome
                 == AttemptOutcome::Failed(CommandOutcome::TimedOut)
                 && attempt.ended >= self.plan.limits.load_until
@@ -368,11 +432,13 @@ impl OutagePeriodFinder<'_> {
             }
             SetbackKind::Connecting => {}
         }
+
         let node = setback
             .connection
             .and_then(|number| facts.connection(number).node);
         let is_at_last_node = node.is_some() && node == gap.previous.and_then(node_of);
         let is_foreign = !is_at_last_node && node.is_some_and(|node| !self.is_in_shard(node));
+
         // Dials in the background do not explain why a busy client has stopped using their shard.
         let is_dial_in_vain = setback
             .connection
@@ -389,12 +455,14 @@ impl OutagePeriodFinder<'_> {
         {
             return true;
         }
+
         if let Some(next) = gap.next {
             let has_reconnected = self.all.connection_of(next).opened_at >= setback.since;
-            return is_used_by(next)
-                || (!is_foreign
-                    && (has_reconnected || (is_at_last_node && node != node_of(next))));
+            let has_moved = is_at_last_node && node != node_of(next);
+            return is_used_by(next) || (!is_foreign && (has_reconnected || has_moved));
         }
+
+        // No command follows, so only earlier signs can show that the client needed the connection.
         let has_working_connection = || {
             self.dials.established.iter().rev().any(|&(since, number)| {
                 let connection = facts.connection(number);
@@ -405,10 +473,8 @@ impl OutagePeriodFinder<'_> {
             })
         };
         let is_needed = is_at_last_node || node.is_none();
-        !is_foreign
-            && (is_in_outage
-                || (is_at_last_node && gap.was_active_at(setback.since))
-                || (is_needed && !has_working_connection()))
+        let was_using_node = is_at_last_node && gap.was_active_at(setback.since);
+        !is_foreign && (is_in_outage || was_using_node || (is_needed && !has_working_connection()))
     }
 
     /// Ends a period at the first sign that a command would have been served, if the client then
@@ -426,6 +492,8 @@ impl OutagePeriodFinder<'_> {
             node != period.refused_by && node.is_some_and(|node| self.can_serve(node, *at))
         };
         let is_before = |(at, _): &(Time, u32)| *at <= next_activity;
+
+        // One sign is another command: any write, or one that a suitable node served.
         let served = &self.commands.served;
         let first = served.partition_point(|id| served_at(facts.attempt(*id)) < Some(period.until));
         let uses = served[first..].iter().filter_map(|id| {
@@ -437,6 +505,8 @@ impl OutagePeriodFinder<'_> {
             .take_while(|(used, _)| is_before(used))
             .find(|(used, kind)| works(used) || *kind == Some(ReadOrWrite::Write))
             .map(|((at, _), _)| at);
+
+        // The other sign is a new connection to such a node.
         let established = &self.dials.established;
         let later = &established[established.partition_point(|(at, _)| *at < period.until)..];
         let dial = later
@@ -445,6 +515,7 @@ impl OutagePeriodFinder<'_> {
             .take_while(is_before)
             .find(works)
             .map(|(at, _)| at);
+
         let until = other_command.into_iter().chain(dial).min()?;
         let is_unused = other_command.is_some()
             && period.failed_attempts == 0
