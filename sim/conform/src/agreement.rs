@@ -85,7 +85,8 @@ impl ModelAgreement {
 
     /// Returns the version, script and run number on one line.
     pub fn title(&self) -> String {
-        let (label, scenario) = (sanitize(&self.label), sanitize(&self.scenario));
+        let label = sanitize(&self.label);
+        let scenario = sanitize(&self.scenario);
         format!(
             "{label} {scenario}-{} run {}",
             sanitize(&self.variant),
@@ -95,7 +96,8 @@ impl ModelAgreement {
 
     /// Returns the title and the table of observations.
     pub fn table(&self) -> String {
-        let (title, version) = (self.title(), sanitize(&self.version));
+        let title = self.title();
+        let version = sanitize(&self.version);
         let rows = format_observations(&self.observations);
         format!("{title} ({version}), against {}\n{rows}", self.behaviour)
     }
@@ -127,9 +129,11 @@ fn append_differences(differences: &[ModelVsRecordingMismatch], table: &mut Stri
     let recorded: Vec<String> = differences.iter().map(|d| sanitize(&d.recorded)).collect();
     let width = recorded.iter().map(|recorded| recorded.chars().count());
     let width = width.max().unwrap_or(0).max("recorded".len());
+
     let _ = writeln!(table, "    {:>10}  {:<width$}  model", "ms", "recorded");
     for (difference, recorded) in differences.iter().zip(&recorded) {
-        let (at_ms, model) = (difference.at_ms, sanitize(&difference.model));
+        let at_ms = difference.at_ms;
+        let model = sanitize(&difference.model);
         let _ = writeln!(table, "    {at_ms:>10.1}  {recorded:<width$}  {model}");
     }
 }
@@ -148,7 +152,7 @@ pub(crate) fn compared_aspect(
     compared: usize,
     differences: impl IntoIterator<Item = ModelVsRecordingMismatch>,
 ) -> ComparedAspect {
-    let differences = Vec::from_iter(differences);
+    let differences: Vec<_> = differences.into_iter().collect();
     ComparedAspect {
         what: what.into(),
         compared: compared as u32,

@@ -46,6 +46,17 @@ pub fn compare_recording(
             "a recording with a script; `rebound conform --server` compares a live run as it happens",
         ));
     }
+
+    let observations = if sentinels::has_sentinels(recording) {
+        sentinels::compare_recording(recording, behaviour)?
+    } else if cluster::has_topology(recording) {
+        cluster::compare_any_recording(recording, behaviour)?
+    } else if cluster::is_cluster(recording) {
+        cluster::compare_manual_recording(recording, behaviour)?
+    } else {
+        compare::replay_and_compare(recording, behaviour)?
+    };
+
     Ok(ModelAgreement {
         label: label.clone(),
         version: version.clone(),
@@ -53,15 +64,7 @@ pub fn compare_recording(
         scenario: scenario.clone(),
         variant: variant.clone(),
         n: *n,
-        observations: if sentinels::has_sentinels(recording) {
-            sentinels::compare_recording(recording, behaviour)?
-        } else if cluster::has_topology(recording) {
-            cluster::compare_any_recording(recording, behaviour)?
-        } else if cluster::is_cluster(recording) {
-            cluster::compare_manual_recording(recording, behaviour)?
-        } else {
-            compare::replay_and_compare(recording, behaviour)?
-        },
+        observations,
     })
 }
 

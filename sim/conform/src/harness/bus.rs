@@ -128,7 +128,8 @@ impl Harness {
 
     fn connect_bus(&mut self, index: usize) {
         let link = &self.bus.links[index];
-        let (from, to) = (link.from, link.to);
+        let from = link.from;
+        let to = link.to;
         if !link.connected && !self.are_partitioned(from, to) {
             self.bus.links[index].connected = true;
             self.server_mut(from)

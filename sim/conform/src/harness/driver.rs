@@ -40,9 +40,10 @@ impl Harness {
 
     /// Returns the node's primary, if the node is a running replica.
     pub(crate) fn primary_of(&self, node: NodeId) -> Option<NodeId> {
-        let primary = self.server(node).primary();
-        let primary = primary.filter(|_| self.is_running(node));
-        primary.and_then(|primary| self.addresses.node(primary))
+        if !self.is_running(node) {
+            return None;
+        }
+        self.addresses.node(self.server(node).primary()?)
     }
 
     /// Changes a node's configuration.

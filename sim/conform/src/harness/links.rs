@@ -132,11 +132,14 @@ impl Harness {
         self.links[index].queue_mut(forward).push_back((at, what));
     }
 
+    /// Opens a node's link to its primary at once, unless the primary is down, refuses it or resets
+    /// it.
     pub(super) fn dial(&mut self, node: NodeId, number: PrimaryLinkId, to: Addr) {
         let refused = Input::LinkFailed(number, ConnectFailure::Refused);
         let Some(to) = self.addresses.node(to) else {
             return self.server_mut(node).deliver(refused);
         };
+
         let reachable = self.nodes[usize::from(to.0)].running && !self.refusing_nodes.contains(&to);
         self.wire.push(TimedServerLinkEvent {
             at: self.now,
@@ -149,6 +152,7 @@ impl Harness {
                 WireEvent::Refused
             },
         });
+
         if !reachable {
             return self.server_mut(node).deliver(refused);
         }
@@ -158,6 +162,7 @@ impl Harness {
             server.deliver(Input::LinkClosed(number));
             return;
         }
+
         let entry = &mut self.nodes[usize::from(to.0)];
         let slot = entry
             .server
@@ -244,11 +249,13 @@ impl Harness {
         };
         let link = &mut self.links[index];
         link.opener_open = false;
-        let (from, to) = (link.from, link.to);
+        let HarnessServerLink { from, to, .. } = *link;
+
         if self.is_held(from, to, true) && self.delay_of(index, true) == Duration::ZERO {
             // Held data is lost with the connection.
             self.links[index].forward.clear();
         }
+
         self.enqueue(index, true, InFlightLinkMessage::End);
         if self.delay_of(index, true) == Duration::ZERO {
             self.deliver(index, true);
@@ -265,16 +272,24 @@ impl Harness {
         self.deliver_until(index, forward, now)
     }
 
+    /// Delivers one direction's messages that are due by `until`. Returns whether there were any.
     fn deliver_until(&mut self, index: usize, forward: bool, until: Time) -> bool {
         let link = &mut self.links[index];
-        let (from, to, slot, number) = (link.from, link.to, link.slot, link.number);
+        let HarnessServerLink {
+            from,
+            to,
+            slot,
+            number,
+            ..
+        } = *link;
         let in_flight = link.queue_mut(forward);
         let due = in_flight.iter().take_while(|(at, _)| *at <= until).count();
         let arrived: Vec<InFlightLinkMessage> =
-            in_flight.drain(..due).map(|(_, what)| what).collect();
-        for what in &arrived {
+            in_flight.drain(..due).map(|(_, message)| message).collect();
+
+        for message in &arrived {
             let link = &mut self.links[index];
-            match (forward, *what) {
+            match (forward, *message) {
                 (true, _) if !link.accepter_open => {}
                 (false, _) if !link.opener_open => {}
                 (true, InFlightLinkMessage::Message(Message::Request(request))) => {
@@ -296,6 +311,7 @@ impl Harness {
                 }
             }
         }
+
         !arrived.is_empty()
     }
 
@@ -376,13 +392,19 @@ impl Harness {
     }
 
     pub(super) fn cut_link(&mut self, index: usize) {
-        let link = &self.links[index];
-        let (from, number, to, slot) = (link.from, link.number, link.to, link.slot);
-        let (opener, accepter) = (link.opener_open, link.accepter_open);
-        if opener {
+        let HarnessServerLink {
+            from,
+            number,
+            to,
+            slot,
+            opener_open,
+            accepter_open,
+            ..
+        } = self.links[index];
+        if opener_open {
             self.server_mut(from).deliver(Input::LinkClosed(number));
         }
-        if accepter {
+        if accepter_open {
             self.server_mut(to)
                 .deliver(Input::Closed(slot, CloseReason::Reset));
         }

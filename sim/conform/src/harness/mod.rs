@@ -157,6 +157,7 @@ impl Harness {
             running: false,
             stopped: false,
         });
+
         Harness {
             now: Time::ZERO,
             nodes: nodes.collect(),
@@ -273,6 +274,7 @@ impl Harness {
         }
     }
 
+    /// Carries out one effect of a node's turn. A slot belongs to a test's client or to a link.
     fn apply(&mut self, node: NodeId, effect: Effect) {
         match effect {
             Effect::Send(slot, message) => match self.by_slot.get(&(node.0, slot.0)) {
@@ -317,7 +319,8 @@ impl Harness {
         for _ in 0..10_000 {
             let mut busy = self.deliver_bus();
             for index in 0..self.links.len() {
-                let (from, to) = (self.links[index].from, self.links[index].to);
+                let from = self.links[index].from;
+                let to = self.links[index].to;
                 for forward in [true, false] {
                     if !self.is_held(from, to, forward) {
                         busy |= self.deliver(index, forward);
@@ -325,18 +328,21 @@ impl Harness {
                 }
             }
             self.links.retain(|link| !link.is_over());
-            for n in 0..self.nodes.len() {
-                let node = &self.nodes[n];
+
+            // Give a turn to each running node that has input or a due timer.
+            for index in 0..self.nodes.len() {
+                let node = &self.nodes[index];
                 if !node.running || node.stopped {
                     continue;
                 }
                 if node.server.has_input() || node.server.next_wake() <= self.now {
                     busy = true;
-                    self.with_turn(NodeId(n as u16), |server, turn, _| {
+                    self.with_turn(NodeId(index as u16), |server, turn, _| {
                         server.turn(turn);
                     });
                 }
             }
+
             if !busy {
                 return;
             }

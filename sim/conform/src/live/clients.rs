@@ -73,6 +73,7 @@ impl LiveClients {
     pub fn new(context: Rc<LiveRunState>, seed: u64) -> Rc<LiveClients> {
         let plan = context.plan.clone();
         let specs = client_specs(&plan, RedirectLoopGuard::AsLibrary);
+
         let mut chooser = RandomChooser::default();
         let ports = (0..plan.clients()).map(|number| {
             let (group, _place) = plan.group_of(number);
@@ -89,10 +90,12 @@ impl LiveClients {
             }
         });
         let ports = ports.collect();
+
         chooser.reset(seed);
         if let Some(choices) = &plan.choices {
             chooser.follow(choices, LIVE_FALLBACK);
         }
+
         Rc::new(LiveClients {
             specs,
             shared: RefCell::new(LiveClientsState {
@@ -163,6 +166,7 @@ impl LiveClients {
     /// was decoded from.
     fn pass_input(self: &Rc<LiveClients>, id: ClientId, input: Input, last: Option<&Resp>) {
         let now = self.context.now();
+        // Effects are applied only once the shared state is released, because they borrow it again.
         let mut effects = Vec::new();
         {
             let shared = &mut *self.shared.borrow_mut();
@@ -180,6 +184,7 @@ impl LiveClients {
             port.client
                 .handle(&self.specs[port.group], input, &mut context);
         }
+
         for effect in effects {
             match effect {
                 Effect::Dial(slot, addr) => self.dial(id, slot, addr),
@@ -216,6 +221,7 @@ impl LiveClients {
         self.context.record(now, event);
     }
 
+    /// Starts a task that connects to `addr`, and registers the connection in the client's slot.
     fn dial(self: &Rc<LiveClients>, id: ClientId, slot: ConnSlot, addr: Addr) {
         let Some(listener) = self.context.resolve_listener(addr) else {
             // As in the model, an unresolvable name fails at once, but after the current input.
@@ -226,19 +232,22 @@ impl LiveClients {
             });
             return;
         };
+
         let (out, from_client) = tokio::sync::mpsc::unbounded_channel();
         let number = {
             let mut shared = self.shared.borrow_mut();
             shared.connections += 1;
             shared.connections
         };
-        let (conn, from) = (conn_id(number), self.context.plan.client_host(id));
+        let conn = conn_id(number);
+        let from = self.context.plan.client_host(id);
         let event = Event::Net(TcpEvent::Dialled {
             conn,
             from,
             to: listener.0,
         });
         self.context.record(self.context.now(), event);
+
         let key = LiveClientConnectionId { id, slot, number };
         let task = connect(self.clone(), key, listener, from_client);
         let task = tokio::task::spawn_local(task).abort_handle();
@@ -330,12 +339,13 @@ impl LiveClients {
         let LiveClientConnectionId { id, slot, .. } = key;
         let pushed = matches!(reply, Resp::Array(items) if items.len() >= 3
             && matches!(items[0].text().as_deref(), Some("message" | "pmessage")));
-        let (asked, to) = {
+
+        let (request, to) = {
             let mut shared = self.shared.borrow_mut();
             let Some(connection) = shared.ports[id.0 as usize].slots.get_mut(&slot.0) else {
                 return;
             };
-            let asked = if pushed {
+            let request = if pushed {
                 // The model's servers put this tag on pushed messages.
                 Some(Request {
                     tag: RequestTag::PUSHED,
@@ -344,33 +354,39 @@ impl LiveClients {
             } else {
                 connection.open_requests.pop_front()
             };
-            (asked, connection.to)
+            (request, connection.to)
         };
-        let Some(asked) = asked else {
+        let Some(request) = request else {
             return self.report_unknown(id, format!("received {} without a request", reply.json()));
         };
+
         let status = to.map_or_else(ReplicationStatus::default, |to| {
             self.context.node(to).status.get()
         });
         let address = |host: &str, port| self.context.plan_address(host, port);
-        let table = (asked.command == Command::ClusterSlots)
-            .then(|| topology(reply, address))
-            .flatten();
-        let known = match table {
+        let table = if request.command == Command::ClusterSlots {
+            topology(reply, address)
+        } else {
+            None
+        };
+        let decoded = match table {
             Some(table) => Ok(Reply::Topology(
                 self.shared.borrow_mut().topologies.intern(table),
             )),
-            None => answer(asked.command.kind(), reply, status, address),
+            None => answer(request.command.kind(), reply, status, address),
         };
-        match known {
-            Ok(known) => self.pass_input(id, Input::Reply(slot, asked.tag, known), Some(reply)),
+
+        match decoded {
+            Ok(decoded) => {
+                self.pass_input(id, Input::Reply(slot, request.tag, decoded), Some(reply))
+            }
             // Real Sentinels publish more kinds of event than the model's.
             Err(_) if pushed && to.is_none() => {}
             Err(unknown) => {
-                let name = asked.command.kind().name();
+                let name = request.command.kind().name();
                 self.report_unknown(id, format!("{name} got the reply {}", unknown.0));
                 // The client needs some reply, or it would wait forever.
-                self.pass_input(id, Input::Reply(slot, asked.tag, Reply::Nil), Some(reply));
+                self.pass_input(id, Input::Reply(slot, request.tag, Reply::Nil), Some(reply));
             }
         }
     }
@@ -410,6 +426,7 @@ async fn connect(
     let from = context.plan.client_host(id);
     let route = context.path_between((from, to));
     let [forward, backward] = route.lanes();
+
     route.handshake().await;
     let stream = if context.paths.refuses_connections(to) {
         None
@@ -425,6 +442,7 @@ async fn connect(
     };
     // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = stream.set_nodelay(true);
+
     let held = context.paths.open(from, to);
     let conn = conn_id(number);
     let event = Event::Net(TcpEvent::Connected { conn, from, to });
@@ -432,6 +450,8 @@ async fn connect(
     if clients.is_current(key) {
         clients.pass_input(id, Input::Connected(slot), None);
     }
+
+    // In each direction, one future takes in the bytes, and another delivers them when due.
     let (outwards, sent) = unbounded_channel();
     let (inwards, received) = unbounded_channel();
     let enqueue = async {
@@ -451,9 +471,10 @@ async fn connect(
         clients.decode_replies(key, &mut decoder);
         Ok(())
     });
+
     let sending = async { tokio::join!(enqueue, write) };
     let receiving = async { tokio::join!(read, decode) };
-    let how = tokio::select! {
+    let reason = tokio::select! {
         biased;
         () = held.reset.notified() => CloseReason::Reset,
         _ = receiving => CloseReason::Fin,
@@ -461,7 +482,8 @@ async fn connect(
         _ = sending => CloseReason::Reset,
     };
     drop(held);
-    if how == CloseReason::Reset {
+
+    if reason == CloseReason::Reset {
         let _ = stream.set_zero_linger();
         // The reset reaches each end after that direction's latency.
         let server = async {
@@ -470,10 +492,10 @@ async fn connect(
         };
         let client = async {
             backward.pass().await;
-            clients.report_closed(key, Input::Closed(slot, how));
+            clients.report_closed(key, Input::Closed(slot, reason));
         };
         tokio::join!(server, client);
     } else {
-        clients.report_closed(key, Input::Closed(slot, how));
+        clients.report_closed(key, Input::Closed(slot, reason));
     }
 }

@@ -40,12 +40,12 @@ impl InFlightCommandTable {
     /// Records a request. The first one after a command is issued is that command.
     pub fn sent(&mut self, id: ClientId, to: NodeId, words: &[String]) {
         // Skip the setup and topology commands that a library sends by itself.
-        let own = matches!(
+        let is_housekeeping = matches!(
             words.first().map(String::as_str),
             Some("CLIENT" | "READONLY" | "ROLE" | "ASKING" | "CLUSTER")
         );
         if let Some(latest) = self.run.client(id).open().last()
-            && !own
+            && !is_housekeeping
         {
             let sent = || SentCommand {
                 cmd: words.join(" "),
@@ -69,6 +69,7 @@ impl InFlightCommandTable {
             at: now,
             event: *event,
         });
+
         match *event {
             Event::Client(
                 client,
@@ -84,15 +85,17 @@ impl InFlightCommandTable {
                 let Some(open) = self.run.client(client).command(command) else {
                     return;
                 };
+
                 let answered = matches!(
                     outcome,
                     CommandOutcome::Served | CommandOutcome::Error(_) | CommandOutcome::Redirect
                 );
-                let failure = outcome.code().filter(|_| !answered);
+                let failure = if answered { None } else { outcome.code() };
                 let node = context.plan.addresses.node(from).unwrap_or(NodeId(0));
                 let errs = failure.map(|code| {
                     FailedCommandAttempt(node_letter(node), context.millis_at(now), code.to_owned())
                 });
+
                 let via = sent.iter().flat_map(|sent| &sent.via);
                 let hops: Vec<RecordedRedirect> = (open.path.iter().zip(via))
                     .map(|(hop, via)| {
@@ -101,6 +104,7 @@ impl InFlightCommandTable {
                         RecordedRedirect(node_letter(hop.from), context.millis_at(hop.at), text)
                     })
                     .collect();
+
                 let first = open.path.first().map(|hop| hop.from);
                 let start = sent.as_ref().map(|sent| sent.to).or(first);
                 let line = RecordedEvent::Op {
@@ -115,7 +119,10 @@ impl InFlightCommandTable {
                     t0: context.millis_at(open.issued_at),
                     start: node_letter(start.unwrap_or(node)),
                     node: node_letter(node),
-                    last: last.filter(|_| answered).map_or(Value::Null, Resp::json),
+                    last: match last {
+                        Some(reply) if answered => reply.json(),
+                        _ => Value::Null,
+                    },
                     red: open.hops,
                     back: open.bounces,
                     hops,

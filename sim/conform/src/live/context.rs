@@ -188,7 +188,8 @@ impl LiveRunState {
     /// Returns the last lines of every node's log, for error messages.
     pub(crate) fn log_tails(&self) -> String {
         let tail = |node: &LiveNode| node.server.borrow().log_tail();
-        Vec::from_iter(self.nodes.iter().map(tail)).join("\n")
+        let tails: Vec<_> = self.nodes.iter().map(tail).collect();
+        tails.join("\n")
     }
 
     /// Records a named position in the script.
@@ -354,10 +355,17 @@ impl LiveRunState {
         let Some(now) = self.scenario_time() else {
             return;
         };
-        let comes =
+
+        let is_due =
             |step: &mut ArmedTimelineStep| step.trigger == trigger && step.not_before <= now;
-        let due = Vec::from_iter(self.armed_steps.borrow_mut().extract_if(.., comes));
-        due.into_iter().map(|step| step.item).for_each(&mut act);
+        let due: Vec<_> = self
+            .armed_steps
+            .borrow_mut()
+            .extract_if(.., is_due)
+            .collect();
+        for step in due {
+            act(step.item);
+        }
     }
 
     /// Returns the indices of the items whose trigger has not fired.

@@ -100,6 +100,8 @@ pub fn drive(
         .build();
     let runtime =
         runtime.map_err(|error| LiveError::new(format!("cannot drive servers: {error}")))?;
+
+    // A taken port or a slow start may be bad luck, so both get another attempt.
     let mut tries = 0;
     loop {
         tries += 1;
@@ -125,6 +127,7 @@ pub fn drive(
     }
 }
 
+/// Starts the servers, plays the scenario on them once, and collects the results.
 async fn attempt(
     plan: &Arc<Plan>,
     binary: &ServerBinary,
@@ -145,6 +148,7 @@ async fn attempt(
         LiveSentinel::new(binary, (&**plan, SentinelId(id)), &root, all)
     });
     let sentinels = sentinels.collect::<Result<Vec<_>, _>>()?;
+
     let context = LiveRunState::new(plan.clone(), (nodes, sentinels), due, origin);
     let timeline = LiveTimelineExecutor::new(context.clone());
     let clients = LiveClients::new(context.clone(), seed);
@@ -156,6 +160,8 @@ async fn attempt(
         n,
     };
     context.record_line("lab", event);
+
+    // Start the nodes at staggered times, and then their proxies.
     let stagger = StartupDelays::of(plan, &binary.label, u64::from(n) ^ seed.rotate_left(32));
     for (after, node) in stagger.starts {
         tokio::time::sleep_until((origin + after).into()).await;
@@ -167,6 +173,8 @@ async fn attempt(
             spawn_local(bus::serve(context.clone(), node, bus));
         }
     }
+
+    // The scenario begins only when the deployment is healthy.
     startup::wait_until_synced(&context, time_limit, stagger.wait_after_sync).await?;
     if !context.sentinels.is_empty() {
         sentinels::start_all(&timeline, sentinel_listeners, time_limit).await?;
@@ -174,6 +182,8 @@ async fn attempt(
     }
     startup::record_topology(&context);
     context.record_line("lab", RecordedEvent::Paired);
+
+    // Start the operators, the timeline, the pollers and the clients.
     for (node, orders) in context.ids().zip(orders) {
         spawn_local(operator::run(timeline.clone(), node, orders));
     }
@@ -186,6 +196,7 @@ async fn attempt(
     }
     clients.begin();
     spawn_local(timeline.clone().perform_delayed(dues));
+
     let lag = EventLoopLagMonitor::default();
     tokio::select! {
         biased;
@@ -203,13 +214,14 @@ fn prepare_nodes(
     root: &Path,
     ports: &[ServerPorts],
 ) -> Result<(Vec<LiveNode>, Vec<UnboundedReceiver<OperatorPipeline>>), LiveAttemptError> {
-    let (mut nodes, mut orders) = (Vec::new(), Vec::new());
-    for (id, (node, own)) in plan.nodes.iter().zip(ports).enumerate() {
-        let begins = match &plan.cluster {
+    let mut nodes = Vec::new();
+    let mut orders = Vec::new();
+    for (index, (node, node_ports)) in plan.nodes.iter().zip(ports).enumerate() {
+        let id = NodeId(index as u16);
+        let initial_role = match &plan.cluster {
             Some(cluster) => {
                 let with_shards = binary.is_at_least(7, 2);
-                let me = NodeId(id as u16);
-                InitialServerRole::InCluster(nodes_conf(plan, cluster, ports, me, with_shards))
+                InitialServerRole::InCluster(nodes_conf(plan, cluster, ports, id, with_shards))
             }
             None => {
                 let primary = node.replica_of;
@@ -218,15 +230,15 @@ fn prepare_nodes(
                 )
             }
         };
-        let whose = (plan, NodeId(id as u16));
-        let server = LiveProcess::new(binary, whose, root, *own, begins)?;
+
+        let server = LiveProcess::new(binary, (plan, id), root, *node_ports, initial_role)?;
         let (operator, orders_of_node) = unbounded_channel();
         orders.push(orders_of_node);
         nodes.push(LiveNode {
             server: RefCell::new(server),
-            ports: *own,
+            ports: *node_ports,
             status: Cell::new(ReplicationStatus::default()),
-            shard: Cell::new(plan.root_of(NodeId(id as u16))),
+            shard: Cell::new(plan.root_of(id)),
             known: Cell::new(LatestNodeRole::initial(node.replica_of.is_some())),
             handing_over: Cell::new(false),
             resumed_at: Cell::new(Time::ZERO),
@@ -245,18 +257,25 @@ fn allocate_listeners(
     plan: &Plan,
     binary: &ServerBinary,
 ) -> Result<(Vec<ServerPorts>, Vec<NodeListeners>), LiveAttemptError> {
-    let none =
+    let no_port =
         |error: std::io::Error| LiveAttemptError::Other(format!("no port for a proxy: {error}"));
-    let ambiguous = plan.nodes.len() > 2
+
+    // Where a link could come from several nodes, each connects from its own address.
+    let is_source_ambiguous = plan.nodes.len() > 2
         || plan.cluster.is_some()
         || plan.sentinel.is_some()
         || has_self_replication(plan);
-    let (mut ports, mut listeners) = (Vec::new(), Vec::new());
+
+    let mut ports = Vec::new();
+    let mut listeners = Vec::new();
     for index in 0..plan.nodes.len() {
         let mut listener = ProxyListener::new()?;
-        listener.set(true).map_err(none)?;
-        let bus = plan.cluster.as_ref().map(|_| ProxyListener::new());
-        let bus = bus.transpose()?;
+        listener.set(true).map_err(no_port)?;
+        let bus = if plan.cluster.is_some() {
+            Some(ProxyListener::new()?)
+        } else {
+            None
+        };
         let (own, own_bus) = match &bus {
             Some(_) if !binary.is_at_least(7, 0) => free_ports_apart()?,
             Some(_) => (free_port()?, free_port()?),
@@ -266,10 +285,11 @@ fn allocate_listeners(
             own: own_bus,
             proxy: bus.port(),
         });
+
         ports.push(ServerPorts {
             own,
             proxy: listener.port(),
-            from: ambiguous.then(|| Ipv4Addr::new(127, 0, 0, 2 + index as u8)),
+            from: is_source_ambiguous.then(|| Ipv4Addr::new(127, 0, 0, 2 + index as u8)),
             bus: bus_ports,
         });
         listeners.push((listener, bus));
@@ -282,13 +302,14 @@ fn sentinel_listeners(
     plan: &Plan,
 ) -> Result<(Vec<ServerPorts>, Vec<ProxyListener>), LiveAttemptError> {
     let count = plan.sentinel.as_ref().map_or(0, |sentinel| sentinel.count);
-    let (mut ports, mut listeners) = (Vec::new(), Vec::new());
-    for place in 0..count {
+    let mut ports = Vec::new();
+    let mut listeners = Vec::new();
+    for index in 0..count {
         let listener = ProxyListener::new()?;
         ports.push(ServerPorts {
             own: free_port()?,
             proxy: listener.port(),
-            from: Some(Ipv4Addr::new(127, 0, 1, 1 + place)),
+            from: Some(Ipv4Addr::new(127, 0, 1, 1 + index)),
             bus: None,
         });
         listeners.push(listener);
@@ -303,9 +324,9 @@ fn has_self_replication(plan: &Plan) -> bool {
         let TimelineAction::Operator(node, commands) = &item.action else {
             return false;
         };
-        let own = |to: &Addr| plan.addresses.node(*to) == Some(*node);
+        let is_itself = |to: &Addr| plan.addresses.node(*to) == Some(*node);
         let mut commands = commands.iter();
-        commands.any(|command| matches!(command, Command::ReplicaOf(Some(to)) if own(to)))
+        commands.any(|command| matches!(command, Command::ReplicaOf(Some(to)) if is_itself(to)))
     })
 }
 
@@ -317,6 +338,7 @@ async fn phases(
 ) {
     let limits = context.plan.limits;
     let until = |at: Time| tokio::time::sleep_until(context.instant(at).into());
+
     let drain = async {
         until(limits.load_until).await;
         clients.drain();
@@ -325,51 +347,57 @@ async fn phases(
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
+
     let heal = async {
         until(limits.heal_at).await;
         timeline.heal();
     };
+
     let alive = async {
         // A server that exits without being killed or shut down invalidates the run.
         loop {
-            let ran = context.now();
+            let last_seen_alive = context.now();
             tokio::time::sleep(Duration::from_millis(5)).await;
             for node in context.ids() {
-                let own = context.node(node);
-                if !own.server.borrow_mut().take_unexpected_exit() {
+                let live_node = context.node(node);
+                if !live_node.server.borrow_mut().take_unexpected_exit() {
                     continue;
                 }
-                if !own.shutting_down.take() {
+                if !live_node.shutting_down.take() {
                     let name = &context.plan.nodes[usize::from(node.0)].name;
                     context.fail(format!("server {name} ended unexpectedly"));
                     return;
                 }
-                timeline.on_process_ended(node, FaultKind::Shutdown, ran);
+                timeline.on_process_ended(node, FaultKind::Shutdown, last_seen_alive);
             }
         }
     };
+
     tokio::select! {
         () = alive => {}
         _ = async { tokio::join!(drain, heal) } => {}
     }
 }
 
+/// Ends a run: reads the final data, runs the checks, and orders the recording's lines by time.
 async fn finish(
     context: &Rc<LiveRunState>,
     clients: &Rc<LiveClients>,
-    late: Duration,
+    max_lag: Duration,
 ) -> Result<LiveRunResult, LiveAttemptError> {
     if let Some(why) = context.failure.take() {
         let tails = context.log_tails();
         return Err(LiveAttemptError::Underway(format!("{why}; {tails}")));
     }
+
     let until = context.now();
     // Take the observations first, because reading the keys is not part of the run.
     let mut seen = context.observed.borrow().clone();
     let event = RecordedEvent::End {
-        loop_maxlag_ms: late.as_secs_f64() * 1e3,
+        loop_maxlag_ms: max_lag.as_secs_f64() * 1e3,
     };
     context.record_line("lab", event);
+
     let final_data = clients.surviving_writes().await;
     let mut records = context.take_records();
     records.retain(|record| record.at <= until);
@@ -377,11 +405,13 @@ async fn finish(
         seen.record(record);
     }
     seen.end();
+
     let judged = run_checks(seen.run(), &records, until, &final_data, |client| {
         clients.waits(client)
     });
+
     let mut lines = context.take_lines();
-    lines.compact_sort_by(|one, other| one.t.total_cmp(&other.t));
+    lines.compact_sort_by(|left, right| left.t.total_cmp(&right.t));
     Ok(LiveRunResult {
         lines,
         seen,
@@ -389,6 +419,6 @@ async fn finish(
         unknown: context.unknown.take(),
         missed: context.untriggered_items(),
         records,
-        max_lag: rebound_engine::Duration::nanos(late.as_nanos() as u64),
+        max_lag: rebound_engine::Duration::nanos(max_lag.as_nanos() as u64),
     })
 }

@@ -113,6 +113,7 @@ async fn next_reply(conn: &mut Option<LiveAdminConnection>) -> std::io::Result<R
 }
 
 impl LiveOperatorClient {
+    /// Sends a batch of commands as one pipeline, and notes each as awaiting its reply.
     async fn send(&mut self, batch: OperatorPipeline) {
         let timeline = self.timeline.clone();
         let context = &timeline.context;
@@ -121,6 +122,7 @@ impl LiveOperatorClient {
             // As in the model, commands for a dead server are dropped.
             return;
         }
+
         let mut pipeline = Vec::new();
         let cluster = context.plan.cluster.as_ref();
         for command in &commands {
@@ -135,10 +137,12 @@ impl LiveOperatorClient {
             {
                 words.push(bus.proxy.to_string());
             }
-            let (node, cmd) = (node_letter(self.node), words.join(" "));
+            let node = node_letter(self.node);
+            let cmd = words.join(" ");
             context.record_line("admin", RecordedEvent::Tx { node, cmd });
             pipeline.push(words);
         }
+
         let sent = match &self.conn {
             Some(conn) => conn.send(&pipeline).await.is_ok(),
             None => false,
@@ -147,6 +151,7 @@ impl LiveOperatorClient {
             self.on_closed();
             return;
         }
+
         for command in commands {
             let runs = self.transaction.send(command);
             let hands_over = |command: &Command| matches!(command, Command::Failover { .. });
@@ -164,6 +169,8 @@ impl LiveOperatorClient {
                 answered: None,
             });
         }
+
+        // The batch is answered once its last command is.
         if let Some(last) = self.open_commands.back_mut() {
             last.answered = Some(answered);
         }
@@ -227,7 +234,8 @@ impl LiveOperatorClient {
 
     /// Updates the node's known state from a reply, which shows a change earlier than any poll.
     fn update_state(&self, asked: &PendingOperatorCommand, reply: &Resp) {
-        let (timeline, node) = (&self.timeline, self.node);
+        let timeline = &self.timeline;
+        let node = self.node;
         for command in succeeded_commands(asked, reply) {
             if let Command::Failover { .. } = command {
                 timeline.failover(node, FailoverState::WaitForSync, asked.sent_at);
@@ -241,20 +249,23 @@ impl LiveOperatorClient {
                 timeline.role(node, role, asked.sent_at);
             }
         }
-        let own = timeline.context.node(node);
-        if !asked.runs.is_empty() && own.known.get().failover == FailoverState::NoFailover {
-            own.handing_over.set(false);
+
+        let live_node = timeline.context.node(node);
+        if !asked.runs.is_empty() && live_node.known.get().failover == FailoverState::NoFailover {
+            live_node.handing_over.set(false);
         }
     }
 
     fn record_reply(&self, kind: CommandKind, reply: &Resp) {
-        let (context, node) = (&self.timeline.context, self.node);
+        let context = &self.timeline.context;
+        let node = self.node;
         let at = context.now();
         let event = RecordedEvent::Rx {
             node: node_letter(node),
             reply: reply.json(),
         };
         context.record_line("admin", event);
+
         let status = context.node(node).status.get();
         match answer(kind, reply, status, |host, port| {
             context.plan_address(host, port)

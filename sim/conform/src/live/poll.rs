@@ -42,14 +42,18 @@ pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
     let mut conn: Option<LiveAdminConnection> = None;
     let mut known = Map::new();
     let mut last: Option<ReplicationStatus> = None;
-    let (mut asked_before, mut last_recorded) = (Time::ZERO, Time::ZERO);
+    let mut previous_poll_at = Time::ZERO;
+    let mut last_recorded = Time::ZERO;
+
     loop {
         record_log(&context, node);
         if !context.is_running(node) {
-            (conn, last) = (None, None);
+            conn = None;
+            last = None;
             tokio::time::sleep(PERIOD).await;
             continue;
         }
+
         if conn.is_none() {
             conn = context.connect(node).await.ok();
         }
@@ -57,7 +61,8 @@ pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
             tokio::time::sleep(PERIOD).await;
             continue;
         };
-        let asks = context.now();
+
+        let polled_at = context.now();
         let reply = ask(&context, node, open).await;
         let text = match reply {
             Ok(text) => text.unwrap_or_default(),
@@ -73,29 +78,36 @@ pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
             // The server was killed after it replied, so the reply is stale.
             continue;
         }
+
         let fields = info::fields(&text);
         record_fields(&context, node, &mut known, &fields);
         if context.plan.cluster.is_some()
             && let Some(formed_by) = joined_shard(&context, node, &fields)
         {
             let event = ServerEvent::Cluster(ClusterEvent::ShardJoined { formed_by });
-            context.record(asked_before.max(last_recorded), Event::Node(node, event));
+            context.record(
+                previous_poll_at.max(last_recorded),
+                Event::Node(node, event),
+            );
         }
-        if let Some(now) = info::replication_status(&fields, false) {
-            if last != Some(now) {
+
+        if let Some(status) = info::replication_status(&fields, false) {
+            if last != Some(status) {
                 // The change cannot precede the previous poll, change or `SIGCONT`.
                 let resumed_at = context.node(node).resumed_at.get();
                 let between = (
-                    asked_before.max(last_recorded).max(resumed_at),
+                    previous_poll_at.max(last_recorded).max(resumed_at),
                     context.now(),
                 );
-                trace_change(&context, node, between, last, now);
-                (last, last_recorded) = (Some(now), between.1);
+                trace_change(&context, node, between, last, status);
+                last = Some(status);
+                last_recorded = between.1;
             }
-            timeline.failover(node, now.failover, asks);
-            timeline.role(node, now.role, asks);
+            timeline.failover(node, status.failover, polled_at);
+            timeline.role(node, status.role, polled_at);
         }
-        asked_before = asks;
+
+        previous_poll_at = polled_at;
         tokio::time::sleep(PERIOD).await;
     }
 }
@@ -177,10 +189,11 @@ fn trace_change(
     now: ReplicationStatus,
 ) {
     context.node(node).status.set(now);
-    let (first, at) = between;
+    let (earliest, latest) = between;
     let demoted =
         before.is_some_and(|before| before.role == Role::Primary) && now.role == Role::Replica;
-    let role_at = if demoted { first } else { at };
+    let role_at = if demoted { earliest } else { latest };
+
     if before.map_or(FailoverState::NoFailover, |before| before.failover) != now.failover {
         let event = ServerEvent::Failover {
             state: now.failover,
@@ -189,7 +202,8 @@ fn trace_change(
         };
         context.record(role_at, Event::Node(node, event));
     }
-    if before.is_none_or(|before| (before.role, before.link) != (now.role, now.link)) {
+
+    if before.is_none_or(|before| before.role != now.role || before.link != now.link) {
         let event = ServerEvent::Role {
             role: now.role,
             primary: None,

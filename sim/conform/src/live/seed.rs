@@ -29,6 +29,8 @@ pub fn with_faults_of_seed(plan: &Arc<Plan>, seed: u64) -> Plan {
     fix_faults(plan, seed, &[]).0
 }
 
+/// Returns the plan with the seed's random faults as timeline steps, and the faults that had to be
+/// left out because one of `obstacles` names them.
 fn fix_faults(
     plan: &Arc<Plan>,
     seed: u64,
@@ -37,22 +39,24 @@ fn fix_faults(
     let mut fixed = Plan::clone(plan);
     let mut left_out = Vec::new();
     let drawn = random_faults(plan, seed);
-    for (place, (spec, drawn)) in plan.faults.specs.iter().zip(drawn).enumerate() {
+    for (index, (spec, drawn)) in plan.faults.specs.iter().zip(drawn).enumerate() {
         if !drawn.happens {
             continue;
         }
-        let name = format!("faults.may[{place}]");
-        if let Some(step) = obstacles.iter().find(|step| step.place == name) {
+
+        let name = format!("faults.may[{index}]");
+        if let Some(obstacle) = obstacles.iter().find(|obstacle| obstacle.place == name) {
             left_out.push(LiveRunObstacle {
                 place: format!(
                     "{name}, at {} for {}",
                     Duration(drawn.begins.0),
                     drawn.lasts
                 ),
-                why: step.why.clone(),
+                why: obstacle.why.clone(),
             });
             continue;
         }
+
         fixed.timeline.push(TimelineStep {
             occasion: StepTiming::At(drawn.begins),
             after: Duration::ZERO,
@@ -60,6 +64,7 @@ fn fix_faults(
             may_fail: true,
         });
     }
+
     fixed.faults = RandomFaultsPlan::default();
     (fixed, left_out)
 }

@@ -55,9 +55,10 @@ fn sentinel_config_lines(
     nodes: &[ServerPorts],
     sentinels: &[ServerPorts],
 ) -> Vec<String> {
-    let Some(written) = &plan.sentinel else {
+    let Some(sentinel_plan) = &plan.sentinel else {
         return Vec::new();
     };
+
     let ports = sentinels[usize::from(id.0)];
     let from = ports.from.unwrap_or(Ipv4Addr::LOCALHOST);
     let mut lines = if binary.is_at_least(7, 0) {
@@ -76,18 +77,20 @@ fn sentinel_config_lines(
         "sentinel announce-ip 127.0.0.1".to_owned(),
         format!("sentinel announce-port {}", ports.proxy),
     ]);
-    let at = |process| match process {
+
+    // A Sentinel reaches the other instances through their proxies.
+    let endpoint_of = |process| match process {
         InstanceId::Node(node) => format!("127.0.0.1 {}", nodes[usize::from(node.0)].proxy),
         InstanceId::Sentinel(id) => format!("127.0.0.1 {}", sentinels[usize::from(id.0)].proxy),
     };
-    let all = (0..nodes.len() as u16).map(NodeId);
-    let replicas = all.filter(|node| *node != written.primary);
+    let node_ids = (0..nodes.len() as u16).map(NodeId);
+    let replicas = node_ids.filter(|node| *node != sentinel_plan.primary);
     lines.extend(monitor_settings(
-        (written, MONITORED),
+        (sentinel_plan, MONITORED),
         id,
         replicas,
         None,
-        at,
+        endpoint_of,
     ));
     lines
 }
@@ -120,15 +123,16 @@ pub(super) async fn start_all(
         tokio::task::spawn_local(serve(context.clone(), id, listener));
         tokio::task::spawn_local(follow_log(timeline.clone(), id));
     }
+
     let limit = Instant::now() + time_limit;
     for id in ids() {
         let sentinel = context.sentinel(id);
         while !is_ready(context, sentinel).await {
-            let runs = sentinel.server.borrow_mut().is_running();
-            if !runs || Instant::now() > limit {
-                let words = sentinel.server.borrow().log_tail();
+            let is_running = sentinel.server.borrow_mut().is_running();
+            if !is_running || Instant::now() > limit {
+                let log_tail = sentinel.server.borrow().log_tail();
                 let why = format!(
-                    "Sentinel {} has not discovered all instances after {} s; {words}",
+                    "Sentinel {} has not discovered all instances after {} s; {log_tail}",
                     sentinel_name(id),
                     time_limit.as_secs()
                 );
@@ -175,9 +179,9 @@ async fn is_ready(context: &LiveRunState, sentinel: &LiveSentinel) -> bool {
 async fn follow_log(timeline: Rc<LiveTimelineExecutor>, id: SentinelId) {
     let context = &timeline.context;
     let mut names = SentinelLogNameMap::default();
-    for (node, own) in context.ids().zip(&context.nodes) {
+    for (node, live_node) in context.ids().zip(&context.nodes) {
         let name = node_letter(node).to_lowercase();
-        names.ports.insert(own.ports.proxy, name);
+        names.ports.insert(live_node.ports.proxy, name);
     }
     for (index, sentinel) in context.sentinels.iter().enumerate() {
         let id = SentinelId(index as u8);
@@ -203,17 +207,21 @@ fn trace_event(
     line: &str,
 ) {
     let context = &timeline.context;
-    let (Some(now), Some((what, about))) = (context.scenario_time(), names.parse_event(line))
-    else {
+    let Some(now) = context.scenario_time() else {
+        return;
+    };
+    let Some((what, about)) = names.parse_event(line) else {
         return;
     };
     let Some(at) = now.0.checked_sub(ago.as_nanos() as u64) else {
         return;
     };
+
     let about = about.map_or(InstanceId::Sentinel(id), |name| instance_named(&name));
     if what == SentinelEvent::ElectedLeader {
         context.leader.set(Some(id));
     }
+
     let event = Event::Sentinel {
         by: id,
         what,
@@ -221,8 +229,10 @@ fn trace_event(
         epoch: 0,
     };
     context.record(Time(at), event);
-    for who in [Some(id), None] {
-        timeline.trigger(Trigger::Says(who, what));
+
+    // A trigger may wait for this Sentinel, or for any.
+    for sentinel in [Some(id), None] {
+        timeline.trigger(Trigger::Says(sentinel, what));
     }
 }
 

@@ -16,6 +16,22 @@ use super::process::cluster_config;
 use crate::answer::Resp;
 use crate::recording::{ClusterNodesEntry, RecordedEvent};
 
+/// Fails if a node's server has exited, with a special error if its port was taken.
+fn ensure_running(context: &LiveRunState, node: NodeId) -> Result<(), LiveAttemptError> {
+    let mut server = context.node(node).server.borrow_mut();
+    if server.is_running() {
+        return Ok(());
+    }
+
+    let log_tail = server.log_tail();
+    let why = format!("server {} exited during startup; {log_tail}", server.name);
+    Err(if log_tail.contains("Address already in use") {
+        LiveAttemptError::PortTaken(why)
+    } else {
+        LiveAttemptError::Other(why)
+    })
+}
+
 /// Waits until all servers respond and all replicas are in sync, then for `rest`.
 pub(super) async fn wait_until_synced(
     context: &Rc<LiveRunState>,
@@ -23,33 +39,24 @@ pub(super) async fn wait_until_synced(
     rest: Duration,
 ) -> Result<(), LiveAttemptError> {
     let limit = Instant::now() + time_limit;
-    let mut lines: Vec<Option<LiveAdminConnection>> = context.ids().map(|_| None).collect();
-    let mut wanted = vec![None; lines.len()];
+    let mut connections: Vec<Option<LiveAdminConnection>> = context.ids().map(|_| None).collect();
+    let mut wanted = vec![None; connections.len()];
     let mut unready = String::new();
+
     while Instant::now() < limit {
         unready.clear();
         for node in context.ids() {
+            ensure_running(context, node)?;
+
             let index = usize::from(node.0);
-            {
-                let mut server = context.node(node).server.borrow_mut();
-                if !server.is_running() {
-                    let words = server.log_tail();
-                    let why = format!("server {} exited during startup; {words}", server.name);
-                    let taken = words.contains("Address already in use");
-                    return Err(if taken {
-                        LiveAttemptError::PortTaken(why)
-                    } else {
-                        LiveAttemptError::Other(why)
-                    });
-                }
-            }
             let step = Duration::from_millis(200);
-            let ready = ready(context, node, &mut lines[index], &mut wanted[index]);
+            let ready = ready(context, node, &mut connections[index], &mut wanted[index]);
             let ready = tokio::time::timeout(step, ready).await;
             if ready.is_err() {
                 // Reconnect, so that a late reply is not taken for the next command's.
-                lines[index] = None;
+                connections[index] = None;
             }
+
             if !matches!(ready, Ok(Some(true))) {
                 let name = &context.plan.nodes[index].name;
                 let what = match ready {
@@ -62,13 +69,15 @@ pub(super) async fn wait_until_synced(
                 unready = format!("server {name} {what}");
             }
         }
+
         if unready.is_empty() {
-            apply_settings(context, lines, limit).await?;
+            apply_settings(context, connections, limit).await?;
             tokio::time::sleep(cluster_config::settling_time(&context.plan) + rest).await;
             return Ok(());
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
+
     let tails = context.log_tails();
     let why = format!("{unready} within {} s; {tails}", time_limit.as_secs());
     Err(LiveAttemptError::Unready(why))
@@ -89,26 +98,29 @@ async fn ready(
         .request_text("INFO replication")
         .await
         .ok()??;
+
     let plan = &context.plan.nodes;
     let in_cluster = context.plan.cluster.is_some();
     if in_cluster && !sees_cluster(context, node, conn.as_mut()?).await? {
         return Some(false);
     }
+
     if plan[usize::from(node.0)].replica_of.is_some() {
         return Some(info_field(&info, "master_link_status") == Some("up"));
     }
+
     let replicas = plan.iter().filter(|other| other.replica_of == Some(node));
     let replicas = replicas.count();
     if replicas > 0 && info_field(&info, "master_repl_offset") == Some("0") {
         // The model's nodes start with a nonzero offset. With an empty stream, 9.1 would send a
         // PING of its own, possibly in the middle of the run.
-        let written = if in_cluster {
+        let write_command = if in_cluster {
             // In a cluster, `PUBLISH` uses the bus and not the replication stream.
             "FLUSHALL"
         } else {
             "PUBLISH rebound begins"
         };
-        conn.as_mut()?.request(written).await.ok()?;
+        conn.as_mut()?.request(write_command).await.ok()?;
         return Some(false);
     }
     all_replicas_acknowledged(&info, replicas, wanted)
@@ -125,10 +137,11 @@ async fn sees_cluster(
     let nodes = conn.request_text("CLUSTER NODES").await.ok()??;
     let seen = cluster_poll::parse_cluster_nodes(context, &nodes);
     let cluster = context.plan.cluster.as_ref()?;
-    let mut known = context
+
+    let mut acquaintances = context
         .ids()
         .filter(|other| cluster.are_acquainted(node, *other));
-    let as_planned = known.all(|other| {
+    let as_planned = acquaintances.all(|other| {
         let root = context.plan.root_of(other);
         let (role, primary) = if root == other {
             ("master", "-".to_owned())
@@ -136,13 +149,14 @@ async fn sees_cluster(
             ("slave", node_letter(root))
         };
         let seen = seen.get(&node_letter(other));
-        seen.is_some_and(|ClusterNodesEntry(flags, its_primary, _, link, _)| {
+        seen.is_some_and(|ClusterNodesEntry(flags, seen_primary, _, link, _)| {
             let mut flags = flags.split(',');
             // `nofailover` is the only other flag that a healthy node may have.
-            let is_well = flags.next() == Some(role) && flags.all(|flag| flag == "nofailover");
-            is_well && *its_primary == primary && (link == "connected" || other == node)
+            let is_healthy = flags.next() == Some(role) && flags.all(|flag| flag == "nofailover");
+            is_healthy && *seen_primary == primary && (link == "connected" || other == node)
         })
     });
+
     let is_up = cluster.is_alone(node) || info_field(&info, "cluster_state") == Some("ok");
     Some(as_planned && is_up)
 }
@@ -164,10 +178,10 @@ fn all_replicas_acknowledged(
         .map(|number| {
             let replica = info_field(info, &format!("slave{number}"))?;
             let is_online = info::member(replica, "state") == Some("online");
-            info::member(replica, "offset")
-                .filter(|_| is_online)?
-                .parse()
-                .ok()
+            if !is_online {
+                return None;
+            }
+            info::member(replica, "offset")?.parse().ok()
         })
         .collect();
     Some(offsets.is_some_and(|offsets| {

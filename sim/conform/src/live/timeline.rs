@@ -75,14 +75,15 @@ impl LiveTimelineExecutor {
 
     /// Reports a node's failover state as of `asked`, and fires its trigger if the state is new.
     pub fn failover(&self, node: NodeId, state: FailoverState, asked: Time) -> Vec<ReplySignal> {
-        let own = self.context.node(node);
-        let mut known = own.known.get();
+        let live_node = self.context.node(node);
+        let mut known = live_node.known.get();
         if !known.update_failover(state, asked, self.context.now()) {
             return Vec::new();
         }
-        own.known.set(known);
+
+        live_node.known.set(known);
         if state == FailoverState::NoFailover {
-            own.handing_over.set(false);
+            live_node.handing_over.set(false);
         }
         self.trigger(Trigger::FailoverState(node, state))
     }
@@ -90,16 +91,17 @@ impl LiveTimelineExecutor {
     /// Reports a node's role as of `asked`, and fires its trigger if the role is new. The initial
     /// role fires no trigger.
     pub fn role(&self, node: NodeId, role: Role, asked: Time) -> Vec<ReplySignal> {
-        let own = self.context.node(node);
-        let mut known = own.known.get();
+        let live_node = self.context.node(node);
+        let mut known = live_node.known.get();
         if !known.update_role(role, asked, self.context.now()) {
             return Vec::new();
         }
-        own.known.set(known);
+
+        live_node.known.set(known);
         self.trigger(match role {
             Role::Primary => Trigger::Promoted(node),
             Role::Replica => {
-                own.handing_over.set(false);
+                live_node.handing_over.set(false);
                 Trigger::Demoted(node)
             }
         })
@@ -200,13 +202,16 @@ impl LiveTimelineExecutor {
     /// Records that a process was killed or shut down. `at` is the earliest possible time of its
     /// end, so that the trace never shows two primaries that did not coexist.
     pub(super) fn on_process_ended(&self, node: NodeId, of: FaultKind, at: Time) {
-        let (context, now) = (&self.context, self.context.now());
+        let context = &self.context;
+        let now = context.now();
         context.paths.notify_change();
-        let own = context.node(node);
-        own.status.set(ReplicationStatus::default());
-        own.known.set(LatestNodeRole::nothing(now));
-        own.handing_over.set(false);
-        own.shutting_down.set(false);
+
+        let live_node = context.node(node);
+        live_node.status.set(ReplicationStatus::default());
+        live_node.known.set(LatestNodeRole::nothing(now));
+        live_node.handing_over.set(false);
+        live_node.shutting_down.set(false);
+
         let host = context.host(node);
         let event = Event::Fault {
             kind: FaultKind::Crash,
@@ -337,11 +342,13 @@ fn act_on_sentinel(
         (SentinelTarget::This(id), _) | (SentinelTarget::Leader, Some(id)) => id,
         (SentinelTarget::Leader, None) => return,
     };
+
     let sentinel = context.sentinel(id);
     let signal = |sig| context.record_signal(sentinel_name(id), sig);
     match *action {
         SentinelAction::Commands(ref commands) => {
-            let (context, commands) = (context.clone(), commands.clone());
+            let context = context.clone();
+            let commands = commands.clone();
             tokio::task::spawn_local(
                 async move { command_sentinel(&context, id, &commands).await },
             );
@@ -356,6 +363,7 @@ fn act_on_sentinel(
                     sentinel
                         .stopped
                         .set(sentinel.stopped.get().saturating_sub(1));
+                    // Pauses may overlap, and only the end of the last one resumes the process.
                     if sentinel.stopped.get() == 0 {
                         sentinel.server.borrow_mut().stop(false);
                     }
@@ -388,9 +396,10 @@ fn restart_sentinel(context: &LiveRunState, id: SentinelId) {
 /// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
 /// expect it.
 async fn command_sentinel(context: &LiveRunState, id: SentinelId, commands: &[SentinelCommand]) {
-    let Ok(mut line) = LiveAdminConnection::open(context.sentinel(id).ports.own).await else {
+    let Ok(mut connection) = LiveAdminConnection::open(context.sentinel(id).ports.own).await else {
         return;
     };
+
     for command in commands {
         let cmd = match command {
             SentinelCommand::Failover(FailoverMode::Classic) => {
@@ -404,29 +413,32 @@ async fn command_sentinel(context: &LiveRunState, id: SentinelId, commands: &[Se
                 unreachable!("`live_obstacles` refuses these commands")
             }
         };
+
         let node = sentinel_name(id);
-        let asked = RecordedEvent::Tx {
+        let event = RecordedEvent::Tx {
             node: node.clone(),
             cmd: cmd.clone(),
         };
-        context.record_line("admin", asked);
+        context.record_line("admin", event);
+
         // The hand-over may be too short for polls to see, so the proxy detects it from the
         // primary's next outgoing connection.
         let hands_over = *command == SentinelCommand::Failover(FailoverMode::Coordinated);
-        let handing_over = |handing_over| {
+        let set_handing_over = |handing_over| {
             let is_primary = |node: &&LiveNode| node.known.get().role == Some(Role::Primary);
             for node in context.nodes.iter().filter(is_primary) {
                 node.handing_over.set(handing_over);
             }
         };
         if hands_over {
-            handing_over(true);
+            set_handing_over(true);
         }
-        let Ok(reply) = line.request(&cmd).await else {
+
+        let Ok(reply) = connection.request(&cmd).await else {
             return;
         };
         if hands_over && matches!(reply, Resp::Error(_)) {
-            handing_over(false);
+            set_handing_over(false);
         }
         let reply = reply.json();
         context.record_line("admin", RecordedEvent::Rx { node, reply });

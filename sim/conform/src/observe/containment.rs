@@ -141,8 +141,10 @@ impl ModelValuesByFact<String, Millis> {
         is_due: impl Fn(Millis) -> bool,
     ) -> Vec<ModelVsRecordingMismatch> {
         let unknown = recorded.iter().filter(|(key, _)| !self.some_run_has(key));
-        let mut differences =
-            Vec::from_iter(unknown.map(|(key, at)| mismatch_at(*at, key, "never")));
+        let mut differences: Vec<_> = unknown
+            .map(|(key, at)| mismatch_at(*at, key, "never"))
+            .collect();
+
         for (key, times) in self.facts_of_every_run() {
             let latest = times.iter().copied().fold(0.0, Millis::max);
             if is_due(latest) && recorded.iter().all(|(real, _)| real != key) {

@@ -45,7 +45,9 @@ pub fn run_checks(
     for record in records {
         checks.observe(record.at, &record.event);
     }
-    let oldest = run.clients().filter_map(|(client, state)| {
+
+    // Each client's oldest open command stands for what the client is waiting for.
+    let unfinished = run.clients().filter_map(|(client, state)| {
         let oldest = state.open().next()?;
         let (waits, reason) = waits(client);
         Some(UnfinishedCommand {
@@ -66,8 +68,9 @@ pub fn run_checks(
                 is_alive: *is_alive,
             })
             .collect(),
-        unfinished: oldest.collect(),
+        unfinished: unfinished.collect(),
     });
+
     let totals = CheckId::ALL.into_iter().filter_map(|check| {
         let total = checks.total(check);
         (total > 0).then_some((check, total))

@@ -71,6 +71,7 @@ pub(crate) fn postpone(plan: &Plan, by: Duration) -> Plan {
     ] {
         *time += by;
     }
+
     for item in &mut later.timeline {
         match &mut item.occasion {
             StepTiming::Then(_) => {}
@@ -86,6 +87,7 @@ pub(crate) fn postpone(plan: &Plan, by: Duration) -> Plan {
     for group in &mut later.groups {
         group.arrive = (group.arrive.0 + by, group.arrive.1 + by);
     }
+
     if let Some(choices) = &mut later.choices {
         let choices = Arc::make_mut(choices).choices.iter_mut();
         for (_, answer) in choices.filter(|(name, _)| name.what == "arrival") {
@@ -124,21 +126,23 @@ const NODES_CONF_WRITE: Duration = Duration::millis(40);
 /// Adds a random delay of up to `by` to each message between the selected hosts.
 fn add_jitter(plan: &mut Plan, (from, to): (HostSelector, HostSelector), by: Duration) {
     let network = &mut plan.network;
+
     let mut slower = |profile: usize| {
-        let mut other = network.profiles[profile].clone();
-        let (low, high) = match other.latency {
+        let mut slowed = network.profiles[profile].clone();
+        let (low, high) = match slowed.latency {
             Distribution::Constant(latency) => (latency, latency),
             Distribution::Uniform { low, high } => (low, high),
             // Only the default distribution can run live, and it is shorter than this.
             Distribution::Table(_) => (Duration::micros(50), Duration::millis(1)),
         };
-        other.latency = Distribution::Uniform {
+        slowed.latency = Distribution::Uniform {
             low,
             high: high + by,
         };
-        network.profiles.push(other);
+        network.profiles.push(slowed);
         network.profiles.len() - 1
     };
+
     let part_of = |end: HostSelector, whole: HostSelector| match whole {
         HostSelector::Bus => matches!(end, HostSelector::Bus | HostSelector::BusOf(_)),
         HostSelector::Sentinels => {
@@ -154,21 +158,23 @@ fn add_jitter(plan: &mut Plan, (from, to): (HostSelector, HostSelector), by: Dur
         | HostSelector::OutsideZone(_)
         | HostSelector::Sentinel(_) => end == whole,
     };
-    let is_meant = |path: &NetworkPathPlan| part_of(path.from, from) && part_of(path.to, to);
-    for path in network.paths.iter_mut().filter(|path| is_meant(path)) {
-        (path.forward, path.backward) = (slower(path.forward), slower(path.backward));
+    let is_selected = |path: &NetworkPathPlan| part_of(path.from, from) && part_of(path.to, to);
+    for path in network.paths.iter_mut().filter(|path| is_selected(path)) {
+        path.forward = slower(path.forward);
+        path.backward = slower(path.backward);
     }
+
     // The general path goes first, so that paths between particular hosts override it.
-    let first = network.paths.iter().position(is_meant);
+    let first = network.paths.iter().position(is_selected);
     let usual = slower(0);
-    let all = NetworkPathPlan {
+    let general_path = NetworkPathPlan {
         from,
         to,
         forward: usual,
         backward: usual,
     };
     let index = first.unwrap_or(network.paths.len());
-    network.paths.insert(index, all);
+    network.paths.insert(index, general_path);
 }
 
 /// Adds the timing jitter of a live run to `plan`, differently for each seed, because the order of
@@ -183,18 +189,21 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
     chooser.reset(seed);
     let mut below = |limit: Duration| Duration(chooser.below(stream, "shift", limit.0));
     let idle = below(MAX_IDLE);
-    let mut other = postpone(plan, idle);
+    let mut jittered = postpone(plan, idle);
+
     // Events that are simultaneous in the model happen in either order on real servers.
     if seed % 2 == 1 {
-        other.tie_break = TieBreak::Seeded;
+        jittered.tie_break = TieBreak::Seeded;
     }
+
+    // A shift moves a time by up to `STEP_JITTER` in either direction.
     let shift = |time: &mut Time, later: Duration| {
         *time = Time((*time + later).0.saturating_sub(STEP_JITTER.0));
     };
     let either_way = Duration(2 * STEP_JITTER.0);
-    shift(&mut other.limits.load_until, below(either_way));
-    other.limits.load_until = other.limits.load_until.max(other.limits.heal_at);
-    for item in &mut other.timeline {
+    shift(&mut jittered.limits.load_until, below(either_way));
+    jittered.limits.load_until = jittered.limits.load_until.max(jittered.limits.heal_at);
+    for item in &mut jittered.timeline {
         match &mut item.occasion {
             StepTiming::At(time) => shift(time, below(either_way)),
             StepTiming::When { trigger, .. }
@@ -206,27 +215,29 @@ pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
             StepTiming::When { .. } | StepTiming::Then(_) => {}
         }
     }
-    for item in &mut other.timeline {
+
+    for item in &mut jittered.timeline {
         if let TimelineAction::Sentinel(_, SentinelAction::Crash(Some(after))) = &mut item.action {
             *after += below(SENTINEL_START_JITTER);
         }
     }
-    for node in &mut other.nodes {
+    for node in &mut jittered.nodes {
         node.config.boot += below(START_JITTER);
     }
-    if seed % 2 == 1 && other.cluster.is_some() {
+
+    if seed % 2 == 1 && jittered.cluster.is_some() {
         add_jitter(
-            &mut other,
+            &mut jittered,
             (HostSelector::Bus, HostSelector::Bus),
             NODES_CONF_WRITE,
         );
     }
-    if seed % 2 == 1 && other.sentinel.is_some() {
+    if seed % 2 == 1 && jittered.sentinel.is_some() {
         // A Sentinel's two connections to a crashed node close at different times.
         let watching = (HostSelector::Sentinels, HostSelector::Nodes);
-        add_jitter(&mut other, watching, STEP_JITTER);
+        add_jitter(&mut jittered, watching, STEP_JITTER);
     }
-    (other, idle)
+    (jittered, idle)
 }
 
 /// Returns whether a live run detects `trigger` by polling. Proxies see messages directly.

@@ -216,8 +216,11 @@ impl ObservedRun {
             Some(kind) => kind.to_owned(),
             None => reply.summary(|addr| self.node_name(addr)),
         };
-        let said = format!("{} {text}", command.name());
-        self.operator.entry(node).or_default().push((at, said));
+        let description = format!("{} {text}", command.name());
+        self.operator
+            .entry(node)
+            .or_default()
+            .push((at, description));
     }
 
     fn record_message(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, message: Message) {
@@ -306,6 +309,7 @@ impl Sink for ObservedRun {
     fn record(&mut self, record: &Record) {
         let at = record.at;
         self.run.observe(record);
+
         match record.event {
             Event::Node(node, ServerEvent::Operator { command, reply, .. }) => {
                 self.record_operator_reply(at, node, command, reply)
@@ -346,9 +350,10 @@ impl Sink for ObservedRun {
                 message,
                 ..
             }) => {
+                // The first hosts are the nodes. Only messages between them can be handshakes.
                 let nodes = self.plan.nodes.len() as u32;
                 if from.0 < nodes && to.0 < nodes {
-                    let link = u64::from(conn.index) | u64::from(conn.generation) << 32;
+                    let link = u64::from(conn.index) | (u64::from(conn.generation) << 32);
                     let ends = (NodeId(from.0 as u16), NodeId(to.0 as u16));
                     self.record_message(at, ends, link, message);
                 }

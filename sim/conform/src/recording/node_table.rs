@@ -51,6 +51,7 @@ impl NodeTable {
                     RecordingError::at(index, format!("port {port}"), expected)
                 })?,
             };
+            // A restarted server has several `start` lines.
             if servers.iter().all(|entry| entry.name != *node) {
                 servers.push(RecordedNode {
                     name: node.clone(),
@@ -59,23 +60,22 @@ impl NodeTable {
                 });
             }
         }
+
         if servers.len() < 2 {
             return Err(RecordingError::whole(
                 format!("{} \"start\" lines", servers.len()),
                 "at least two servers, each with a \"start\" line",
             ));
         }
-        let mut servers = NodeTable {
+
+        let mut table = NodeTable {
             servers,
             host: "127.0.0.1".to_owned(),
         };
-        if let Some(host) = recording
-            .iter()
-            .find_map(|line| servers.announced_host(line))
-        {
-            servers.host = host;
+        if let Some(host) = recording.iter().find_map(|line| table.announced_host(line)) {
+            table.host = host;
         }
-        Ok(servers)
+        Ok(table)
     }
 
     /// Returns the host that an operator's command names together with a proxy's port.

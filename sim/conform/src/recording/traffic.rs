@@ -62,22 +62,25 @@ pub(crate) fn recorded_handshakes(
             );
         }
     }
+
+    // Join the chunks of each direction into one text.
     for chunk in proxy_chunks(recording, servers, to) {
         if let Some((_, requests, replies)) = links.get_mut(&chunk.link)
             && chunk.incoming
         {
-            let all = match chunk.direction {
+            let text = match chunk.direction {
                 ProxyDirection::C2s => requests,
                 ProxyDirection::S2c => replies,
             };
-            all.push_str(chunk.data);
+            text.push_str(chunk.data);
             // Pad the omitted bytes, so that RESP lengths stay valid.
             let hidden = chunk
                 .bytes
                 .saturating_sub(chunk.data.chars().count() as u64);
-            all.extend((0..hidden.min(MAX_ARGUMENT_LENGTH)).map(|_| HIDDEN));
+            text.extend((0..hidden.min(MAX_ARGUMENT_LENGTH)).map(|_| HIDDEN));
         }
     }
+
     let links = links.into_iter();
     links
         .map(|(link, (at, requests, replies))| {
@@ -96,6 +99,7 @@ fn parse_handshake(requests: &str, replies: &str, servers: &NodeTable) -> Handsh
         if matches!(words[..], ["REPLCONF", "ip-address", _]) {
             continue;
         }
+
         let text = match words[..] {
             ["REPLCONF", "listening-port", port] => {
                 let node = port.parse().ok().and_then(|port| servers.at_port(port));
@@ -107,6 +111,7 @@ fn parse_handshake(requests: &str, replies: &str, servers: &NodeTable) -> Handsh
             ["PSYNC", ..] => format!("PSYNC with an id{}", failover_suffix(&words)),
             _ => words.join(" "),
         };
+
         let is_last = text.starts_with("PSYNC");
         handshake.requests.push(text);
         if let Some(answer) = answer {

@@ -116,23 +116,24 @@ impl RecordedCommand {
     /// Like [`RecordedCommand::pace`], on the assumption that the server was slow to read the
     /// last attempt.
     pub fn late(&self, redirect: usize) -> Duration {
-        let last = self
-            .redirects
-            .get(redirect)
-            .filter(|_| redirect + 1 == self.count as usize);
-        let gap = last.map(|last| self.ended.since(last.at));
-        let gap = gap.filter(|gap| *gap <= Duration::millis(60));
-        gap.unwrap_or_else(|| self.pace(redirect))
+        let is_last = redirect + 1 == self.count as usize;
+        if is_last && let Some(last) = self.redirects.get(redirect) {
+            let gap = self.ended.since(last.at);
+            if gap <= Duration::millis(60) {
+                return gap;
+            }
+        }
+        self.pace(redirect)
     }
 
     /// Returns the time from the last attempt to the final reply.
     pub fn waited(&self) -> Duration {
-        let whole = self.redirects.len() as u64 == u64::from(self.count);
-        let sent = self
-            .redirects
-            .last()
-            .filter(|_| whole && self.failures == 0);
-        self.ended.since(sent.map_or(self.issued, |last| last.at))
+        let has_all_redirects = self.redirects.len() as u64 == u64::from(self.count);
+        let sent = match self.redirects.last() {
+            Some(last) if has_all_redirects && self.failures == 0 => last.at,
+            _ => self.issued,
+        };
+        self.ended.since(sent)
     }
 }
 
@@ -197,12 +198,14 @@ impl RecordedClientTraffic {
         reader: &mut RecordedCommandParser,
     ) -> Result<RecordedClientTraffic, RecordingError> {
         let mut clients = RecordedClientTraffic::default();
+        // The index in `probes` of each client's latest connection.
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();
         let with_tx_lines: Vec<&str> = recording
             .iter()
             .filter(|line| matches!(line.event, RecordedEvent::Tx { .. }))
             .map(|line| line.who.as_str())
             .collect();
+
         for (index, line) in recording.iter().enumerate() {
             let who = line.who.as_str();
             if who == "lab" || who == "admin" || servers.node(who).is_some() {
@@ -241,6 +244,7 @@ impl RecordedClientTraffic {
                 }
             }
         }
+
         clients.ops.compact_sort_by_key(|op| op.issued);
         clients.probes.compact_sort_by_key(|probe| probe.opened_at);
         for probe in &mut clients.probes {
@@ -250,6 +254,7 @@ impl RecordedClientTraffic {
     }
 }
 
+/// Reads the command of the `op` line at `index`.
 fn read_command(
     line: &RecordingFileLine,
     index: usize,
@@ -272,11 +277,12 @@ fn read_command(
     else {
         unreachable!("the caller passes only `op` lines");
     };
-    let redirect = |hop: &RecordedRedirect| {
+
+    let redirect = |RecordedRedirect(by, at, text): &RecordedRedirect| {
         Ok(RedirectReply {
-            at: time_from_millis(hop.1),
-            by: servers.require(&hop.0, index)?,
-            text: servers.with_names(&hop.2),
+            at: time_from_millis(*at),
+            by: servers.require(by, index)?,
+            text: servers.with_names(text),
         })
     };
     Ok(RecordedCommand {
@@ -296,6 +302,7 @@ fn read_command(
     })
 }
 
+/// Expands a `probe` line into the client's setup commands, its one command and the reply.
 fn read_probe(
     probe: &mut RecordedRawClient,
     line: &RecordingFileLine,
@@ -314,6 +321,7 @@ fn read_probe(
     else {
         unreachable!("the caller passes only `probe` lines");
     };
+
     let at = time_from_millis(*t0);
     probe.opened_at = at;
     let kind = ClientSetupCommands::of(kind, index)?;
@@ -331,15 +339,12 @@ fn read_probe(
             answers: true,
         });
     }
-    probe.read_line(
-        &RecordedEvent::Tx {
-            node: String::new(),
-            cmd: cmd.clone(),
-        },
-        at,
-        servers,
-        reader,
-    );
+
+    let request = RecordedEvent::Tx {
+        node: String::new(),
+        cmd: cmd.clone(),
+    };
+    probe.read_line(&request, at, servers, reader);
     if !reply.is_null() {
         probe.received.push(RawClientReplyOrPush {
             at: at + length(*lat),
@@ -366,6 +371,7 @@ impl RecordedRawClient {
         }
     }
 
+    /// Adds a request, a reply, a pushed message or a close to the client's connection.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_line(
         &mut self,
@@ -374,16 +380,20 @@ impl RecordedRawClient {
         servers: &NodeTable,
         reader: &mut RecordedCommandParser,
     ) {
-        let answers = self.answer_positions().count();
+        let answer_count = self.answer_positions().count();
+
         match event {
             RecordedEvent::Tx { cmd, .. } => self.requests.push(RawClientRequest {
                 at,
                 text: cmd.clone(),
                 command: reader.command(cmd),
-                after: answers,
+                after: answer_count,
             }),
             RecordedEvent::Rx { reply, .. } => {
-                let cmd = self.requests.get(answers).map_or("", |send| &send.text);
+                let cmd = self
+                    .requests
+                    .get(answer_count)
+                    .map_or("", |send| &send.text);
                 let text = replies::recorded(reply, cmd, servers);
                 let answers = text != replies::MESSAGE;
                 self.duplicated_messages += usize::from(!answers);

@@ -70,11 +70,13 @@ pub fn recorded(recording: &[RecordingFileLine], servers: &NodeTable) -> Vec<Fai
     let mut in_progress = vec![false; servers.nodes().count()];
     let mut found = Vec::new();
     for line in recording {
-        let (Some(node), RecordedEvent::Log { line: text }) =
-            (servers.node(&line.who), &line.event)
-        else {
+        let RecordedEvent::Log { line: text } = &line.event else {
             continue;
         };
+        let Some(node) = servers.node(&line.who) else {
+            continue;
+        };
+
         let progress = &mut in_progress[usize::from(node.0)];
         let Some(what) = logged_milestone(text, *progress) else {
             continue;
@@ -128,6 +130,7 @@ pub(crate) struct FailoverMilestoneTracker {
 }
 
 impl FailoverMilestoneTracker {
+    /// Adds the milestone that a server's trace event stands for, if any.
     pub fn observe(&mut self, at: Time, node: NodeId, event: &ServerEvent) {
         match *event {
             ServerEvent::Failover { state, how, .. } => {
@@ -141,14 +144,15 @@ impl FailoverMilestoneTracker {
                     .push(FailoverMilestone { at, node, what });
             }
             ServerEvent::Role { role, .. } => {
-                let state = self.node_state_mut(node);
-                let before = state.0.replace(role);
-                let outside = state.1 == FailoverState::NoFailover;
+                let (known_role, failover) = self.node_state_mut(node);
+                let before = known_role.replace(role);
+                // During a failover, its own events are the milestones.
+                let outside_failover = *failover == FailoverState::NoFailover;
                 let what = match (before, role) {
-                    (Some(Role::Replica), Role::Primary) if outside => {
+                    (Some(Role::Replica), Role::Primary) if outside_failover => {
                         FailoverMilestoneKind::Promoted
                     }
-                    (Some(Role::Primary), Role::Replica) if outside => {
+                    (Some(Role::Primary), Role::Replica) if outside_failover => {
                         FailoverMilestoneKind::Demoted
                     }
                     (_, Role::Primary | Role::Replica) => return,

@@ -131,11 +131,14 @@ impl ReplayScript {
             lag: Duration::ZERO,
             unknown: Vec::new(),
         };
+
+        // Without `connect` lines, each command is taken to have a connection of its own.
         let operator = |line: &&RecordingFileLine| line.who == "admin";
         let connects = recording.iter().filter(operator);
         let connects = connects.filter(|line| matches!(line.event, RecordedEvent::Connect { .. }));
         let connects_per_command = connects.count() == 0;
         let mut new_connection = true;
+
         for (index, line) in recording.iter().enumerate() {
             match line.who.as_str() {
                 "lab" => script.read_recorder_line(recording, index, servers)?,
@@ -160,6 +163,7 @@ impl ReplayScript {
                 }
             }
         }
+
         let end = recording.iter().map(|line| time_from_millis(line.t)).max();
         script.steps.push(ScriptStep {
             at: end.unwrap_or_default(),
@@ -177,6 +181,7 @@ impl ReplayScript {
         });
     }
 
+    /// Adds the step for a line of the recorder itself: a start, a signal, or the end of a wait.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_recorder_line(
         &mut self,
@@ -188,14 +193,14 @@ impl ReplayScript {
         let what = match &line.event {
             RecordedEvent::Start { node, .. } => {
                 let node = servers.require(node, index)?;
-                let same = |step: &ScriptStep| {
+                let starts_node = |step: &ScriptStep| {
                     let act = step.act();
                     matches!(act, Some(ScriptAction::Start { node: other, .. }) if *other == node)
                 };
                 ScriptStepKind::Do(ScriptAction::Start {
                     node,
                     primary: configured_primary(&recording[index + 1..], servers, node),
-                    again: self.steps.iter().any(same),
+                    again: self.steps.iter().any(starts_node),
                 })
             }
             RecordedEvent::Paired => ScriptStepKind::Wait(ScriptWaitCondition::Paired),
@@ -240,10 +245,12 @@ impl ReplayScript {
             }
             _ => return Ok(()),
         };
+
         self.push(line, index, what);
         Ok(())
     }
 
+    /// Adds the actions for a line of the proxy in front of `node`.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_proxy_line(
         &mut self,
@@ -266,15 +273,16 @@ impl ReplayScript {
                 let message =
                     last_handshake_message(&recording[..index], servers, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
-                let withheld = message.filter(|_| why == "cutbefore");
+                let withheld = if why == "cutbefore" { message } else { None };
                 let hold = withheld.map(|held| ScriptAction::Hold(node, vec![held.direction]));
                 self.wait_for_message(message, recording, hold);
                 let from = connection_openers(recording, servers, node)
                     .get(link)
                     .copied();
                 let mut actions = vec![ScriptAction::Cut { node, from }];
-                actions
-                    .extend(withheld.map(|held| ScriptAction::Release(node, vec![held.direction])));
+                if let Some(held) = withheld {
+                    actions.push(ScriptAction::Release(node, vec![held.direction]));
+                }
                 actions
             }
             RecordedEvent::PxRefuse => vec![ScriptAction::Refuse(node, true)],
@@ -284,6 +292,7 @@ impl ReplayScript {
                 .into(),
             _ => return,
         };
+
         for action in actions {
             self.push(line, index, ScriptStepKind::Do(action));
         }
@@ -417,14 +426,17 @@ fn last_handshake_message(
         let RecordedEvent::Px { link, dir, .. } = &line.event else {
             return None;
         };
-        let mine = servers.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
-        mine.then_some((index, *link, *dir))
+        let is_on_connection =
+            servers.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
+        is_on_connection.then_some((index, *link, *dir))
     });
+
     let (line, link, way) = message?;
     let handshake = |lines| Some(recorded_handshakes(lines, servers, to).remove(&link)?.1);
     if handshake(&before[..line])?.is_over() {
         return None;
     }
+
     let from = *connection_openers(before, servers, to).get(&link)?;
     let handshake = handshake(&before[..=line])?;
     let condition = ScriptWaitCondition::Handshake {
@@ -448,19 +460,21 @@ fn configured_primary(
     node: NodeId,
 ) -> Option<NodeId> {
     for line in after {
-        if let RecordedEvent::Tx { node: to, cmd } = &line.event {
-            let moves = ["REPLICAOF", "SLAVEOF", "FAILOVER"];
-            if servers.node(to) == Some(node)
-                && moves.iter().any(|message| cmd.starts_with(message))
-            {
-                return None;
-            }
+        if let RecordedEvent::Tx { node: to, cmd } = &line.event
+            && servers.node(to) == Some(node)
+            && ["REPLICAOF", "SLAVEOF", "FAILOVER"]
+                .iter()
+                .any(|name| cmd.starts_with(name))
+        {
+            return None;
         }
+        // Anything after a restart describes another process.
         if let RecordedEvent::Start { node: other, .. } = &line.event
             && servers.node(other) == Some(node)
         {
             return None;
         }
+
         if servers.node(&line.who) != Some(node) {
             continue;
         }
@@ -496,11 +510,13 @@ fn parse_condition(
     servers: &NodeTable,
 ) -> Result<Option<ScriptWaitCondition>, RecordingError> {
     let node = servers.require(node, index)?;
+
     // Some recordings repeat the node's name in the condition.
     let what = match what.split_once(' ') {
         Some((name, rest)) if servers.node(name) == Some(node) => rest,
         _ => what,
     };
+
     Ok(match what {
         "waiting-for-sync" => Some(ScriptWaitCondition::Failover(
             node,

@@ -34,7 +34,8 @@ impl RecordedToModelTimeMap {
             (None, Some((at, to))) => Time(to.0.saturating_sub(at.0 - recorded.0)),
             (Some((at, to)), None) => to + recorded.since(at),
             (Some((from, to)), Some((next_from, next_to))) => {
-                let (part, whole) = (recorded.since(from).0, next_from.since(from).0);
+                let part = recorded.since(from).0;
+                let whole = next_from.since(from).0;
                 let length = next_to.since(to).0;
                 let scaled = u128::from(length) * u128::from(part) / u128::from(whole.max(1));
                 // `scaled` is at most `length`, so it fits.

@@ -84,10 +84,12 @@ impl DistributionComparison {
             is_typical: true,
             lacks_common_event: false,
         };
+
         let keys = real.iter().chain(model).flat_map(|run| run.values.keys());
-        let mut tested = Vec::new();
+        let mut p_values = Vec::new();
         for key in keys.collect::<BTreeSet<_>>() {
-            let (real, model) = (metric_sample(key, real), metric_sample(key, model));
+            let real = metric_sample(key, real);
+            let model = metric_sample(key, model);
             let bounds = real.iter().map(|&measured| {
                 let (least, most) = key.unit.tolerated_range(measured);
                 MeasurementWithBounds {
@@ -98,13 +100,17 @@ impl DistributionComparison {
             });
             let bounds: Vec<_> = bounds.collect();
             comparison.is_typical &= bounds.iter().all(|value| is_typical(value, &model));
+
             let result = exceedance::exceedance_test(&bounds, &model);
-            tested.extend(result.map(|result| result.p_value));
+            if let Some(result) = result {
+                p_values.push(result.p_value);
+            }
             let uncorrected = result.map_or(1.0, |result| result.uncorrected_p_value);
             comparison.uncorrected = comparison.uncorrected.min(uncorrected);
             comparison.lacks_common_event |= key.unit != ComparedMetricUnit::Nanoseconds
                 && nonzero_counts(&real).is_empty()
                 && nonzero_counts(&model).len() * COMMON >= model.len();
+
             comparison.rows.push(MetricComparisonRow {
                 subject: key.subject.clone(),
                 kind: key.kind.clone(),
@@ -115,7 +121,8 @@ impl DistributionComparison {
                 has_outlier: result.is_some_and(|result| result.has_outlier),
             });
         }
-        let limit = holm_threshold(tested, stage_level);
+
+        let limit = holm_threshold(p_values, stage_level);
         for row in &mut comparison.rows {
             row.differs = row.p_value <= limit;
         }
@@ -150,19 +157,25 @@ impl DistributionComparison {
             } else {
                 "agrees".to_owned()
             };
-            let (real, model) = (row.real.clone(), row.model.clone());
-            lines.push([sanitize(&row.what()), real, model, verdict]);
+            lines.push([
+                sanitize(&row.what()),
+                row.real.clone(),
+                row.model.clone(),
+                verdict,
+            ]);
         }
+
         let width = |column: usize| {
             let widths = lines.iter().map(|line| line[column].chars().count());
             widths.max().unwrap_or(0)
         };
-        let (first, second, third) = (width(0), width(1), width(2));
+        let [first, second, third] = [0, 1, 2].map(width);
         let mut table = String::new();
         for [what, real, model, verdict] in &lines {
             let line = format!("  {what:<first$}  {real:<second$}  {model:<third$}  {verdict}");
             let _ = writeln!(table, "{}", line.trim_end());
         }
+
         let _ = writeln!(
             table,
             "  {} of {} rows differ: Fisher's exact test with Holm's correction, level {}%",

@@ -98,7 +98,8 @@ impl<'a> RunMetricsTraceSink<'a> {
     }
 
     fn pair_name(&self, node: NodeId, peer: NodeId) -> String {
-        let (node, peer) = (self.plan.node_name(node), self.plan.node_name(peer));
+        let node = self.plan.node_name(node);
+        let peer = self.plan.node_name(peer);
         format!("{node} > {peer}")
     }
 
@@ -106,13 +107,13 @@ impl<'a> RunMetricsTraceSink<'a> {
         if at > self.plan.limits.load_until {
             return;
         }
+
         let index = usize::from(node.0);
         self.deployment.observe(&Record { at, event });
-        let (name, states) = (
-            state_name(self.deployment.node(node)),
-            &mut self.states[index],
-        );
+        let name = state_name(self.deployment.node(node));
+        let states = &mut self.states[index];
         let at = at.max(self.begins_at);
+
         // A real server is observed only between two iterations of its event loop. It always shows
         // the role in which it restarts, because it accepts the waiting bus connections in one
         // iteration and reads them in the next. The model does both in the turn that ends the load.
@@ -131,10 +132,12 @@ impl<'a> RunMetricsTraceSink<'a> {
         }
     }
 
+    /// Counts a server's event, if a real server would show it too.
     fn on_server_event(&mut self, at: Time, node: NodeId, event: ServerEvent) {
         let name = self.plan.node_name(node);
         if let ServerEvent::Role { .. } = event {
             self.on_state_change(at, node, Event::Node(node, event));
+            // A change of role ends a load, so the `FAIL` changes held during it count now.
             for event in self.loading.remove(&node).unwrap_or_default().into_values() {
                 self.on_cluster_event(at, node, event);
             }
@@ -179,6 +182,8 @@ impl<'a> RunMetricsTraceSink<'a> {
         );
     }
 
+    /// Counts a cluster event that real servers log. While a node is loading, only the last change
+    /// of each peer's `FAIL` flag is held for later.
     fn on_cluster_event(&mut self, at: Time, node: NodeId, event: ClusterEvent) {
         if let ClusterEvent::Failed { peer } | ClusterEvent::Reachable { peer } = event
             && let Some(changes) = self.loading.get_mut(&node)
@@ -186,6 +191,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             changes.insert(peer, event);
             return;
         }
+
         #[expect(
             clippy::wildcard_enum_match_arm,
             reason = "some versions do not log the other events"
@@ -269,12 +275,16 @@ impl<'a> RunMetricsTraceSink<'a> {
             ..
         } = event
         {
-            let served = outcome == CommandOutcome::Served;
-            let node = self.plan.addresses.node(from).filter(|_| served);
+            let node = if outcome == CommandOutcome::Served {
+                self.plan.addresses.node(from)
+            } else {
+                None
+            };
             (kind, describe_outcome(outcome), node)
         } else {
             return;
         };
+
         let writes = ReadOrWrite::of(kind) == ReadOrWrite::Write;
         let class = (self.plan.group_of(client.0).0, writes, outcome, node);
         *self.commands.entry(class).or_default() += 1;
@@ -305,6 +315,7 @@ impl<'a> RunMetricsTraceSink<'a> {
         }
     }
 
+    /// Adds the clients' metrics: commands by outcome, longest outages, and the run's totals.
     fn finish_clients(&mut self, report: &RunReport) {
         for (&(group, writes, outcome, node), &count) in &self.commands {
             let mut subject = self.plan.groups[group].name.clone();
@@ -315,6 +326,7 @@ impl<'a> RunMetricsTraceSink<'a> {
             let mut clients = self.metrics.writer_for(MetricSubsystem::Clients, &subject);
             clients.add(&kind, ComparedMetricUnit::Commands, count);
         }
+
         for group in &report.groups {
             let mut clients = self
                 .metrics
@@ -326,6 +338,7 @@ impl<'a> RunMetricsTraceSink<'a> {
                 }
             }
         }
+
         if !report.groups.is_empty() {
             let mut all = self
                 .metrics
@@ -416,13 +429,16 @@ fn describe_outcome(outcome: CommandOutcome) -> &'static str {
 impl Sink for RunMetricsTraceSink<'_> {
     fn record(&mut self, record: &Record) {
         let at = record.at;
-        if self
+
+        // The servers' events of one instant are counted only once that instant is over.
+        let is_later_instant = self
             .held_events
             .first()
-            .is_some_and(|(held_at, ..)| *held_at < at)
-        {
+            .is_some_and(|(held_at, ..)| *held_at < at);
+        if is_later_instant {
             self.count_held_events();
         }
+
         match record.event {
             Event::Node(node, event) => self.held_events.push((at, node, event)),
             Event::Client(client, event) => self.on_client_event(client, event),

@@ -89,9 +89,12 @@ impl GroupSequentialTest {
         model: &mut S,
     ) -> Result<DistributionComparison, S::Error> {
         let mut stage = |runs: usize, model_runs: usize, stage_level: f64| {
-            let (real, model) = (real.first(runs)?, model.first(model_runs)?);
+            let real = real.first(runs)?;
+            let model = model.first(model_runs)?;
             Ok(DistributionComparison::of(real, model, LEVEL, stage_level))
         };
+
+        // The screen compares one real run with ever more model runs, and may end the test at once.
         if self.screens {
             let mut sizes = SCREEN_MODEL_RUNS.into_iter().peekable();
             while let Some(model_runs) = sizes.next() {
@@ -102,6 +105,8 @@ impl GroupSequentialTest {
                 }
             }
         }
+
+        // Each stage doubles the number of real runs, up to the maximum.
         let next = |runs: &usize| (*runs < self.max_runs).then(|| (2 * runs).min(self.max_runs));
         let stage_level = LEVEL / successors(Some(self.min_runs), next).count() as f64;
         let mut runs = self.min_runs;

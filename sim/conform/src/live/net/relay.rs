@@ -102,14 +102,16 @@ impl EmulatedPathDirection<'_> {
     async fn arrival<T>(&self, chunk: &DelayedBytes<T>, resumed: &mut Option<Instant>) -> bool {
         let EmulatedNetworkPath { plan, paths, ends } = self.route;
         let mut late = false;
+
         if chunk.lost && resumed.is_none_or(|resumed| resumed < chunk.sent_at) {
             late = true;
-            let (tcp, latency) = (&plan.network.tcp, to_model_duration(chunk.delay));
+            let tcp = &plan.network.tcp;
+            let latency = to_model_duration(chunk.delay);
             loop {
                 paths.wait_until_uncut(ends, self.way).await;
-                let again =
+                let retransmission =
                     tcp.retransmission_after(latency, to_model_duration(chunk.sent_at.elapsed()));
-                sleep_until(chunk.sent_at + to_wall_duration(again)).await;
+                sleep_until(chunk.sent_at + to_wall_duration(retransmission)).await;
                 if !self.is_cut() {
                     break;
                 }
@@ -117,11 +119,13 @@ impl EmulatedPathDirection<'_> {
             *resumed = Some(Instant::now());
             sleep(chunk.delay).await;
         }
+
         let due = chunk.sent_at + chunk.delay;
         if due > Instant::now() {
             late = true;
             sleep_until(due).await;
         }
+
         if paths.held(ends, self.way) {
             late = true;
             paths.wait_until_unclogged(ends, self.way).await;

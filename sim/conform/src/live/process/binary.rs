@@ -37,37 +37,40 @@ impl ServerBinary {
     ) -> Result<ServerBinary, LiveError> {
         let shown = path.display();
         let failed = |why: &dyn Display| LiveError::new(format!("server {shown}: {why}"));
-        let data = std::fs::metadata(path).map_err(|error| failed(&error))?;
-        if !data.is_file() {
+        let metadata = std::fs::metadata(path).map_err(|error| failed(&error))?;
+        if !metadata.is_file() {
             return Err(failed(&"is not a file; expected a valkey-server binary"));
         }
+
         // A relative path without a slash would be looked up in `PATH`.
         let path = std::fs::canonicalize(path).map_err(|error| failed(&error))?;
         let output = version(&path).map_err(|why| failed(&why))?;
-        let first = output.lines().next().unwrap_or("").trim().to_owned();
-        let label = first
+        let version_line = output.lines().next().unwrap_or("").trim().to_owned();
+        let label = version_line
             .split_whitespace()
             .find_map(|word| word.strip_prefix("v="));
-        let is_server = first.contains("server v=");
+        let is_server = version_line.contains("server v=");
         let (true, Some(label)) = (is_server, label) else {
-            let quoted = first.chars().take(80).collect::<String>();
+            let quoted = version_line.chars().take(80).collect::<String>();
             return Err(LiveError::new(format!(
                 "server {shown}: --version says \"{quoted}\"; expected the version line of a Valkey or Redis server, such as \"Valkey server v=8.0.1 …\""
             )));
         };
-        let behaviour = forced.or_else(|| Behaviour::of_server(&first));
+
+        let behaviour = forced.or_else(|| Behaviour::of_server(&version_line));
         let Some(behaviour) = behaviour else {
-            let known: Vec<&str> = BEHAVIOURS.iter().map(|one| one.name).collect();
+            let known: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
             return Err(LiveError::new(format!(
                 "server {shown}: the model has no behaviour for version {label}; there are {}; \
                  --behaviour NAME compares it with one of them anyway",
                 known.join(", ")
             )));
         };
+
         Ok(ServerBinary {
             label: label.to_owned(),
             path,
-            version: first,
+            version: version_line,
             behaviour,
         })
     }
@@ -93,6 +96,8 @@ fn version(path: &Path) -> Result<String, String> {
         .stderr(Stdio::null());
     let mut child = cleanup::spawn(&mut command)
         .map_err(|error| format!("cannot be run: {error}; expected a valkey-server binary"))?;
+
+    // The binary may be any program, so its time and its output are limited.
     let process = cleanup::pid(&child);
     let started = Instant::now();
     let floods = || std::fs::metadata(&spool).is_ok_and(|file| file.len() > MAX_VERSION_BYTES);
@@ -111,6 +116,7 @@ fn version(path: &Path) -> Result<String, String> {
         let _ = child.wait();
     }
     cleanup::ended(process);
+
     if floods() {
         return Err("prints more than 1 MiB for --version; expected a valkey-server binary".into());
     }
@@ -120,6 +126,7 @@ fn version(path: &Path) -> Result<String, String> {
             TIMEOUT.as_secs()
         ));
     }
+
     let bytes = std::fs::read(spool.path()).map_err(|error| error.to_string())?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

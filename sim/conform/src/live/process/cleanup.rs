@@ -130,6 +130,7 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
         .enable_io()
         .build()
         .map_err(failed)?;
+
     let listen = |kind: SignalKind| {
         let _inside = runtime.enter();
         signal(kind).map_err(failed)
@@ -137,6 +138,7 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
     let mut interrupt = listen(SignalKind::interrupt())?;
     let mut terminate = listen(SignalKind::terminate())?;
     let mut hangup = listen(SignalKind::hangup())?;
+
     std::thread::spawn(move || {
         let code = runtime.block_on(async {
             tokio::select! {
@@ -147,18 +149,20 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
             }
         });
         ending();
+
         // Hold the lock until exit, so that no new process is started.
         let registry = lock_registry();
         for process in &registry.processes {
             let _ = kill_process(*process, Signal::KILL);
         }
+
         // A dying server may still write to its directory for a moment.
         for _ in 0..50 {
-            let left = registry.folders.iter().filter(|folder| folder.exists());
-            if left
+            let remaining = registry.folders.iter().filter(|folder| folder.exists());
+            let are_removed = remaining
                 .map(std::fs::remove_dir_all)
-                .all(|removed| removed.is_ok())
-            {
+                .all(|removed| removed.is_ok());
+            if are_removed {
                 break;
             }
             std::thread::sleep(std::time::Duration::from_millis(10));

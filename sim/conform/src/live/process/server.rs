@@ -53,19 +53,21 @@ impl LiveProcess {
         (plan, node): (&Plan, NodeId),
         root: &Path,
         ports: ServerPorts,
-        begins: InitialServerRole,
+        initial_role: InitialServerRole,
     ) -> Result<LiveProcess, LiveError> {
         let saves = has_shutdown(plan);
         let plan = &plan.nodes[usize::from(node.0)];
         let folder = root.join(rebound_sim::scenario::portable_file_name(&plan.name));
+
         let mut lines = server_config_lines(plan, &folder, ports, binary.is_at_least(7, 0));
         if saves && plan.config.persistence != Persistence::None && plan.config.save.is_none() {
             // This save point is never reached, but having one makes `SHUTDOWN` save.
             lines.push("save 1000000000 1000000000".to_owned());
         }
+
         // Speed up the initial sync. The configured delay is set afterwards.
         let mut first_arguments = vec!["--repl-diskless-sync-delay".to_owned(), "0".to_owned()];
-        match (begins, ports.bus) {
+        match (initial_role, ports.bus) {
             (InitialServerRole::Following(Some(primary)), _) => {
                 lines.push(format!("replicaof 127.0.0.1 {primary}"));
             }
@@ -81,6 +83,7 @@ impl LiveProcess {
             }
             (InitialServerRole::Following(None), _) | (InitialServerRole::InCluster(_), None) => {}
         }
+
         write_file(&folder, "server.conf", &(lines.join("\n") + "\n"))?;
         Ok(LiveProcess {
             name: plan.name.clone(),
@@ -267,8 +270,9 @@ const QUARTER: u64 = 15 * 60;
 fn split_timestamp(line: &str) -> Option<(std::time::Duration, &str)> {
     let LogLine { text, time, .. } = LogLine::parse(line);
     let (seconds, millis) = time?.split_once('.')?;
-    let mut seconds = seconds.rsplit(':').map(|part| part.parse::<u64>().ok());
-    let (seconds, minutes) = (seconds.next()??, seconds.next()??);
+    let mut parts = seconds.rsplit(':').map(|part| part.parse::<u64>().ok());
+    let seconds = parts.next()??;
+    let minutes = parts.next()??;
     let at = (minutes * 60 + seconds) % QUARTER;
     let at = std::time::Duration::from_millis(at * 1_000 + millis.parse::<u64>().ok()?);
     Some((at, text))

@@ -67,7 +67,9 @@ pub async fn serve(timeline: Rc<LiveTimelineExecutor>, node: NodeId, mut listene
     let mut links = 0;
     let proxy_name = format!("P{}", node_letter(node));
     let context = timeline.context.clone();
+
     loop {
+        // Close the port while the host refuses connections.
         let open = !context.paths.refuses_connections(context.host(node));
         match listener.set(open) {
             Ok(true) if open => context.record_line(&proxy_name, RecordedEvent::PxListen),
@@ -78,15 +80,19 @@ pub async fn serve(timeline: Rc<LiveTimelineExecutor>, node: NodeId, mut listene
                 return context.fail(format!("the proxy's port {port} was taken: {error}"));
             }
         }
+
         let Some((stream, peer)) = listener.accept(&context.paths).await else {
             continue;
         };
+
+        // A Sentinel's connection has no handshake to observe.
         if let Some(sentinel) = context.connecting_sentinel(peer.ip()) {
             let ends = (context.plan.sentinel_host(sentinel), context.host(node));
             let link = ProxyConnectionParams::unrecorded(ends, context.node(node).ports.own);
             tokio::task::spawn_local(tcp::forward_connection(context.clone(), link, stream));
             continue;
         }
+
         links += 1;
         let from = context.connecting_node(node, peer.ip());
         let link = open_connection(&timeline, links, from, node);
@@ -108,16 +114,17 @@ fn open_connection(
     to: NodeId,
 ) -> ProxiedHandshakeState {
     let context = &timeline.context;
-    let told_apart = context.node(from).ports.from.is_some();
+    let is_source_known = context.node(from).ports.from.is_some();
     let event = RecordedEvent::PxAccept {
         link: number,
-        from: told_apart.then(|| node_letter(from)),
+        from: is_source_known.then(|| node_letter(from)),
     };
     context.record_line(format!("P{}", node_letter(to)), event);
-    let own = context.node(from);
-    let known = own.known.get();
-    let hands_over = own.handing_over.get() && known.role == Some(Role::Primary)
-        || known.failover == FailoverState::InProgress;
+
+    let source = context.node(from);
+    let known = source.known.get();
+    let is_asked_primary = source.handing_over.get() && known.role == Some(Role::Primary);
+    let hands_over = is_asked_primary || known.failover == FailoverState::InProgress;
     let mut triggered = Vec::new();
     if hands_over {
         // The reply to `FAILOVER` may not have been read yet.
@@ -128,6 +135,7 @@ fn open_connection(
         }
         triggered.extend(timeline.role(from, Role::Replica, context.now()));
     }
+
     ProxiedHandshakeState {
         number,
         from,
@@ -180,6 +188,8 @@ async fn forward_connection(
     .await;
 }
 
+/// Forwards one direction of a link. It records and parses the bytes as they are read, and
+/// observes their messages both before and after they are written.
 async fn forward_lane(
     timeline: &LiveTimelineExecutor,
     link: &ProxiedHandshakeState,
@@ -193,8 +203,9 @@ async fn forward_lane(
         Direction::Forward => (ProxyDirection::C2s, link.from, link.to),
         Direction::Backward => (ProxyDirection::S2c, link.to, link.from),
     };
+
     let (sender, receiver) = mpsc::unbounded_channel();
-    let collected = collect(lane, from, sender, async |bytes| {
+    let reading = collect(lane, from, sender, async |bytes| {
         let event = RecordedEvent::Px {
             link: link.number,
             dir,
@@ -211,6 +222,7 @@ async fn forward_lane(
             // The proxy's kernel acknowledged it at once, so emulate the round trip.
             lane.route.round_trip().await;
         }
+
         let was_running = context.is_running(source);
         await_replies(observe_before_forwarding(timeline, link, &items)).await;
         if was_running && !context.is_running(source) {
@@ -220,7 +232,8 @@ async fn forward_lane(
         }
         items
     });
-    let handed = deliver(lane, receiver, async |chunk, late| {
+
+    let writing = deliver(lane, receiver, async |chunk, late| {
         write_all(to, &chunk.bytes).await?;
         if late {
             let event = RecordedEvent::PxFwd {
@@ -237,7 +250,8 @@ async fn forward_lane(
         }
         Ok(())
     });
-    tokio::join!(collected, handed);
+
+    tokio::join!(reading, writing);
 }
 
 /// Parses the handshake requests in `bytes`.
@@ -302,8 +316,8 @@ fn observe_before_forwarding(
 ) -> Vec<ReplySignal> {
     let mut due = Vec::new();
     let sends = |node, message| timeline.trigger(Trigger::Sends(node, message));
-    for each in items {
-        match each {
+    for item in items {
+        match item {
             ReplicationHandshakeMessage::Request("PSYNC FAILOVER") => {
                 due.extend(sends(link.from, TriggerMessage::PsyncFailover));
             }
@@ -338,8 +352,9 @@ fn observe_forwarded(
     let ends = (link.from, link.to);
     let number = u64::from(link.number);
     let observed = || context.observed.borrow_mut();
-    for each in items {
-        match each {
+
+    for item in items {
+        match item {
             ReplicationHandshakeMessage::Request(what) => {
                 if what == "PSYNC FAILOVER" {
                     link.asked_failover.set(true);

@@ -93,12 +93,14 @@ pub(super) async fn relay_connection(
             context.record_line(name, event);
         }
     };
+
     let number = link.number;
     let Some(first) = await_handshake(route, &near).await else {
         let dir = ProxyDirection::C2s;
         record(RecordedEvent::PxClose { link: number, dir });
         return;
     };
+
     let far = match TcpStream::connect((Ipv4Addr::LOCALHOST, link.port)).await {
         Ok(far) => far,
         Err(error) => {
@@ -109,14 +111,17 @@ pub(super) async fn relay_connection(
             return;
         }
     };
+
     // Disable Nagle's algorithm, so that each write is sent at once.
-    let _ = (near.set_nodelay(true), far.set_nodelay(true));
-    let [there, here] = route.lanes();
+    let _ = near.set_nodelay(true);
+    let _ = far.set_nodelay(true);
+
+    let [forward, backward] = route.lanes();
     let ended = async {
         tokio::select! {
             biased;
-            () = forward_lane(there, (first, &near), &far) => ProxyDirection::C2s,
-            () = forward_lane(here, (Vec::new(), &far), &near) => ProxyDirection::S2c,
+            () = forward_lane(forward, (first, &near), &far) => ProxyDirection::C2s,
+            () = forward_lane(backward, (Vec::new(), &far), &near) => ProxyDirection::S2c,
         }
     };
     tokio::select! {

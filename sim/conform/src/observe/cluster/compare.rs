@@ -29,8 +29,8 @@ pub fn compare_histories(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
 ) -> Vec<ComparedAspect> {
-    let model = Vec::from_iter(model.iter().map(IndexedClusterHistory::of));
-    let recorded = Vec::from_iter(recorded.iter().map(IndexedClusterHistory::of));
+    let model: Vec<_> = model.iter().map(IndexedClusterHistory::of).collect();
+    let recorded: Vec<_> = recorded.iter().map(IndexedClusterHistory::of).collect();
     vec![
         compare_events(&recorded, &model),
         compare_order(&recorded, &model),
@@ -51,8 +51,8 @@ pub fn compare_distributions(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
 ) -> Vec<ComparedAspect> {
-    let model = Vec::from_iter(model.iter().map(IndexedClusterHistory::of));
-    let recorded = Vec::from_iter(recorded.iter().map(IndexedClusterHistory::of));
+    let model: Vec<_> = model.iter().map(IndexedClusterHistory::of).collect();
+    let recorded: Vec<_> = recorded.iter().map(IndexedClusterHistory::of).collect();
     let describe = |mut observation: ComparedAspect| {
         observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
         observation
@@ -86,11 +86,10 @@ impl IndexedClusterHistory<'_> {
     }
 
     fn events(&self) -> Vec<(String, Millis)> {
-        Vec::from_iter(
-            self.described_milestones
-                .iter()
-                .map(|(key, m)| (key.clone(), m.at)),
-        )
+        self.described_milestones
+            .iter()
+            .map(|(key, milestone)| (key.clone(), milestone.at))
+            .collect()
     }
 }
 
@@ -113,11 +112,15 @@ fn compare_frequencies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Com
         let with = runs.iter().filter(|run| run.at.contains_key(key));
         with.count()
     };
+
     let all = recorded.len();
     let mut differences = Vec::new();
     for key in &keys {
-        let (real, in_model) = (count(recorded, key), count(model, key));
+        let real = count(recorded, key);
+        let in_model = count(model, key);
+        // Laplace's rule of succession keeps the share away from zero and one.
         let share = (in_model as f64 + 1.0) / (model.len() as f64 + 2.0);
+        // Each event is a test of its own, so the p-value gets Bonferroni's correction.
         if binomial_p_value(real, all, share) * (keys.len() as f64) < SIGNIFICANCE {
             let real = format!("{key}: in {real} of {all}");
             let in_model = format!("in {in_model} of {}", model.len());
@@ -172,8 +175,9 @@ fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compa
             .iter()
             .filter(|(_, milestone)| milestone.node == node && milestone.is_takeover_step());
         let steps = steps.map(|(key, _)| key.strip_prefix(node).unwrap_or(key).trim_start());
-        Vec::from_iter(steps).join(", ")
+        steps.collect::<Vec<_>>().join(", ")
     };
+
     let differences = recorded.iter().flat_map(|run| {
         let nodes = run.history.nodes.keys();
         nodes.filter_map(move |node| {
@@ -187,90 +191,105 @@ fn compare_takeovers(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compa
 /// Returns the time from its cause for each milestone that has one.
 fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
     let mut phases = Vec::new();
-    for (index, (then, later)) in run.described_milestones.iter().enumerate() {
-        let since = |cause: &dyn Fn(&ClusterNodeEvent) -> bool| {
-            let before = run.described_milestones[..index].iter().rev();
-            let mut before = before.map(|(_, milestone)| *milestone);
-            before.find(|milestone| cause(milestone)).map(|m| m.at)
-        };
-        let here = |milestone: &ClusterNodeEvent| milestone.node == later.node;
-        let (from, slack) = match &later.what {
-            ClusterMilestoneKind::Suspects(_) => (Some(0.0), POLL),
-            ClusterMilestoneKind::Fails(peer) => (
-                since(&|m| matches!(&m.what, ClusterMilestoneKind::Suspects(of) if of == peer)),
-                POLL,
-            ),
-            ClusterMilestoneKind::Plans { .. } => (
-                since(&|m| {
-                    here(m)
-                        && matches!(
-                            m.what,
-                            ClusterMilestoneKind::Fails(_) | ClusterMilestoneKind::Accepts
-                        )
-                }),
-                DELAYED_ACK,
-            ),
-            ClusterMilestoneKind::Asks(_) => {
-                let planned = run.described_milestones[..index]
-                    .iter()
-                    .rev()
-                    .find_map(|(_, m)| {
-                        if let ClusterMilestoneKind::Plans { delay, .. } = m.what
-                            && here(m)
-                        {
-                            Some(m.at + delay)
-                        } else {
-                            None
-                        }
-                    });
-                (planned, LOG_RESOLUTION)
-            }
-            ClusterMilestoneKind::Wins(epoch) => (
-                since(&|m| {
-                    here(m) && matches!(m.what, ClusterMilestoneKind::Asks(of) if of == *epoch)
-                }),
-                2.0 * DELAYED_ACK,
-            ),
-            ClusterMilestoneKind::Pauses(replica) => (
-                since(&|m| m.node == *replica && m.what == ClusterMilestoneKind::Accepts),
-                DELAYED_ACK,
-            ),
-            ClusterMilestoneKind::Demoted => (
-                since(&|m| m.what == ClusterMilestoneKind::Promoted),
-                DELAYED_ACK,
-            ),
-            ClusterMilestoneKind::GoesOn | ClusterMilestoneKind::StartsOver => (
-                since(&|m| here(m) && m.what == ClusterMilestoneKind::Demoted),
-                DELAYED_ACK,
-            ),
-            ClusterMilestoneKind::Learns(owner) => (
-                since(&|m| m.node == *owner && m.what == ClusterMilestoneKind::Promoted),
-                POLL + DELAYED_ACK,
-            ),
-            ClusterMilestoneKind::Up => (
-                since(&|m| here(m) && m.what == ClusterMilestoneKind::Down),
-                LOG_RESOLUTION,
-            ),
-            ClusterMilestoneKind::Down
-            | ClusterMilestoneKind::TakesBack(_)
-            | ClusterMilestoneKind::TimesOut
-            | ClusterMilestoneKind::Expires => (Some(0.0), POLL),
-            ClusterMilestoneKind::Moves
-            | ClusterMilestoneKind::Votes(..)
-            | ClusterMilestoneKind::Refuses(..)
-            | ClusterMilestoneKind::TakesEpoch(_)
-            | ClusterMilestoneKind::GivesUp(_)
-            | ClusterMilestoneKind::Accepts
-            | ClusterMilestoneKind::Promoted => (None, 0.0),
-        };
-        phases.extend(from.map(|from| TimeToMilestone {
-            description: then.clone(),
-            at: later.at,
-            took: later.at - from,
-            slack: slack + LOG_RESOLUTION,
-        }));
+    for (index, (description, milestone)) in run.described_milestones.iter().enumerate() {
+        if let (Some(caused_at), slack) = cause_and_slack(run, index) {
+            phases.push(TimeToMilestone {
+                description: description.clone(),
+                at: milestone.at,
+                took: milestone.at - caused_at,
+                slack: slack + LOG_RESOLUTION,
+            });
+        }
     }
     phases
+}
+
+/// Returns the time of the cause of the milestone at `index`, if it has one, and the margin by
+/// which a recording may misstate the time in between.
+fn cause_and_slack(run: &IndexedClusterHistory<'_>, index: usize) -> (Option<Millis>, Millis) {
+    let (_, later) = &run.described_milestones[index];
+    let earlier = || {
+        run.described_milestones[..index]
+            .iter()
+            .rev()
+            .map(|(_, milestone)| *milestone)
+    };
+    let latest = |is_cause: &dyn Fn(&ClusterNodeEvent) -> bool| {
+        earlier()
+            .find(|milestone| is_cause(milestone))
+            .map(|cause| cause.at)
+    };
+    let is_same_node = |milestone: &ClusterNodeEvent| milestone.node == later.node;
+
+    match &later.what {
+        ClusterMilestoneKind::Suspects(_) => (Some(0.0), POLL),
+        ClusterMilestoneKind::Fails(peer) => (
+            latest(
+                &|event| matches!(&event.what, ClusterMilestoneKind::Suspects(of) if of == peer),
+            ),
+            POLL,
+        ),
+        ClusterMilestoneKind::Plans { .. } => (
+            latest(&|event| {
+                is_same_node(event)
+                    && matches!(
+                        event.what,
+                        ClusterMilestoneKind::Fails(_) | ClusterMilestoneKind::Accepts
+                    )
+            }),
+            DELAYED_ACK,
+        ),
+        ClusterMilestoneKind::Asks(_) => {
+            let planned = earlier().find_map(|event| {
+                if let ClusterMilestoneKind::Plans { delay, .. } = event.what
+                    && is_same_node(event)
+                {
+                    Some(event.at + delay)
+                } else {
+                    None
+                }
+            });
+            (planned, LOG_RESOLUTION)
+        }
+        ClusterMilestoneKind::Wins(epoch) => (
+            latest(&|event| {
+                is_same_node(event)
+                    && matches!(event.what, ClusterMilestoneKind::Asks(of) if of == *epoch)
+            }),
+            2.0 * DELAYED_ACK,
+        ),
+        ClusterMilestoneKind::Pauses(replica) => (
+            latest(&|event| event.node == *replica && event.what == ClusterMilestoneKind::Accepts),
+            DELAYED_ACK,
+        ),
+        ClusterMilestoneKind::Demoted => (
+            latest(&|event| event.what == ClusterMilestoneKind::Promoted),
+            DELAYED_ACK,
+        ),
+        ClusterMilestoneKind::GoesOn | ClusterMilestoneKind::StartsOver => (
+            latest(&|event| is_same_node(event) && event.what == ClusterMilestoneKind::Demoted),
+            DELAYED_ACK,
+        ),
+        ClusterMilestoneKind::Learns(owner) => (
+            latest(&|event| event.node == *owner && event.what == ClusterMilestoneKind::Promoted),
+            POLL + DELAYED_ACK,
+        ),
+        ClusterMilestoneKind::Up => (
+            latest(&|event| is_same_node(event) && event.what == ClusterMilestoneKind::Down),
+            LOG_RESOLUTION,
+        ),
+        ClusterMilestoneKind::Down
+        | ClusterMilestoneKind::TakesBack(_)
+        | ClusterMilestoneKind::TimesOut
+        | ClusterMilestoneKind::Expires => (Some(0.0), POLL),
+        ClusterMilestoneKind::Moves
+        | ClusterMilestoneKind::Votes(..)
+        | ClusterMilestoneKind::Refuses(..)
+        | ClusterMilestoneKind::TakesEpoch(_)
+        | ClusterMilestoneKind::GivesUp(_)
+        | ClusterMilestoneKind::Accepts
+        | ClusterMilestoneKind::Promoted => (None, 0.0),
+    }
 }
 
 fn compare_phases(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
@@ -353,7 +372,11 @@ fn compare_value(
 
 fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let owners = |run: &IndexedClusterHistory<'_>| {
-        Vec::from_iter(run.history.describe_final_owners()).join(", ")
+        run.history
+            .describe_final_owners()
+            .into_iter()
+            .collect::<Vec<_>>()
+            .join(", ")
     };
     let winners = |run: &IndexedClusterHistory<'_>| run.history.describe_winners();
     let runs = || recorded.iter();
@@ -366,7 +389,10 @@ fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compared
 fn compare_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let replies = |run: &IndexedClusterHistory<'_>| {
         let replies = run.history.replies.iter();
-        Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
+        let replies: Vec<_> = replies
+            .map(|(node, reply)| format!("{node}: {reply}"))
+            .collect();
+        replies.join(", ")
     };
     let runs = recorded.iter();
     let differences = runs.filter_map(|run| compare_value("", run, model, replies));
@@ -378,17 +404,19 @@ fn compare_client_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> 
     let in_model: BTreeSet<&(String, String)> = in_model.collect();
     let real = recorded.iter().flat_map(|run| &run.history.words);
     let real: BTreeSet<&(String, String)> = real.collect();
-    let differences = real.difference(&in_model).map(|(node, said)| {
+
+    let differences = real.difference(&in_model).map(|(node, reply)| {
         let others = in_model.iter().filter(|(by, _)| by == node);
-        let others: Vec<&str> = others.map(|(_, said)| said.as_str()).collect();
-        mismatch_at(0.0, format!("{node}, {said}"), others.join(" | "))
+        let others: Vec<&str> = others.map(|(_, reply)| reply.as_str()).collect();
+        mismatch_at(0.0, format!("{node}, {reply}"), others.join(" | "))
     });
     compared_aspect("answers to clients", real.len(), differences)
 }
 
 fn compare_redirects(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let most = |runs: IndexedRuns<'_>| runs.iter().map(|run| run.history.redirects).max();
-    let (real, in_model) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
+    let real = most(recorded).unwrap_or(0);
+    let in_model = most(model).unwrap_or(0);
     let describe = |most: u32| format!("{most} at most");
     let differences =
         (real > in_model).then(|| mismatch_at(0.0, describe(real), describe(in_model)));

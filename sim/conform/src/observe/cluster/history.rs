@@ -109,7 +109,8 @@ impl ClusterNodeEvent {
     /// `epochs`, because a real cluster may start at any epoch.
     fn describe_without_times(&self, epochs: &BTreeSet<u64>) -> String {
         let node = &self.node;
-        let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
+        let nth = |epoch: &u64| epochs.iter().position(|known| known == epoch).unwrap_or(0) + 1;
+
         match &self.what {
             ClusterMilestoneKind::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
             ClusterMilestoneKind::Fails(peer) => format!("{node} marks {peer} FAIL"),
@@ -185,56 +186,62 @@ impl ClusterHistory {
             .compact_sort_by(|a, b| a.at.total_cmp(&b.at));
         let end = self.end;
         self.milestones.retain(|milestone| milestone.at <= end);
+
+        // Follow each node's state through the milestones.
         let mut suspected = BTreeSet::new();
-        let mut trusted: BTreeMap<(String, String), Millis> = BTreeMap::new();
-        let mut moved: BTreeMap<String, Millis> = BTreeMap::new();
-        let mut last: BTreeMap<String, ClusterMilestoneKind> = BTreeMap::new();
+        let mut cleared_at: BTreeMap<(String, String), Millis> = BTreeMap::new();
+        let mut moved_at: BTreeMap<String, Millis> = BTreeMap::new();
+        let mut last_election_step: BTreeMap<String, ClusterMilestoneKind> = BTreeMap::new();
         let mut owners = BTreeMap::new();
         let nodes = &self.nodes;
         let initial_replicas = nodes.iter().filter(|(_, primary)| primary.is_some());
         let mut replicas: BTreeSet<String> =
             initial_replicas.map(|(node, _)| node.clone()).collect();
+
         self.milestones.retain(|milestone| {
-            let by = milestone.node.clone();
+            let node = milestone.node.clone();
             match &milestone.what {
                 ClusterMilestoneKind::Suspects(peer) => {
-                    let pair = (by, peer.clone());
+                    let pair = (node, peer.clone());
                     // A poll's reply may be older than a log line that was already read.
-                    let since = trusted.get(&pair).map(|trusted| milestone.at - trusted);
+                    let since = cleared_at
+                        .get(&pair)
+                        .map(|cleared_at| milestone.at - cleared_at);
                     since.is_none_or(|since| since > POLL) && suspected.insert(pair)
                 }
                 ClusterMilestoneKind::TakesBack(peer) => {
-                    let pair = (by, peer.clone());
-                    let was = suspected.remove(&pair);
-                    if was {
-                        trusted.insert(pair, milestone.at);
+                    let pair = (node, peer.clone());
+                    let was_suspected = suspected.remove(&pair);
+                    if was_suspected {
+                        cleared_at.insert(pair, milestone.at);
                     }
-                    was
+                    was_suspected
                 }
                 ClusterMilestoneKind::Learns(owner) => {
                     let shard = initial_primary_of(nodes, owner).to_owned();
-                    let before = owners.insert((by, shard.clone()), owner.clone());
+                    let before = owners.insert((node, shard.clone()), owner.clone());
                     before.unwrap_or(shard) != *owner
                 }
                 // The server logs this again after each other reason why it cannot fail over.
                 ClusterMilestoneKind::Expires => {
-                    let before = last.insert(by, milestone.what.clone());
+                    let before = last_election_step.insert(node, milestone.what.clone());
                     before != Some(ClusterMilestoneKind::Expires)
                 }
                 // 8.0 also logs this for an election that was won, and does nothing (until PR
                 // 1711).
-                ClusterMilestoneKind::GivesUp(ElectionReset::EpochTaken) => {
-                    !matches!(last.get(&by), Some(ClusterMilestoneKind::Wins(_)))
-                }
+                ClusterMilestoneKind::GivesUp(ElectionReset::EpochTaken) => !matches!(
+                    last_election_step.get(&node),
+                    Some(ClusterMilestoneKind::Wins(_))
+                ),
                 ClusterMilestoneKind::Asks(_)
                 | ClusterMilestoneKind::Wins(_)
                 | ClusterMilestoneKind::Plans { .. } => {
-                    last.insert(by, milestone.what.clone());
+                    last_election_step.insert(node, milestone.what.clone());
                     true
                 }
                 // Two simultaneous reasons yield two log lines for one rescheduling.
                 ClusterMilestoneKind::Moves => {
-                    let before = moved.insert(by, milestone.at);
+                    let before = moved_at.insert(node, milestone.at);
                     before.is_none_or(|before| milestone.at - before > SAME_ITERATION)
                 }
                 ClusterMilestoneKind::Fails(_)
@@ -252,11 +259,11 @@ impl ClusterHistory {
                 | ClusterMilestoneKind::GoesOn
                 | ClusterMilestoneKind::StartsOver => true,
                 ClusterMilestoneKind::Promoted => {
-                    replicas.remove(&by);
+                    replicas.remove(&node);
                     true
                 }
                 // A restarted replica logs this too, twice.
-                ClusterMilestoneKind::Demoted => replicas.insert(by),
+                ClusterMilestoneKind::Demoted => replicas.insert(node),
             }
         });
     }

@@ -26,6 +26,7 @@ fn logged_milestone(
         Some(NodeLogEvent::Replication(event)) => return Ok(replication_milestone(event)),
         Some(NodeLogEvent::Cluster(event)) => event,
     };
+
     let name = |peer: NodeMention<'_>| peer.resolve(|id| ids.get(id).cloned()).ok_or(UnparsedLine);
     Ok(Some(match event {
         Logged::StateChanged { is_ok: true } => Kind::Up,
@@ -110,11 +111,13 @@ impl ClusterHistory {
             ..ClusterHistory::default()
         };
         let (ids, slots) = history.read_topology(recording, &name_of);
+
         let mut unparsed = Vec::new();
         let mut served = ShardWriteTimes::new(&slots);
         history.end = Millis::INFINITY;
-        let mut asked = false;
-        let mut had: BTreeSet<(String, String)> = BTreeSet::new();
+        let mut awaits_failover_reply = false;
+        // The pairs of a node and a peer that it currently sees with slots.
+        let mut known_owners: BTreeSet<(String, String)> = BTreeSet::new();
         for line in recording {
             let at = line.t - since;
             let node = name_of(&line.who);
@@ -137,7 +140,7 @@ impl ClusterHistory {
                     }
                 }
                 RecordedEvent::Nodes { d } => {
-                    for (peer, ClusterNodesEntry(flags, _, _, _, own_slots)) in d {
+                    for (peer, ClusterNodesEntry(flags, _, _, _, peer_slots)) in d {
                         let peer = name_of(peer);
                         if at > 0.0 {
                             record(if flags.contains("fail") {
@@ -147,9 +150,9 @@ impl ClusterHistory {
                             });
                         }
                         let pair = (node.clone(), peer.clone());
-                        if own_slots.is_empty() {
-                            had.remove(&pair);
-                        } else if had.insert(pair) && at > 0.0 {
+                        if peer_slots.is_empty() {
+                            known_owners.remove(&pair);
+                        } else if known_owners.insert(pair) && at > 0.0 {
                             record(ClusterMilestoneKind::Learns(peer));
                         }
                     }
@@ -164,9 +167,11 @@ impl ClusterHistory {
                     }
                 }
                 RecordedEvent::Tx { cmd, .. } if line.who == "admin" => {
-                    asked = cmd.starts_with("CLUSTER FAILOVER") && at >= 0.0;
+                    awaits_failover_reply = cmd.starts_with("CLUSTER FAILOVER") && at >= 0.0;
                 }
-                RecordedEvent::Rx { node, reply } if line.who == "admin" && asked => {
+                RecordedEvent::Rx { node, reply }
+                    if line.who == "admin" && awaits_failover_reply =>
+                {
                     let reply = reply.as_str().unwrap_or_default().to_owned();
                     history.replies.push((name_of(node), reply));
                 }
@@ -177,6 +182,7 @@ impl ClusterHistory {
                 _ => {}
             }
         }
+
         history.outages = served.longest_outages(&history.nodes);
         history.normalize();
         (history, unparsed)
@@ -223,6 +229,7 @@ impl ClusterHistory {
         else {
             return;
         };
+
         let verb = command_label(kind, cmd);
         let redirects = hops
             .iter()
@@ -235,6 +242,7 @@ impl ClusterHistory {
         let describe = |(by, text): (&String, &str)| (name_of(by), describe_reply(&verb, text));
         let replies = redirects.chain(errors).chain(last);
         self.words.extend(replies.map(describe));
+
         // A recording may omit failed attempts, and then the chain length is unknown.
         if errs.len() as u32 == *nerr {
             self.redirects = self.redirects.max(longest_chain(hops, errs));

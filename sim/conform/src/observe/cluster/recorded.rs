@@ -53,7 +53,8 @@ pub fn compare_recordings(
     recordings: &[Vec<RecordingFileLine>],
     behaviour: &'static Behaviour,
 ) -> Result<Vec<ComparedAspect>, RecordingError> {
-    let (mut recorded, mut model) = (Vec::new(), Vec::new());
+    let mut recorded = Vec::new();
+    let mut model = Vec::new();
     for (index, recording) in (0..).zip(recordings) {
         let script = RecordedClusterScenario::of(recording)?;
         if !script.is_complete {

@@ -65,6 +65,7 @@ impl RecordedClusterScenario {
                 "a signal to a server, or the operator's CLUSTER FAILOVER",
             ));
         };
+
         let begins = begins.t;
         let lasts = end_time(recording).unwrap_or(0.0) - begins;
         let mut script = RecordedClusterScenario {
@@ -79,6 +80,7 @@ impl RecordedClusterScenario {
             timeout: 15_000.0,
             duration: lasts,
         };
+
         for (index, line) in recording.iter().enumerate() {
             script.read(recording, index, line.t >= paired);
         }
@@ -87,6 +89,8 @@ impl RecordedClusterScenario {
         Ok(script)
     }
 
+    /// Adds what the line at `index` says about the topology or the actions. `running` is true once
+    /// the servers are paired, so that their first start is not taken for an action.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read(&mut self, recording: &[RecordingFileLine], index: usize, running: bool) {
         let line = &recording[index];
@@ -100,7 +104,9 @@ impl RecordedClusterScenario {
                 ..
             } => {
                 let ranges = slots.iter().flat_map(|slots| slots.chunks_exact(2));
-                let ranges: Vec<String> = ranges.map(|r| format!("{}-{}", r[0], r[1])).collect();
+                let ranges: Vec<String> = ranges
+                    .map(|ends| format!("{}-{}", ends[0], ends[1]))
+                    .collect();
                 self.nodes.push(match primary {
                     Some(primary) => json!({
                         "name": node.to_lowercase(), "replica_of": primary.to_lowercase(),
@@ -212,18 +218,21 @@ impl RecordedClusterScenario {
     /// Infers the servers' configuration from their behaviour. For example, a node that reports
     /// `cluster_state:ok` while slots have failed does not require full coverage.
     fn configure(&mut self, recording: &[RecordingFileLine]) {
-        let mut known: BTreeMap<&str, BTreeMap<&str, &Value>> = BTreeMap::new();
-        let mut partly = false;
+        let mut latest_info: BTreeMap<&str, BTreeMap<&str, &Value>> = BTreeMap::new();
+        let mut serves_partial_coverage = false;
         for line in recording {
             let RecordedEvent::ClusterInfo { d } = &line.event else {
                 continue;
             };
-            let info = known.entry(&line.who).or_default();
+            let info = latest_info.entry(&line.who).or_default();
             info.extend(d.iter().map(|(field, value)| (field.as_str(), value)));
-            let is = |field: &str, value: &str| info.get(field).is_some_and(|v| **v == value);
-            partly |= is("cluster_state", "ok") && !is("cluster_slots_fail", "0");
+            let is =
+                |field: &str, value: &str| info.get(field).is_some_and(|known| **known == value);
+            serves_partial_coverage |= is("cluster_state", "ok") && !is("cluster_slots_fail", "0");
         }
-        let starts = recording.iter().filter_map(|line| {
+
+        // The boot time is the longest time from a restart to the node's first reply to a poll.
+        let boot_times = recording.iter().filter_map(|line| {
             let RecordedEvent::Start { node, .. } = &line.event else {
                 return None;
             };
@@ -238,10 +247,11 @@ impl RecordedClusterScenario {
             let first = recording.iter().find(answers)?;
             (line.t > self.begins).then_some(first.t - line.t)
         });
-        let boot = starts.reduce(Millis::max).unwrap_or(BOOT);
+        let boot = boot_times.reduce(Millis::max).unwrap_or(BOOT);
+
         self.config = json!({
             "cluster-node-timeout": format_millis(self.timeout),
-            "cluster-require-full-coverage": !partly,
+            "cluster-require-full-coverage": !serves_partial_coverage,
             "persistence": "none",
             "boot": format_millis(boot),
         });
@@ -268,14 +278,13 @@ impl RecordedClusterScenario {
             slowest = slowest.max(*delay);
             paths.push(json!({"from": "bus", "to": to, "latency": format_millis(delay + LATENCY)}));
         }
+
         if run % 2 == 1 {
             let names = self.nodes.iter().map(|node| node["name"].as_str());
             let names: Vec<&str> = names.flatten().collect();
             let to = names.get(run as usize / 2 % (names.len() + 1));
-            let (least, most) = (
-                format_millis(slowest + LATENCY),
-                format_millis(slowest + NODES_CONF_WRITE),
-            );
+            let least = format_millis(slowest + LATENCY);
+            let most = format_millis(slowest + NODES_CONF_WRITE);
             paths.push(json!({
                 "from": "bus",
                 "to": to.map_or("bus".to_owned(), |node| format!("{node}@bus")),
@@ -338,48 +347,27 @@ fn is_action(line: &RecordingFileLine) -> bool {
     matches!(line.event, RecordedEvent::Signal { .. })
 }
 
+/// The commands of one recorded client, in summary.
+struct RecordedClientStats<'a> {
+    readonly: bool,
+    /// The nodes to which it sent a command first.
+    starts: BTreeSet<&'a str>,
+    redirected: usize,
+    commands: usize,
+    /// The pause before each command, which is NaN for the first.
+    think_times: Vec<Millis>,
+    /// The end of its latest command.
+    last: Millis,
+}
+
 /// Returns client groups that imitate the recorded clients. A client that stays where it was served
 /// becomes a closed-loop group. A client that sends every command to the same node first becomes
 /// one one-shot client for each command.
 fn client_groups(recording: &[RecordingFileLine], begins: Millis, end: Millis) -> Vec<Value> {
-    struct RecordedClientStats<'a> {
-        readonly: bool,
-        starts: BTreeSet<&'a str>,
-        redirected: usize,
-        commands: usize,
-        think_times: Vec<Millis>,
-        last: Millis,
-    }
-    let mut known: BTreeMap<&str, RecordedClientStats<'_>> = BTreeMap::new();
-    for line in recording {
-        let RecordedEvent::Op {
-            kind,
-            start,
-            t0,
-            lat,
-            red,
-            ..
-        } = &line.event
-        else {
-            continue;
-        };
-        if line.t < begins || line.t > end {
-            continue;
-        }
-        let client = known.entry(&line.who).or_insert(RecordedClientStats {
-            readonly: kind.ends_with("+ro"),
-            starts: BTreeSet::new(),
-            redirected: 0,
-            commands: 0,
-            think_times: Vec::new(),
-            last: Millis::NAN,
-        });
-        client.starts.insert(start);
-        client.redirected += usize::from(*red > 0);
-        client.commands += 1;
-        client.think_times.push(t0 - client.last);
-        client.last = t0 + lat;
-    }
+    let groups = client_stats(recording, begins, end)
+        .into_iter()
+        .map(|(name, client)| client_group(name, client));
+
     // After a failure, a recorded client continues at any node.
     let nodes = recording.iter().filter_map(|line| {
         let RecordedEvent::Node { node, .. } = &line.event else {
@@ -395,46 +383,92 @@ fn client_groups(recording: &[RecordingFileLine], begins: Millis, end: Millis) -
         "policy": one_shot_policy(),
         "workload": {"keys": 1, "own_keys": true, "commands": 1},
     });
-    let groups = known.into_iter().map(|(name, mut client)| {
-        client.think_times.retain(|time| !time.is_nan());
-        let think = min_median_max(&client.think_times).map(|[_, median, _]| median);
-        let first = client
-            .starts
-            .first()
-            .map_or(String::new(), |node| node.to_lowercase());
-        let always_there = client.starts.len() == 1;
-        if always_there && (client.readonly || client.redirected > 0) {
-            let mix = if client.readonly {
-                json!({"get": 1})
-            } else {
-                json!({"get": 1, "set": 1})
-            };
-            json!({
-                "name": name,
-                "count": client.commands.clamp(1, MAX_ARRIVALS),
-                "start": first,
-                "arrive": {"from": -100.0},
-                "readonly": client.readonly,
-                "policy": one_shot_policy(),
-                "workload": {"keys": 1, "own_keys": true, "commands": 1, "mix": mix},
-            })
-        } else {
-            let think = think.unwrap_or(20.0).max(0.5);
-            json!({
-                "name": name,
-                // Each client has one key, so several are needed to cover whichever slots fail.
-                "count": if think < BUSY_THINK_TIME { 1 } else { 6 },
-                "start": first,
-                "policy": {"preset": "warm-cluster", "command_timeout": "1s"},
-                "workload": {
-                    "keys": 1,
-                    "own_keys": true,
-                    "pace": {"closed": {"workers": 1, "think": format_millis(think)}},
-                },
-            })
-        }
-    });
     groups.chain([anywhere]).collect()
+}
+
+/// Sums up the commands that were recorded from `begins` to `end`, by client.
+fn client_stats(
+    recording: &[RecordingFileLine],
+    begins: Millis,
+    end: Millis,
+) -> BTreeMap<&str, RecordedClientStats<'_>> {
+    let mut clients = BTreeMap::new();
+    for line in recording {
+        let RecordedEvent::Op {
+            kind,
+            start,
+            t0,
+            lat,
+            red,
+            ..
+        } = &line.event
+        else {
+            continue;
+        };
+        if line.t < begins || line.t > end {
+            continue;
+        }
+
+        let client = clients
+            .entry(line.who.as_str())
+            .or_insert(RecordedClientStats {
+                readonly: kind.ends_with("+ro"),
+                starts: BTreeSet::new(),
+                redirected: 0,
+                commands: 0,
+                think_times: Vec::new(),
+                last: Millis::NAN,
+            });
+        client.starts.insert(start);
+        client.redirected += usize::from(*red > 0);
+        client.commands += 1;
+        client.think_times.push(t0 - client.last);
+        client.last = t0 + lat;
+    }
+
+    clients
+}
+
+/// Returns the group that imitates one recorded client.
+fn client_group(name: &str, mut client: RecordedClientStats<'_>) -> Value {
+    let first = client
+        .starts
+        .first()
+        .map_or(String::new(), |node| node.to_lowercase());
+
+    let has_fixed_start = client.starts.len() == 1;
+    if has_fixed_start && (client.readonly || client.redirected > 0) {
+        let mix = if client.readonly {
+            json!({"get": 1})
+        } else {
+            json!({"get": 1, "set": 1})
+        };
+        return json!({
+            "name": name,
+            "count": client.commands.clamp(1, MAX_ARRIVALS),
+            "start": first,
+            "arrive": {"from": -100.0},
+            "readonly": client.readonly,
+            "policy": one_shot_policy(),
+            "workload": {"keys": 1, "own_keys": true, "commands": 1, "mix": mix},
+        });
+    }
+
+    client.think_times.retain(|time| !time.is_nan());
+    let median = min_median_max(&client.think_times).map(|[_, median, _]| median);
+    let think = median.unwrap_or(20.0).max(0.5);
+    json!({
+        "name": name,
+        // Each client has one key, so several are needed to cover whichever slots fail.
+        "count": if think < BUSY_THINK_TIME { 1 } else { 6 },
+        "start": first,
+        "policy": {"preset": "warm-cluster", "command_timeout": "1s"},
+        "workload": {
+            "keys": 1,
+            "own_keys": true,
+            "pace": {"closed": {"workers": 1, "think": format_millis(think)}},
+        },
+    })
 }
 
 /// Returns the policy of a client that follows redirects and never retries.

@@ -68,14 +68,25 @@ impl ClusterHistory {
             ..ClusterHistory::default()
         };
         for (node, entry) in (0..).map(NodeId).zip(&plan.nodes) {
-            (history.nodes).insert(name_of(node), entry.replica_of.map(name_of));
+            history
+                .nodes
+                .insert(name_of(node), entry.replica_of.map(name_of));
         }
+
         let owners = plan.cluster.iter().flat_map(|cluster| &cluster.slots);
         let mut slots = Vec::new();
         for (node, ranges) in (0..).map(NodeId).zip(owners) {
-            slots.extend(ranges.iter().map(|(a, b)| ((a.0, b.0), name_of(node))));
+            slots.extend(
+                ranges
+                    .iter()
+                    .map(|(first, last)| ((first.0, last.0), name_of(node))),
+            );
         }
-        let keys_per_tag = plan.cluster.as_ref().map_or(1, |c| c.keys_per_tag);
+        let keys_per_tag = plan
+            .cluster
+            .as_ref()
+            .map_or(1, |cluster| cluster.keys_per_tag);
+
         let mut served = ShardWriteTimes::new(&slots);
         let mut open = BTreeMap::new();
         let mut traced = TracedNodeStates::default();
@@ -84,12 +95,15 @@ impl ClusterHistory {
             #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match record.event {
                 Event::Node(node, event) => {
-                    let what = history.read_server_event(plan, &mut traced, at, node, event);
-                    history.milestones.extend(what.map(|what| ClusterNodeEvent {
-                        at,
-                        node: name_of(node),
-                        what,
-                    }));
+                    if let Some(what) =
+                        history.read_server_event(plan, &mut traced, at, node, event)
+                    {
+                        history.milestones.push(ClusterNodeEvent {
+                            at,
+                            node: name_of(node),
+                            what,
+                        });
+                    }
                 }
                 Event::Client(
                     client,
@@ -110,6 +124,7 @@ impl ClusterHistory {
                 }
                 Event::Client(client, ClientEvent::Hop { command, .. }) => {
                     if let Some(entry) = open.get_mut(&(client, command)) {
+                        // Count the redirects in a row. A long pause begins a new chain.
                         entry.row = if at - entry.hop > MAX_CHAIN_GAP {
                             1
                         } else {
@@ -137,6 +152,7 @@ impl ClusterHistory {
                 _ => {}
             }
         }
+
         history.milestones.retain(|milestone| milestone.at >= 0.0);
         history.outages = served.longest_outages(&history.nodes);
         history.normalize();
@@ -172,11 +188,11 @@ impl ClusterHistory {
                 milestone_of(node, event, &name_of)
             }
             ServerEvent::Role { role, .. } => {
-                let first = match plan.nodes[usize::from(node.0)].replica_of {
+                let initial_role = match plan.nodes[usize::from(node.0)].replica_of {
                     Some(_) => Role::Replica,
                     None => Role::Primary,
                 };
-                let before = traced.roles.insert(node, role).unwrap_or(first);
+                let before = traced.roles.insert(node, role).unwrap_or(initial_role);
                 (before != role).then_some(match role {
                     Role::Primary => ClusterMilestoneKind::Promoted,
                     Role::Replica => ClusterMilestoneKind::Demoted,

@@ -14,7 +14,8 @@ impl PhaseOrCountMetricKey {
                 format!("{}: time spent in each state", plan.node_name(*node))
             }
             PhaseOrCountMetricKey::Tries(from, to) => {
-                let (from, to) = (plan.node_name(*from), plan.node_name(*to));
+                let from = plan.node_name(*from);
+                let to = plan.node_name(*to);
                 format!("{from} to {to}: number of handshakes")
             }
             PhaseOrCountMetricKey::Clients(group, _) => {
@@ -47,7 +48,9 @@ impl MetricComparison<'_> {
             }
             _ => format!("p < {MIN_P_VALUE}"),
         };
-        let (name, model) = (self.metric.name(), self.metric.describe(&self.model));
+
+        let name = self.metric.name();
+        let model = self.metric.describe(&self.model);
         let real = format!("{name}: {}", self.metric.describe(&self.real));
         mismatch_at(0.0, real, format!("{model}, {p_value}"))
     }
@@ -90,8 +93,10 @@ impl PhaseOrCountMetricKey {
 fn format_range(mut values: Vec<u64>, per: u64, unit: &str) -> String {
     values.sort_unstable();
     let scaled = |value: Option<&u64>| value.map_or(0, |value| value / per);
-    let (least, most) = (scaled(values.first()), scaled(values.last()));
+    let least = scaled(values.first());
+    let most = scaled(values.last());
     let median = scaled(values.get(values.len() / 2));
+
     if least == most {
         format!("{least}{unit} each time")
     } else {

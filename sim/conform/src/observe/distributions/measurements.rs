@@ -60,29 +60,33 @@ impl PhaseTimesAndCounts {
                 .entry(PhaseOrCountMetricKey::Tries(*from, *to))
                 .or_default() += 1;
         }
+
         let mut count = |group, counter, count| {
             let metric = PhaseOrCountMetricKey::Clients(group, counter);
             *counts.entry(metric).or_default() += count;
         };
-        for ((group, _), often) in &observed.commands {
-            count(*group, ClientMetricKind::Redirects, often.redirects);
+        for ((group, _), stats) in &observed.commands {
+            count(*group, ClientMetricKind::Redirects, stats.redirects);
         }
         for (client, _) in observed.run().clients() {
             let failed = observed.run().client_state(client).failed;
             count(plan.group_of(client.0).0, ClientMetricKind::Errors, failed);
         }
+
+        // Measure the phases once for each threshold of brief phases. A node's phases in one state
+        // are numbered, so that each is compared with its counterpart in other runs.
         let values = BRIEF.map(|brief| {
             let mut values = counts.clone();
             for (node, states) in (0..).map(NodeId).zip(&observed.states) {
-                let mut times: BTreeMap<&str, u32> = BTreeMap::new();
+                let mut occurrences: BTreeMap<&str, u32> = BTreeMap::new();
                 for (state, lasts) in
                     phases(states, observed.begins_at..plan.limits.load_until, brief)
                 {
                     if state != NOT_RUNNING {
-                        let time = times.entry(state).or_default();
-                        *time += 1;
+                        let occurrence = occurrences.entry(state).or_default();
+                        *occurrence += 1;
                         values.insert(
-                            PhaseOrCountMetricKey::Phase(node, state.to_owned(), *time),
+                            PhaseOrCountMetricKey::Phase(node, state.to_owned(), *occurrence),
                             lasts,
                         );
                     }
@@ -90,6 +94,8 @@ impl PhaseTimesAndCounts {
             }
             values
         });
+
+        // Each start of a process adds to the uncertainty of the times.
         let states = observed.states.iter().flatten();
         let starts = states.filter(|(_, state)| state == NOT_RUNNING).count();
         PhaseTimesAndCounts {

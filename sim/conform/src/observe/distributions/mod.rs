@@ -85,6 +85,7 @@ struct MetricComparison<'a> {
     probability: Option<f64>,
 }
 
+/// Tests each metric, with Holm's correction for their number, and groups the results into rows.
 fn compare_samples(
     plan: &Plan,
     real: &[PhaseTimesAndCounts],
@@ -93,18 +94,27 @@ fn compare_samples(
     let runs = real.iter().chain(model);
     let metrics = runs.flat_map(|run| run.values.iter().flat_map(BTreeMap::keys));
     let metrics: BTreeSet<&PhaseOrCountMetricKey> = metrics.collect();
-    let compared = metrics.into_iter().map(|one| one.compare(real, model));
+    let compared = metrics
+        .into_iter()
+        .map(|metric| metric.compare(real, model));
     let compared: Vec<MetricComparison<'_>> = compared.collect();
-    let p_values = compared.iter().filter_map(|one| one.probability);
+
+    let p_values = compared
+        .iter()
+        .filter_map(|comparison| comparison.probability);
     let limit = holm_threshold(p_values.collect(), LEVEL);
-    let what = |one: &MetricComparison<'_>| one.metric.row_title(plan);
-    let rows = compared.chunk_by(|one, next| what(one) == what(next));
-    let differs =
-        |one: &&MetricComparison<'_>| one.probability.is_some_and(|p_value| p_value <= limit);
+
+    let title = |comparison: &MetricComparison<'_>| comparison.metric.row_title(plan);
+    let rows = compared.chunk_by(|comparison, next| title(comparison) == title(next));
+    let differs = |comparison: &&MetricComparison<'_>| {
+        comparison
+            .probability
+            .is_some_and(|p_value| p_value <= limit)
+    };
     rows.map(|row| {
         let differing = row.iter().filter(differs);
         let differences = differing.map(MetricComparison::to_mismatch);
-        compared_aspect(what(&row[0]), row.len(), differences)
+        compared_aspect(title(&row[0]), row.len(), differences)
     })
     .collect()
 }
@@ -133,12 +143,13 @@ impl PhaseOrCountMetricKey {
         real: &[PhaseTimesAndCounts],
         model: &[PhaseTimesAndCounts],
     ) -> MetricComparison<'_> {
-        let latest = real
+        let largest_error = real
             .iter()
             .map(|run| run.timing_error)
             .max()
             .unwrap_or_default();
-        let [one, other] = [0, 1].map(|brief| {
+
+        let [first, second] = [0, 1].map(|brief| {
             let value =
                 |run: &PhaseTimesAndCounts| run.values[brief].get(self).copied().unwrap_or(0);
             let values =
@@ -147,10 +158,14 @@ impl PhaseOrCountMetricKey {
                 .iter()
                 .map(|run| self.measurement_bounds(value(run), run.timing_error));
             let ranges: Vec<MeasurementWithBounds> = ranges.collect();
-            let (real, model) = (values(real), values(model));
+            let real = values(real);
+            let model = values(model);
+
+            // Values that differ by no more than the timing error leave nothing to test.
             let all = || real.iter().chain(&model).copied();
-            let (least, most) = (all().min().unwrap_or(0), all().max().unwrap_or(0));
-            let varies = most > self.measurement_bounds(least, latest).upper_bound;
+            let least = all().min().unwrap_or(0);
+            let most = all().max().unwrap_or(0);
+            let varies = most > self.measurement_bounds(least, largest_error).upper_bound;
             MetricComparison {
                 metric: self,
                 probability: varies.then(|| p_value(&ranges, &model)),
@@ -158,12 +173,13 @@ impl PhaseOrCountMetricKey {
                 model,
             }
         });
+
         let p_value =
             |compared: &MetricComparison<'_>| compared.probability.unwrap_or(f64::INFINITY);
-        if p_value(&one) < p_value(&other) {
-            other
+        if p_value(&first) < p_value(&second) {
+            second
         } else {
-            one
+            first
         }
     }
 }

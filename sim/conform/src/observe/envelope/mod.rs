@@ -130,54 +130,72 @@ impl ReferenceModelRuns {
         self.runs.iter().map(|run| &run.observed)
     }
 
+    /// Simulates further seeds until there are `seeds` runs.
     fn grow(&mut self, seeds: u64) {
         for seed in self.seeds()..seeds {
-            let mut begins = self.begins_at;
-            let mut plan = self.plan.clone();
-            if seed >= self.exact_seeds {
-                let (late, idle) = with_jitter(&self.plan, seed);
-                begins += idle;
-                plan = Arc::new(late);
-                self.runner = ScenarioRunner::new(plan.clone(), self.behaviour);
-            }
-            let mut observer = ModelRunTraceSink {
-                observed: ObservedRun::new(&self.plan, begins),
-                tolerant: Checks::new(&self.tolerant, is_polled),
-                cluster_trace: plan.cluster.as_ref().map(|_| ClusterTraceSink::default()),
-                sentinel_trace: plan.sentinel.as_ref().map(|_| SentinelTraceSink::default()),
-            };
-            let report = self.runner.run(seed, &mut observer);
-            if let Some(trace) = &observer.cluster_trace {
-                let history = cluster::model_history(&plan, begins, seed, trace);
-                self.cluster_histories.push(history);
-            }
-            if let Some(trace) = &observer.sentinel_trace {
-                let history = SentinelHistory::from_trace(&plan, begins, &trace.0);
-                self.sentinel_histories.push(history);
-            }
-            let (mut observed, mut tolerant) = (observer.observed, observer.tolerant);
-            observed.end();
-            tolerant.end(&RunEnd {
-                at: Time(report.virtual_ns),
-                healed_at: self.plan.limits.heal_at,
-                nodes: Vec::new(),
-                unfinished: Vec::new(),
-            });
-            let total = |check: CheckId| report.findings_total.get(check.name()).copied();
-            let all = CheckId::ALL.into_iter();
-            let totals: BTreeMap<_, _> = all.filter_map(|c| Some((c, total(c)?))).collect();
-            let robust = |check: &CheckId| {
-                // Later writes to the same keys can hide a lost write in a live run.
-                let hidden = *check == CheckId::LostWrite;
-                !hidden && (!is_polled(*check) || tolerant.total(*check) > 0)
-            };
-            self.runs.push(ModelRunResult {
-                observed,
-                robust: totals.keys().copied().filter(robust).collect(),
-                totals,
-                untriggered_items: self.runner.missed().collect(),
-            });
+            self.add_run(seed);
         }
+    }
+
+    /// Simulates one seed, and keeps what a live run can be compared with.
+    fn add_run(&mut self, seed: u64) {
+        // The first seeds run the plan as it is, and the others with the jitter of a live run.
+        let mut begins = self.begins_at;
+        let mut plan = self.plan.clone();
+        if seed >= self.exact_seeds {
+            let (jittered, idle) = with_jitter(&self.plan, seed);
+            begins += idle;
+            plan = Arc::new(jittered);
+            self.runner = ScenarioRunner::new(plan.clone(), self.behaviour);
+        }
+
+        let mut observer = ModelRunTraceSink {
+            observed: ObservedRun::new(&self.plan, begins),
+            tolerant: Checks::new(&self.tolerant, is_polled),
+            cluster_trace: plan.cluster.as_ref().map(|_| ClusterTraceSink::default()),
+            sentinel_trace: plan.sentinel.as_ref().map(|_| SentinelTraceSink::default()),
+        };
+        let report = self.runner.run(seed, &mut observer);
+
+        if let Some(trace) = &observer.cluster_trace {
+            let history = cluster::model_history(&plan, begins, seed, trace);
+            self.cluster_histories.push(history);
+        }
+        if let Some(trace) = &observer.sentinel_trace {
+            let history = SentinelHistory::from_trace(&plan, begins, &trace.0);
+            self.sentinel_histories.push(history);
+        }
+
+        let ModelRunTraceSink {
+            mut observed,
+            mut tolerant,
+            ..
+        } = observer;
+        observed.end();
+        tolerant.end(&RunEnd {
+            at: Time(report.virtual_ns),
+            healed_at: self.plan.limits.heal_at,
+            nodes: Vec::new(),
+            unfinished: Vec::new(),
+        });
+
+        let total = |check: CheckId| report.findings_total.get(check.name()).copied();
+        let totals: BTreeMap<_, _> = CheckId::ALL
+            .into_iter()
+            .filter_map(|check| Some((check, total(check)?)))
+            .collect();
+        // A finding is robust if a live run would have to show it too.
+        let is_robust = |check: &CheckId| {
+            // Later writes to the same keys can hide a lost write in a live run.
+            let may_be_hidden = *check == CheckId::LostWrite;
+            !may_be_hidden && (!is_polled(*check) || tolerant.total(*check) > 0)
+        };
+        self.runs.push(ModelRunResult {
+            observed,
+            robust: totals.keys().copied().filter(is_robust).collect(),
+            totals,
+            untriggered_items: self.runner.missed().collect(),
+        });
     }
 
     /// Compares a live run with the model's runs, adding seeds while a difference remains. `missed`
@@ -305,12 +323,15 @@ impl ReferenceModelRuns {
     }
 
     fn compare_final_states(&self, live: &ObservedRun) -> ComparedAspect {
-        let words = |observed: &ObservedRun| {
+        let describe = |observed: &ObservedRun| {
             let states = self.plan.nodes.iter().zip(observed.last_states());
-            Vec::from_iter(states.map(|(node, state)| format!("{} {state}", node.name))).join("; ")
+            let states: Vec<_> = states
+                .map(|(node, state)| format!("{} {state}", node.name))
+                .collect();
+            states.join("; ")
         };
-        let model = ModelValuesByFact::of(self.observed_runs().map(|run| [words(run)]));
-        let differences = model.value_difference(0.0, words(live));
+        let model = ModelValuesByFact::of(self.observed_runs().map(|run| [describe(run)]));
+        let differences = model.value_difference(0.0, describe(live));
         compared_aspect("final node states", self.plan.nodes.len(), differences)
     }
 
@@ -336,19 +357,24 @@ impl ReferenceModelRuns {
             }
             entries
         };
+
         let real = entries(live);
         let runs: Vec<BTreeMap<String, Time>> = self.observed_runs().map(entries).collect();
         let model = ModelValuesByFact::of(runs.iter().map(|run| run.keys().cloned()));
         if real.is_empty() && model.facts_of_some_run().next().is_none() {
             return None;
         }
-        let begins = |text: &str, whole: &str| {
+
+        let is_prefix = |text: &str, whole: &str| {
             let rest = whole.strip_prefix(text);
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(','))
         };
         let mut differences = Vec::new();
         for (text, at) in &real {
-            if !model.facts_of_some_run().any(|whole| begins(text, whole)) {
+            if !model
+                .facts_of_some_run()
+                .any(|whole| is_prefix(text, whole))
+            {
                 differences.push(mismatch_at(
                     to_millis(*at),
                     text,
@@ -356,13 +382,17 @@ impl ReferenceModelRuns {
                 ));
             }
         }
+
+        // Conversely, the live run must show each handshake that every model run has.
         for (text, _) in model.facts_of_every_run() {
-            if !all_longer(&runs, text) && !real.keys().any(|whole| begins(text, whole)) {
+            if !all_longer(&runs, text) && !real.keys().any(|whole| is_prefix(text, whole)) {
                 let real = ModelValuesByFact::of([real.keys().cloned()]).describe_alternatives();
                 differences.push(mismatch_at(0.0, real, text));
             }
         }
-        let (from, to) = (self.name(from), self.name(to));
+
+        let from = self.name(from);
+        let to = self.name(to);
         let what = format!("{from} to {to}: handshake, in order");
         Some(compared_aspect(what, real.len(), differences))
     }
@@ -391,17 +421,22 @@ impl ReferenceModelRuns {
         compared_aspect(what, total as usize, differences)
     }
 
+    /// Compares each check's findings. Some model run must share a live finding, and the live run
+    /// must share a finding that is robust in every model run.
     fn compare_findings(&self, findings: &LiveFindings) -> Vec<ComparedAspect> {
-        let mut found = Vec::new();
+        let mut aspects = Vec::new();
         let observed = |check: &CheckId| check_live_support(*check).is_ok();
         let possible =
             ModelValuesByFact::of(self.runs.iter().map(|run| run.totals.keys().copied()));
         let robust = ModelValuesByFact::of(self.runs.iter().map(|run| run.robust.iter().copied()));
+
         for check in CheckId::ALL.into_iter().filter(observed) {
-            let (with, runs) = (possible.runs_with(&check), self.seeds());
+            let with = possible.runs_with(&check);
+            let runs = self.seeds();
             let real = findings.totals.get(&check).copied().unwrap_or(0);
-            let differs = (real > 0 && with == 0) || (real == 0 && robust.every_run_has(&check));
-            let differences = differs.then(|| {
+            let is_unexpected = real > 0 && with == 0;
+            let is_missing = real == 0 && robust.every_run_has(&check);
+            let differences = (is_unexpected || is_missing).then(|| {
                 let model = format!("findings in {with} of {runs} runs");
                 let mut all = findings.found.iter();
                 let Some(first) = all.find(|found| found.cause.check() == check) else {
@@ -411,9 +446,9 @@ impl ReferenceModelRuns {
                 mismatch_at(to_millis(first.at), real, model)
             });
             let what = format!("check {}", check.name());
-            found.push(compared_aspect(what, 1, differences));
+            aspects.push(compared_aspect(what, 1, differences));
         }
-        found
+        aspects
     }
 }
 

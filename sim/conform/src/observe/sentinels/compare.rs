@@ -60,29 +60,32 @@ pub fn compare_distributions(
     recorded: &[SentinelHistory],
     model: &[SentinelHistory],
 ) -> Vec<ComparedAspect> {
-    let compared = |of: SentinelMilestone| {
+    let compared = |milestone: SentinelMilestone| {
         let times = |runs: &[SentinelHistory]| -> Vec<Millis> {
-            runs.iter().filter_map(|run| run.time(of)).collect()
+            runs.iter().filter_map(|run| run.time(milestone)).collect()
         };
-        let (real, in_model) = (times(recorded), times(model));
+        let real = times(recorded);
+        let in_model = times(model);
         if 2 * real.len() < recorded.len() {
             return None;
         }
+
         let p_value = if in_model.is_empty() {
             0.0
         } else {
             kuiper_p_value(&real, &in_model, SLACK)
         };
+
         let describe = |times: &[Millis]| match min_median_max(times) {
             Some([first, median, last]) => format!("{median:.0} ms ({first:.0} to {last:.0})"),
             None => "never".to_owned(),
         };
-        let differences = p_value < SIGNIFICANCE;
-        let differences =
-            differences.then(|| mismatch_at(0.0, describe(&real), describe(&in_model)));
-        let what = format!("{} recordings: {}", real.len(), of.name());
+        let differs = p_value < SIGNIFICANCE;
+        let differences = differs.then(|| mismatch_at(0.0, describe(&real), describe(&in_model)));
+        let what = format!("{} recordings: {}", real.len(), milestone.name());
         Some(compared_aspect(what, real.len(), differences))
     };
+
     SentinelMilestone::ALL
         .into_iter()
         .filter_map(compared)

@@ -36,14 +36,17 @@ pub struct ClientOutcomeHistory {
 impl ClientOutcomeHistory {
     /// Returns the end of the longest gap between successful commands, if it exceeds `pause`.
     pub fn served_again(&self, pause: Millis) -> Option<Millis> {
-        let mut longest = (pause, None);
+        let mut longest_gap = pause;
+        let mut gap_end = None;
         for pair in self.served.windows(2) {
-            let (before, after) = (pair[0].0, pair[1].0);
-            if after > 0.0 && after - before > longest.0 {
-                longest = (after - before, Some(after));
+            let (before, _) = pair[0];
+            let (after, _) = pair[1];
+            if after > 0.0 && after - before > longest_gap {
+                longest_gap = after - before;
+                gap_end = Some(after);
             }
         }
-        longest.1
+        gap_end
     }
 
     /// Returns the time at which a node other than the old primary first served the client.
@@ -139,11 +142,12 @@ impl SentinelHistory {
     /// Returns the time of a milestone, if the run reached it.
     pub fn time(&self, of: SentinelMilestone) -> Option<Millis> {
         let first = |what: SentinelEvent, about: Option<&str>| {
-            let mut said = self.said.iter();
-            let found = said
-                .find(|said| said.what == what && about.is_none_or(|about| said.about == about));
-            found.map(|said| said.at)
+            let is_wanted = |entry: &&SentinelLogEntry| {
+                entry.what == what && about.is_none_or(|about| entry.about == about)
+            };
+            self.said.iter().find(is_wanted).map(|entry| entry.at)
         };
+
         match of {
             SentinelMilestone::Down => first(SentinelEvent::Down, Some(&self.primary)),
             SentinelMilestone::ObjectivelyDown => first(SentinelEvent::ObjectivelyDown, None),
@@ -153,8 +157,9 @@ impl SentinelHistory {
             SentinelMilestone::Promoted => first(SentinelEvent::Promoted, None),
             SentinelMilestone::FirstSwitch => first(SentinelEvent::SwitchPrimary, None),
             SentinelMilestone::LastSwitch => {
-                let switches = |said: &&SentinelLogEntry| said.what == SentinelEvent::SwitchPrimary;
-                self.said.iter().rfind(switches).map(|said| said.at)
+                let switches =
+                    |entry: &&SentinelLogEntry| entry.what == SentinelEvent::SwitchPrimary;
+                self.said.iter().rfind(switches).map(|entry| entry.at)
             }
             SentinelMilestone::Converted => {
                 first(SentinelEvent::ConvertToReplica, Some(&self.primary))
@@ -162,9 +167,10 @@ impl SentinelHistory {
             SentinelMilestone::Fixed => first(SentinelEvent::FixReplica, None),
             SentinelMilestone::ServedAgain => {
                 let clients = self.clients.iter();
-                let own = clients.filter(|(name, _)| !LIBRARIES.contains(&name.as_str()));
+                let plain_clients = clients.filter(|(name, _)| !LIBRARIES.contains(&name.as_str()));
                 let pause = MIN_OUTAGE + 2.0 * self.late;
-                own.filter_map(|(_, client)| client.served_again(pause))
+                plain_clients
+                    .filter_map(|(_, client)| client.served_again(pause))
                     .reduce(Millis::max)
             }
         }
@@ -181,36 +187,42 @@ impl SentinelHistory {
     pub(super) fn by_role(&self) -> Vec<(String, Millis)> {
         let mut times: BTreeMap<(String, String), u32> = BTreeMap::new();
         let promoted = self.first_about(SentinelEvent::Selected);
-        let elected = |said: &&SentinelLogEntry| said.what == SentinelEvent::ElectedLeader;
-        let leaders = BTreeSet::from_iter(self.said.iter().filter(elected).map(|said| &said.by));
-        let whom = |said: &SentinelLogEntry| match said.about.as_str() {
+        let elected = |entry: &&SentinelLogEntry| entry.what == SentinelEvent::ElectedLeader;
+        let leaders: BTreeSet<_> = self
+            .said
+            .iter()
+            .filter(elected)
+            .map(|entry| &entry.by)
+            .collect();
+
+        let subject_of = |entry: &SentinelLogEntry| match entry.about.as_str() {
             about if about == self.primary => "the old primary",
-            about if about == said.by => "itself",
+            about if about == entry.by => "itself",
             about if about.starts_with('s') => "another",
             about if Some(about) == promoted => "the selected replica",
             _ => "the other replica",
         };
-        let describe = |said: &SentinelLogEntry| {
-            let by = if leaders.contains(&said.by) {
+
+        let describe = |entry: &SentinelLogEntry| {
+            let by = if leaders.contains(&entry.by) {
                 "the leader"
             } else {
                 "another Sentinel"
             };
-            let key = format!("{by}: {} {}", said.what.name(), whom(said));
-            let nth = times.entry((said.by.clone(), key.clone())).or_default();
+            let key = format!("{by}: {} {}", entry.what.name(), subject_of(entry));
+            let nth = times.entry((entry.by.clone(), key.clone())).or_default();
             *nth += 1;
             let key = match *nth {
                 1 => key,
                 nth => format!("{key} ({nth}.)"),
             };
-            (key, said.at)
+            (key, entry.at)
         };
         self.said.iter().map(describe).collect()
     }
 
     fn first_about(&self, what: SentinelEvent) -> Option<&str> {
-        let mut said = self.said.iter();
-        let first = said.find(|said| said.what == what);
-        first.map(|said| said.about.as_str())
+        let first = self.said.iter().find(|entry| entry.what == what);
+        first.map(|entry| entry.about.as_str())
     }
 }

@@ -25,21 +25,20 @@ impl SentinelHistory {
             primary: "a".to_owned(),
             ..SentinelHistory::default()
         };
+
         let begins = script.began;
         for line in recording {
             let at = line.t - begins;
             match &line.event {
                 RecordedEvent::Log { line: text } if script.is_sentinel(&line.who) => {
-                    let by = line.who.clone();
-                    let said = script.names.parse_event(text);
-                    history
-                        .said
-                        .extend(said.map(|(what, about)| SentinelLogEntry {
+                    if let Some((what, about)) = script.names.parse_event(text) {
+                        history.said.push(SentinelLogEntry {
                             at,
-                            about: about.unwrap_or_else(|| by.clone()),
-                            by,
+                            about: about.unwrap_or_else(|| line.who.clone()),
+                            by: line.who.clone(),
                             what,
-                        }));
+                        });
+                    }
                 }
                 RecordedEvent::Op { last, node, .. } if script.is_client(&line.who) => {
                     let is_error = last.as_str().is_some_and(|reply| reply.starts_with('-'));
@@ -59,8 +58,9 @@ impl SentinelHistory {
                 _ => {}
             }
         }
+
         // Events after the last command or the count of lost writes belong to the teardown.
-        let ends = |event: &RecordedEvent| {
+        let is_from_client = |event: &RecordedEvent| {
             matches!(
                 event,
                 RecordedEvent::Op { .. }
@@ -69,11 +69,15 @@ impl SentinelHistory {
                     | RecordedEvent::Lost { .. }
             )
         };
-        let last = recording.iter().rev().find(|line| ends(&line.event));
+        let last = recording
+            .iter()
+            .rev()
+            .find(|line| is_from_client(&line.event));
         history.end = last.map_or(0.0, |line| line.t - begins);
+
         let end = history.end;
-        let during = |said: &SentinelLogEntry| said.at >= -CLOCK && said.at <= end;
-        history.said.retain(during);
+        let is_within_run = |entry: &SentinelLogEntry| entry.at >= -CLOCK && entry.at <= end;
+        history.said.retain(is_within_run);
         history.said.compact_sort_by(|a, b| a.at.total_cmp(&b.at));
         history
     }

@@ -91,6 +91,8 @@ impl RecordedSentinelScenario {
         Ok(script)
     }
 
+    /// Adds what the line at `index` says about the deployment, the actions or the clients.
+    /// `running` is false for the lines of the startup, which hold no actions.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read(
         &mut self,
@@ -147,8 +149,9 @@ impl RecordedSentinelScenario {
                 self.add_clog(recording, index, dirs, from.as_deref());
             }
             RecordedEvent::Op { t0, .. } => {
-                let begun = self.clients.entry(line.who.clone());
-                begun.or_insert(t0 - self.began);
+                self.clients
+                    .entry(line.who.clone())
+                    .or_insert(t0 - self.began);
             }
             RecordedEvent::End { .. } => self.duration = at,
             _ => {}
@@ -184,21 +187,26 @@ impl RecordedSentinelScenario {
         let line = &recording[index];
         let at = line.t - self.began;
         let mut name = self.model_name(node);
+
         let recent = recording[..index]
             .iter()
             .rev()
             .take_while(|before| line.t - before.t < REACTION_TIME);
-        let mut said = recent.filter_map(|before| {
+        let mut recent_events = recent.filter_map(|before| {
             let RecordedEvent::Log { line: text } = &before.event else {
                 return None;
             };
             let (what, about) = self.names.parse_event(text)?;
-            (self.is_sentinel(&before.who)).then(|| (before.who.clone(), what, about))
+            self.is_sentinel(&before.who)
+                .then(|| (before.who.clone(), what, about))
         });
-        let cause = said.find(|(by, what, about)| {
-            *what == SentinelEvent::ElectedLeader && by == node
-                || *what == SentinelEvent::Selected && about.as_ref() == Some(&node.to_lowercase())
+        let cause = recent_events.find(|(by, what, about)| {
+            let is_elected = *what == SentinelEvent::ElectedLeader && by == node;
+            let is_selected =
+                *what == SentinelEvent::Selected && about.as_ref() == Some(&node.to_lowercase());
+            is_elected || is_selected
         });
+
         let action = match sig {
             "SIGKILL" => {
                 if cause.is_some() && self.is_sentinel(node) {
@@ -219,20 +227,22 @@ impl RecordedSentinelScenario {
                 return Err(RecordingError::whole(found, "SIGKILL, SIGSTOP or SIGCONT"));
             }
         };
+
         // The recorder kills the old primary as soon as it sees another one.
-        let hands_over = recording[..index].iter().rev().find(|before| {
+        let follows_promotion = recording[..index].iter().rev().any(|before| {
             let promoted =
                 |d: &serde_json::Map<String, Value>| d.get("role") == Some(&json!("master"));
             matches!(&before.event, RecordedEvent::Info { d } if promoted(d) && before.who != node)
                 && line.t - before.t < REACTION_TIME
         });
+
         if let Some((_, what, _)) = cause {
             if what == SentinelEvent::Selected {
                 self.selected_replica = Some(node.to_lowercase());
             }
             let when = json!({"node": "sentinel", "says": what.name()});
             self.timeline.push(json!({"when": when, "do": action}));
-        } else if hands_over.is_some() {
+        } else if follows_promotion {
             // The model may promote any of the replicas.
             for replica in self.nodes.iter().filter(|name| *name != "a") {
                 let when = json!({"node": replica, "becomes": "primary"});
@@ -245,6 +255,7 @@ impl RecordedSentinelScenario {
         Ok(())
     }
 
+    /// Adds the step for an operator's command, unless it only reads or changes a setting.
     fn add_command(&mut self, at: Millis, node: &str, cmd: &str) -> Result<(), RecordingError> {
         let words: Vec<&str> = cmd.split(' ').collect();
         let name = self.model_name(node);
@@ -260,7 +271,9 @@ impl RecordedSentinelScenario {
                 return Ok(());
             }
             // Read-only commands do not affect the run.
-            ["SENTINEL", asked, ..] if READ_ONLY_SUBCOMMANDS.contains(&asked) => return Ok(()),
+            ["SENTINEL", subcommand, ..] if READ_ONLY_SUBCOMMANDS.contains(&subcommand) => {
+                return Ok(());
+            }
             ["PING" | "ROLE" | "SCARD" | "SMEMBERS" | "INFO", ..] | ["CONFIG", "GET", ..] => {
                 return Ok(());
             }
@@ -278,6 +291,7 @@ impl RecordedSentinelScenario {
             // The scenario parser rejects any command that the model does not support.
             _ => self.with_node_names(&words).join(" "),
         };
+
         self.add_step(at, json!({"command": {"node": name, "run": [run]}}));
         Ok(())
     }
@@ -331,7 +345,8 @@ impl RecordedSentinelScenario {
 
     /// Returns whether `who` is a Sentinel-aware client: a library, or a name such as `a0`.
     pub(super) fn is_client(&self, who: &str) -> bool {
-        LIBRARIES.contains(&who) || who.starts_with('a') && who[1..].parse::<u8>().is_ok()
+        let is_plain_client = || who.starts_with('a') && who[1..].parse::<u8>().is_ok();
+        LIBRARIES.contains(&who) || is_plain_client()
     }
 
     /// Returns the scenario's client groups.
@@ -343,19 +358,25 @@ impl RecordedSentinelScenario {
                 "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": think}}},
             })
         };
+
         let known = self.clients.iter().filter(|(who, _)| self.is_client(who));
-        let (libraries, own): (Vec<_>, Vec<_>) =
+        let (libraries, plain_clients): (Vec<_>, Vec<_>) =
             known.partition(|(who, _)| LIBRARIES.contains(&who.as_str()));
         let libraries = libraries.into_iter().map(|(who, begun)| {
             let policy = json!(format!("{who}-sentinel"));
             group(who, 1, policy, *begun, ERROR_PAUSE)
         });
         let mut groups: Vec<Value> = libraries.collect();
-        if let Some(begun) = own.iter().map(|(_, begun)| **begun).reduce(Millis::min) {
+
+        if let Some(begun) = plain_clients
+            .iter()
+            .map(|(_, begun)| **begun)
+            .reduce(Millis::min)
+        {
             let policy = json!({
                 "preset": "sentinel-aware", "command_timeout": "1s", "dial_timeout": "1s",
             });
-            groups.push(group("app", own.len(), policy, begun, THINK_TIME));
+            groups.push(group("app", plain_clients.len(), policy, begun, THINK_TIME));
         }
         groups
     }
@@ -368,6 +389,7 @@ impl RecordedSentinelScenario {
     /// Returns the scenario as JSON.
     pub fn scenario(&self) -> Value {
         let node = |name: &String| {
+            // The lowest number wins, so the model's Sentinels select the recorded replica.
             let priority = if self.selected_replica.as_ref() == Some(name) {
                 10
             } else {
@@ -379,6 +401,7 @@ impl RecordedSentinelScenario {
             }
             node
         };
+
         let nodes: Vec<Value> = self.nodes.iter().map(node).collect();
         let end = self.uptime + self.duration;
         json!({

@@ -34,12 +34,14 @@ impl SentinelHistory {
             InstanceId::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
             InstanceId::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
         };
+
         let watched = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
         let mut history = SentinelHistory {
             end: millis(plan.limits.load_until),
             primary: name_of(InstanceId::Node(watched.unwrap_or(NodeId(0)))),
             ..SentinelHistory::default()
         };
+
         for Record { at, event } in records {
             let at = millis(*at);
             if let Event::Sentinel {
@@ -53,21 +55,23 @@ impl SentinelHistory {
                 } else {
                     name_of(about)
                 };
-                let said = SentinelLogEntry {
+                let entry = SentinelLogEntry {
                     at,
                     by,
                     what,
                     about,
                 };
                 if at >= 0.0 && at <= history.end && !what.is_process_event() {
-                    history.said.push(said);
+                    history.said.push(entry);
                 }
             } else if let Event::Client(id, ClientEvent::Ended { outcome, from, .. }) = *event {
+                // A recording names a library's single client without its number.
                 let name = plan.client_name(id);
                 let name = name
                     .strip_suffix("/0")
                     .filter(|name| LIBRARIES.contains(name));
                 let name = name.map_or_else(|| plan.client_name(id), str::to_owned);
+
                 let client = history.clients.entry(name).or_default();
                 if outcome == CommandOutcome::Served {
                     let by = plan.addresses.node(from);

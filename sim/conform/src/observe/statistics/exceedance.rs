@@ -38,17 +38,22 @@ pub(crate) fn exceedance_test(
     if pooled.len() < 2 {
         return None;
     }
+
     let least = sorted(&mut real.iter().map(|value| value.lower_bound));
     let most = sorted(&mut real.iter().map(|value| value.upper_bound));
     // For the nth largest or smallest real value, the model's values that are as extreme.
     let above =
         (least.iter().rev()).map(|value| model.len() - model.partition_point(|v| v < value));
     let below = (most.iter()).map(|value| model.partition_point(|v| v <= value));
-    let (mut uncorrected, mut has_outlier) = (1.0_f64, false);
+
+    let mut uncorrected = 1.0_f64;
+    let mut has_outlier = false;
     for (nth, extreme) in (1..).zip(above).chain((1..).zip(below)) {
         uncorrected = uncorrected.min(fisher_p_value((nth, real.len()), (extreme, model.len())));
         has_outlier |= extreme == 0 && !model.is_empty();
     }
+
+    // Bonferroni's correction counts each threshold once in each direction.
     let thresholds = real.len().clamp(1, pooled.len() - 1);
     Some(ExceedanceTestResult {
         p_value: (2.0 * thresholds as f64 * uncorrected).min(1.0),
@@ -60,17 +65,22 @@ pub(crate) fn exceedance_test(
 /// Returns the one-sided p-value of Fisher's exact test: the probability that at least `hits` of
 /// the `hits + model_hits` extreme values are among the `real` ones.
 fn fisher_p_value((hits, real): (usize, usize), (model_hits, model): (usize, usize)) -> f64 {
-    let (extreme, all) = (hits + model_hits, real + model);
+    let extreme = hits + model_hits;
+    let all = real + model;
     let ln_choose = |n: usize, k: usize| -> f64 {
         let factors = (0..k).map(|i| ((n - i) as f64 / (i + 1) as f64).ln());
         factors.sum()
     };
+
+    // The hypergeometric probability of exactly `hits`.
     let ways = ln_choose(extreme, hits) + ln_choose(all - extreme, real - hits);
     let mut mass = (ways - ln_choose(all, real)).exp();
     if mass == 0.0 && hits * all < extreme * real {
         // The term underflows far below the mean, where the tail is the whole distribution.
         return 1.0;
     }
+
+    // Each further term follows from the previous one by their ratio.
     let mut tail = mass;
     for x in hits..real.min(extreme) {
         mass *= ((extreme - x) * (real - x)) as f64;

@@ -34,20 +34,23 @@ pub(crate) fn p_value(real: &[MeasurementWithBounds], model: &[u64]) -> f64 {
         model: model.len() as i64,
         ends_tie: ends.collect(),
     };
-    let (k, n) = (sample.real as f64, sample.model as f64);
-    let beyond = MAX_STATISTIC * (k * n * (k + n)).sqrt();
-    let differ = scaled_statistic(real, model).min(beyond as i64);
+
+    let k = sample.real as f64;
+    let n = sample.model as f64;
+    let limit = MAX_STATISTIC * (k * n * (k + n)).sqrt();
+    let statistic = scaled_statistic(real, model).min(limit as i64);
+
     // The difference of the distribution functions is a multiple of this.
     let step = gcd(sample.real, sample.model).max(1);
-    let mut less = 0.0;
+    let mut probability_of_less = 0.0;
     let mut high = 0;
-    while high < differ {
+    while high < statistic {
         // Add the assignments whose largest difference is exactly `high`.
-        less += sample.probability_between(high - differ, high)
-            - sample.probability_between(high - differ, high - step);
+        probability_of_less += sample.probability_between(high - statistic, high)
+            - sample.probability_between(high - statistic, high - step);
         high += step;
     }
-    (1.0 - less).clamp(0.0, 1.0)
+    (1.0 - probability_of_less).clamp(0.0, 1.0)
 }
 
 /// Returns Kuiper's statistic, multiplied by the sizes of both samples.
@@ -59,8 +62,10 @@ pub(crate) fn scaled_statistic(real: &[MeasurementWithBounds], model: &[u64]) ->
     let least = sorted(real.iter().map(|value| value.lower_bound).collect());
     let most = sorted(real.iter().map(|value| value.upper_bound).collect());
     let model = sorted(model.to_vec());
+
     let up_to = |values: &[u64], limit: u64| values.partition_point(|v| *v <= limit) as i64;
-    let (k, n) = (real.len() as i64, model.len() as i64);
+    let k = real.len() as i64;
+    let n = model.len() as i64;
     let above = most
         .iter()
         .map(|value| n * up_to(&most, *value) - k * up_to(&model, *value));
@@ -91,23 +96,28 @@ impl PooledSample {
     /// Returns the probability that the difference of the distribution functions, multiplied by
     /// both sizes, always stays above `low` and at most `high`.
     fn probability_between(&self, low: i64, high: i64) -> f64 {
-        let (k, n) = (self.real, self.model);
+        let k = self.real;
+        let n = self.model;
+
         // Indexed by the number of values assigned to the real sample so far.
         let mut probabilities = vec![0.0; k as usize + 1];
         probabilities[0] = 1.0;
-        for (assigned, ends) in (0..).zip(&self.ends_tie) {
-            let left = (k + n - assigned) as f64;
+        for (assigned, ends_tie) in (0..).zip(&self.ends_tie) {
+            let unassigned = (k + n - assigned) as f64;
             for real in (0..=k.min(assigned)).rev() {
-                let here = probabilities[real as usize];
+                let mass = probabilities[real as usize];
                 if real < k {
-                    probabilities[real as usize + 1] += here * (k - real) as f64 / left;
+                    probabilities[real as usize + 1] += mass * (k - real) as f64 / unassigned;
                 }
-                probabilities[real as usize] = here * (n - assigned + real).max(0) as f64 / left;
+                probabilities[real as usize] =
+                    mass * (n - assigned + real).max(0) as f64 / unassigned;
             }
-            if *ends {
+
+            // The distribution functions are defined only at the end of a run of equal values.
+            if *ends_tie {
                 for (real, mass) in (0..).zip(&mut probabilities) {
-                    let differ = (k + n) * real - k * (assigned + 1);
-                    if differ <= low || differ > high {
+                    let difference = (k + n) * real - k * (assigned + 1);
+                    if difference <= low || difference > high {
                         *mass = 0.0;
                     }
                 }

@@ -28,7 +28,9 @@ pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
     let mut chosen = BTreeSet::new();
     let intervals = StateChangeBoundaries::of(&changes);
     let cluster_failover = &cluster_failover(recording);
-    let mut first = BTreeMap::new();
+
+    let mut first_of_kind = BTreeMap::new();
+    // The index of each client's first command, and its number of commands.
     let mut clients: BTreeMap<&String, (usize, u32)> = BTreeMap::new();
     for (index, line) in recording.iter().enumerate() {
         let RecordedEvent::Op {
@@ -37,20 +39,23 @@ pub fn select(recording: &[RecordingFileLine]) -> BTreeSet<usize> {
         else {
             continue;
         };
-        let under_way = changes.iter().any(|change| (*t0..=line.t).contains(change));
+
+        let spans_change = changes.iter().any(|change| (*t0..=line.t).contains(change));
         let in_cluster_failover =
             (cluster_failover.as_ref()).is_some_and(|around| around.contains(t0));
-        if is_slow(&line.event) || reply.is_null() || under_way || in_cluster_failover {
+        if is_slow(&line.event) || reply.is_null() || spans_change || in_cluster_failover {
             chosen.insert(index);
         }
+
         let key = (repeated_command_key(line), intervals.interval_at(*t0));
-        first.entry(key).or_insert(index);
+        first_of_kind.entry(key).or_insert(index);
         clients
             .entry(&line.who)
             .and_modify(|(_, commands)| *commands += 1)
             .or_insert((index, 1));
     }
-    chosen.extend(first.values());
+
+    chosen.extend(first_of_kind.values());
     // One-shot clients are interchangeable, but a long-lived client's first node matters.
     let staying = clients.values().filter(|(_, commands)| *commands > 1);
     chosen.extend(staying.map(|(first, _)| first));

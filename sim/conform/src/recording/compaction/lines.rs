@@ -127,6 +127,7 @@ pub(crate) fn is_change(line: &RecordingFileLine) -> bool {
         "PRIMARY MODE enabled",
         "Setting secondary replication ID",
     ];
+
     let event = &line.event;
     if let RecordedEvent::Info { d } = event {
         return STATE.iter().any(|field| d.contains_key(*field));
@@ -134,7 +135,9 @@ pub(crate) fn is_change(line: &RecordingFileLine) -> bool {
     if let RecordedEvent::Log { line } = event {
         return MILESTONES.iter().any(|start| line.starts_with(start));
     }
-    (line.who == "admin" && matches!(event, RecordedEvent::Tx { .. }))
+
+    let is_operator_command = line.who == "admin" && matches!(event, RecordedEvent::Tx { .. });
+    is_operator_command
         || matches!(
             event,
             RecordedEvent::Mark { .. }

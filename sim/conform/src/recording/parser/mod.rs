@@ -84,12 +84,15 @@ pub fn parse(text: &str) -> Result<Vec<RecordingFileLine>, RecordingError> {
         let expected = "a recording: one JSON object per line, the first with \"ev\": \"meta\"";
         return Err(RecordingError::whole("nothing at all", expected));
     };
+
+    // The `meta` line sets the origin of time, and may hold the configuration.
     let mut meta = parse_first_line(text, index, first)?;
     let origin = std::mem::take(&mut meta.t);
     let mut latest = 0.0_f64;
     let mut lines = vec![meta];
     lines.extend(config_from_meta(first));
     lines.extend(sentinels_from_meta(first));
+
     while let Some((index, text)) = numbered.next() {
         let mut line = parse_line(index, text).map_err(|error| match numbered.peek() {
             None if is_truncated(text) => truncation_error(latest, "in the middle of a line"),
@@ -102,6 +105,7 @@ pub fn parse(text: &str) -> Result<Vec<RecordingFileLine>, RecordingError> {
         latest = latest.max(line.t);
         lines.push(line);
     }
+
     if !lines.iter().any(is_end) {
         return Err(truncation_error(latest, "without an \"end\" line"));
     }
@@ -148,17 +152,18 @@ fn parse_first_line(
     first: &str,
 ) -> Result<RecordingFileLine, RecordingError> {
     let expected = "a recording, whose first line is an object with \"ev\": \"meta\"";
-    let read = parse_line(index, first);
-    if let Ok(line) = &read
+    let parsed = parse_line(index, first);
+    if let Ok(line) = &parsed
         && matches!(line.event, RecordedEvent::Meta { .. })
     {
-        return read;
+        return parsed;
     }
+
     let value = |text| serde_json::from_str::<Value>(text).ok();
     if let Some(kind) = value(text).or_else(|| value(first)).and_then(other_kind) {
         return Err(RecordingError::whole(kind, expected));
     }
-    match read {
+    match parsed {
         Ok(line) => Err(RecordingError::at(
             index,
             format!("a line of {} before any \"meta\"", quoted(&line.who)),
@@ -296,7 +301,7 @@ fn deserialize(fields: &Map<String, Value>) -> Result<RecordingFileLine, String>
 
 /// Explains why a JSON object is not a valid line, as (found, expected).
 fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
-    let named = match fields.get("ev") {
+    let event_name = match fields.get("ev") {
         Some(Value::String(name)) => name,
         Some(other) => {
             let found = format!("\"ev\": {}", quoted(&other.to_string()));
@@ -304,40 +309,46 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
         }
         None => return ("no \"ev\"".to_owned(), "the name of an event".to_owned()),
     };
-    if !EVENTS.contains(&named.as_str()) {
-        let found = format!("\"ev\": {}", quoted(named));
-        let expected = format!("an event of the format{}", hint("events", named, &EVENTS));
+    if !EVENTS.contains(&event_name.as_str()) {
+        let found = format!("\"ev\": {}", quoted(event_name));
+        let expected = format!(
+            "an event of the format{}",
+            hint("events", event_name, &EVENTS)
+        );
         return (found, expected);
     }
-    let here = match fields.get("who") {
-        Some(Value::String(who)) => format!("a line \"{named}\" of {}", quoted(who)),
-        _ => format!("a line \"{named}\""),
+
+    let line = match fields.get("who") {
+        Some(Value::String(who)) => format!("a line \"{event_name}\" of {}", quoted(who)),
+        _ => format!("a line \"{event_name}\""),
     };
     let message = reword_serde_error(error);
     if let Some(name) = message.strip_prefix("missing field ") {
-        return (format!("{here} without {name}"), format!("field {name}"));
+        return (format!("{line} without {name}"), format!("field {name}"));
     }
+
     // serde does not name the faulty field, so find the one whose removal changes the error.
     // Removing `t` or `who` always changes it, so those are tried last.
-    let (all, own): (Vec<&str>, Vec<&str>) = fields
+    let (common_fields, event_fields): (Vec<&str>, Vec<&str>) = fields
         .keys()
         .map(String::as_str)
         .filter(|name| *name != "ev")
         .partition(|name| ["t", "who"].contains(name));
-    let fault = own.iter().chain(&all).find(|name| {
+    let faulty_field = event_fields.iter().chain(&common_fields).find(|name| {
         let mut rest = fields.clone();
         rest.remove(**name);
         deserialize(&rest).err().is_none_or(|other| other != error)
     });
-    let at = fault.map_or(String::new(), |name| format!("\"{name}\": "));
+    let at = faulty_field.map_or(String::new(), |name| format!("\"{name}\": "));
+
     match message
         .strip_prefix("found ")
         .and_then(|message| message.rsplit_once(", expected "))
     {
-        Some((found, "f64")) => (format!("{at}{found} in {here}"), "a number".to_owned()),
-        Some((found, expected)) => (format!("{at}{found} in {here}"), expected.to_owned()),
+        Some((found, "f64")) => (format!("{at}{found} in {line}"), "a number".to_owned()),
+        Some((found, expected)) => (format!("{at}{found} in {line}"), expected.to_owned()),
         None => (
-            format!("{at}{message} in {here}"),
+            format!("{at}{message} in {line}"),
             "a valid value".to_owned(),
         ),
     }

@@ -30,39 +30,53 @@ pub(crate) fn cron_second(late: Duration) -> Duration {
     Duration(Duration::secs(1).0 + 10 * late.0)
 }
 
-pub(super) fn cron_timing(
+/// The messages of a replica to its primaries that show its timing.
+struct ReplicaTraffic {
+    /// The times of the ACKs that its cron sent.
+    ticks: Vec<Time>,
+    /// The times at which it connected.
+    dials: Vec<Time>,
+    /// The longest time from a `+FULLRESYNC` to the next ACK.
+    load: Duration,
+}
+
+/// Reads the traffic of the node `of` from the proxies of all other nodes.
+fn replica_traffic(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
-    role_change: Time,
-    stops: &[SigstopInterval],
-) -> InferredServerTiming {
+) -> ReplicaTraffic {
     let mut load = Duration::millis(1);
     let mut ticks = Vec::new();
     let mut dials = Vec::new();
     for primary in servers.other_nodes(of) {
         let openers = connection_openers(recording, servers, primary);
-        let mut asked = None;
-        let mut resyncing: Option<Time> = None;
-        for s in proxy_chunks(recording, servers, primary) {
-            if openers.get(&s.link) != Some(&of) || !s.incoming {
+        let mut getack_at = None;
+        let mut resync_at: Option<Time> = None;
+        for chunk in proxy_chunks(recording, servers, primary) {
+            if openers.get(&chunk.link) != Some(&of) || !chunk.incoming {
                 continue;
             }
-            match s.direction {
-                ProxyDirection::S2c if s.data.starts_with("+FULLRESYNC") => resyncing = Some(s.at),
-                ProxyDirection::S2c if s.data.contains(GETACK) => asked = Some(s.at),
-                ProxyDirection::C2s if s.data.contains(ACK) => {
-                    let periodic = asked.is_none_or(|at| s.at.since(at) > Duration::millis(100));
-                    if let Some(at) = resyncing.take() {
-                        load = s.at.since(at).max(load);
-                    } else if periodic {
-                        ticks.push(s.at);
+            match chunk.direction {
+                ProxyDirection::S2c if chunk.data.starts_with("+FULLRESYNC") => {
+                    resync_at = Some(chunk.at)
+                }
+                ProxyDirection::S2c if chunk.data.contains(GETACK) => getack_at = Some(chunk.at),
+                ProxyDirection::C2s if chunk.data.contains(ACK) => {
+                    // An ACK that ends a full resync or answers a `GETACK` is not the cron's.
+                    let is_periodic =
+                        getack_at.is_none_or(|at| chunk.at.since(at) > Duration::millis(100));
+                    if let Some(at) = resync_at.take() {
+                        load = chunk.at.since(at).max(load);
+                    } else if is_periodic {
+                        ticks.push(chunk.at);
                     }
-                    asked = None;
+                    getack_at = None;
                 }
                 ProxyDirection::S2c | ProxyDirection::C2s => {}
             }
         }
+
         for line in servers.proxy_lines(recording, primary) {
             if let RecordedEvent::PxAccept { link, .. } = &line.event
                 && openers.get(link) == Some(&of)
@@ -71,13 +85,33 @@ pub(super) fn cron_timing(
             }
         }
     }
+    ReplicaTraffic { ticks, dials, load }
+}
+
+/// Infers the phase and drift of a node's cron, its time to load a snapshot, and its persistence.
+pub(super) fn cron_timing(
+    recording: &[RecordingFileLine],
+    servers: &NodeTable,
+    of: NodeId,
+    role_change: Time,
+    stops: &[SigstopInterval],
+) -> InferredServerTiming {
+    let ReplicaTraffic {
+        mut ticks,
+        mut dials,
+        load,
+    } = replica_traffic(recording, servers, of);
+
     // A restarted process has another cron phase.
     let died = killed_at(recording, servers, of);
     ticks.retain(|at| *at < died);
     dials.retain(|at| *at < died);
     ticks.sort_unstable();
+
     let stop = stops.iter().find(|stop| stop.node == of);
     let late = cron_drift(&ticks, stop);
+    // Take the phase from the first tick after the change of role. If the process was stopped
+    // before that tick, use the phase that it had before the stop.
     let first_after = ticks.iter().find(|at| **at >= role_change);
     let tick = first_after.or(ticks.last()).copied();
     let tick = match (tick, stop) {
@@ -87,18 +121,19 @@ pub(super) fn cron_timing(
         }
         (tick, _) => tick,
     };
-    let asked = servers.other_nodes(of);
-    let asked: Vec<Time> = asked
+
+    let getacks: Vec<Time> = servers
+        .other_nodes(of)
         .flat_map(|primary| getack_times(recording, servers, primary))
         .collect();
-    let tick = tick.map(|tick| move_before_getack(tick, late, &asked, &ticks));
+    let tick = tick.map(|tick| move_before_getack(tick, late, &getacks, &ticks));
+
     // A failover's second connection attempt is the first that the cron times.
-    let mut again = dials.iter().filter(|at| **at > role_change).skip(1);
-    let again = again.next().copied();
+    let redial = dials.iter().filter(|at| **at > role_change).nth(1).copied();
     InferredServerTiming {
-        tick: match (tick, again) {
-            (Some(tick), Some(again)) => Some(align_tick(tick, again)),
-            (tick, again) => tick.or(again),
+        tick: match (tick, redial) {
+            (Some(tick), Some(redial)) => Some(align_tick(tick, redial)),
+            (tick, redial) => tick.or(redial),
         },
         late,
         load,
@@ -146,6 +181,7 @@ fn cron_drift(ticks: &[Time], stop: Option<&SigstopInterval>) -> Duration {
     let (Some(first), Some(last)) = (first, last) else {
         return Duration::ZERO;
     };
+
     let length = last.since(*first).0;
     let seconds = (length + second / 2) / second;
     if seconds < 2 {
@@ -191,9 +227,10 @@ pub(super) fn getack_times(
 /// Moves `tick` so that no extrapolated ACK falls just after a `GETACK` unless one was recorded
 /// there. The drift is not known exactly, so counting back from a later tick can put an ACK just
 /// after the request when it really came just before, and it would then acknowledge another offset.
-fn move_before_getack(tick: Time, late: Duration, asked: &[Time], ticks: &[Time]) -> Time {
-    let (second, near) = (cron_second(late).0, Duration::millis(30).0);
-    for at in asked.iter().filter(|at| **at < tick) {
+fn move_before_getack(tick: Time, late: Duration, getacks: &[Time], ticks: &[Time]) -> Time {
+    let second = cron_second(late).0;
+    let near = Duration::millis(30).0;
+    for at in getacks.iter().filter(|at| **at < tick) {
         let after = tick.since(*at).0 % second;
         let ticked = |other: &Time| *other > *at && other.since(*at).0 <= near;
         if after <= near && !ticks.iter().any(ticked) {

@@ -156,7 +156,7 @@ fn loading_periods(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
 ) -> Vec<(NodeId, Time, Time)> {
-    let mut all = Vec::new();
+    let mut periods = Vec::new();
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
         if let (Some(node), RecordedEvent::Log { line: text }) =
@@ -173,11 +173,11 @@ fn loading_periods(
                 && let Some(from) = since.remove(&node)
             {
                 // Log timestamps are rounded down.
-                all.push((node, from, time_from_millis(line.t) + Duration::millis(2)));
+                periods.push((node, from, time_from_millis(line.t) + Duration::millis(2)));
             }
         }
     }
-    all
+    periods
 }
 
 /// Estimates a proxy's one-way latency as the mean of two turnarounds: from the first `PING` to its
@@ -238,21 +238,24 @@ fn infer_delays(
         let Some(usual) = late.get(late.len() / 2).copied() else {
             continue;
         };
-        let (mut before, mut last) = (Duration::ZERO, None);
-        for (came, gap) in gaps {
-            let by = gap.map_or(Duration::ZERO, |_| usual);
-            if by != before {
-                let at = last.map_or(Time::ZERO, |last: Time| {
-                    last + Duration(came.since(last).0 / 2)
+
+        let mut previous_delay = Duration::ZERO;
+        let mut previous_arrival = None;
+        for (arrival, gap) in gaps {
+            let delay = if gap.is_some() { usual } else { Duration::ZERO };
+            if delay != previous_delay {
+                let at = previous_arrival.map_or(Time::ZERO, |previous: Time| {
+                    previous + Duration(arrival.since(previous).0 / 2)
                 });
                 delays.push(InferredProxyDelay {
                     at,
                     node: of,
                     way,
-                    by,
+                    by: delay,
                 });
             }
-            (before, last) = (by, Some(came));
+            previous_delay = delay;
+            previous_arrival = Some(arrival);
         }
     }
     delays
@@ -266,26 +269,28 @@ fn infer_reset_periods(
     of: NodeId,
 ) -> Vec<ProxyResetModeChange> {
     let mut rejections = Vec::new();
-    let (mut before, mut last) = (false, Time::ZERO);
+    let mut was_rejecting = false;
+    let mut last = Time::ZERO;
     for line in servers.proxy_lines(recording, of) {
         let rejects = matches!(line.event, RecordedEvent::PxReject { .. });
-        if !rejects
-            && !matches!(
-                line.event,
-                RecordedEvent::PxAccept { .. } | RecordedEvent::PxListen
-            )
-        {
+        let accepts = matches!(
+            line.event,
+            RecordedEvent::PxAccept { .. } | RecordedEvent::PxListen
+        );
+        if !rejects && !accepts {
             continue;
         }
+
         let at = time_from_millis(line.t);
-        if rejects != before {
+        if rejects != was_rejecting {
             rejections.push(ProxyResetModeChange {
                 at: last + Duration(at.since(last).0 / 2),
                 node: of,
                 begins: rejects,
             });
         }
-        (before, last) = (rejects, at);
+        was_rejecting = rejects;
+        last = at;
     }
     rejections
 }
@@ -300,27 +305,28 @@ fn forward_gaps(
     let mut gaps: Vec<(Time, Option<Duration>)> = Vec::new();
     // Chunks not yet seen to be forwarded: link, size, index in `gaps`.
     let mut waiting: Vec<(u32, u64, usize)> = Vec::new();
-    for s in chunks.iter().filter(|s| s.direction == way) {
-        if s.incoming {
-            waiting.push((s.link, s.bytes, gaps.len()));
-            gaps.push((s.at, None));
+    for chunk in chunks.iter().filter(|chunk| chunk.direction == way) {
+        if chunk.incoming {
+            waiting.push((chunk.link, chunk.bytes, gaps.len()));
+            gaps.push((chunk.at, None));
             continue;
         }
-        let same = |(link, bytes, _): &(u32, u64, usize)| (*link, *bytes) == (s.link, s.bytes);
-        if let Some(index) = waiting.iter().position(same) {
-            let (_, _, gap) = waiting[index];
+
+        let is_same =
+            |(link, bytes, _): &&(u32, u64, usize)| *link == chunk.link && *bytes == chunk.bytes;
+        if let Some(&(_, _, index)) = waiting.iter().find(is_same) {
             // Earlier chunks on this connection must have been forwarded by now.
-            let mut at = 0;
-            waiting.retain(|(link, ..)| {
-                at += 1;
-                *link != s.link || at - 1 > index
-            });
-            gaps[gap].1 = Some(s.at.since(gaps[gap].0));
+            waiting.retain(|(link, _, other)| *link != chunk.link || *other > index);
+            let (arrival, gap) = &mut gaps[index];
+            *gap = Some(chunk.at.since(*arrival));
         }
     }
-    gaps.retain(|(came, gap)| {
-        let went = *came + gap.unwrap_or_default();
-        holds.iter().all(|(from, to)| went < *from || *to < *came)
+
+    gaps.retain(|(arrival, gap)| {
+        let departure = *arrival + gap.unwrap_or_default();
+        holds
+            .iter()
+            .all(|(from, to)| departure < *from || *to < *arrival)
     });
     gaps
 }

@@ -62,11 +62,13 @@ impl UnmatchedCommands {
             });
             builder.compared += 1;
             if self.open.contains(&index) {
-                let (start, way) = (cx.plan.servers.name(op.start), describe_recorded(cx, op));
+                let start = cx.plan.servers.name(op.start);
+                let way = describe_recorded(cx, op);
                 let recorded = format!("{} {} at {start}: {way}", op.who, op.text);
                 builder.add_mismatch(op.issued, recorded, self.first_results[&index].clone());
             }
         }
+
         let compared = groups.into_values().map(ConformanceCheckBuilder::finish);
         let unsupported = unsupported.into_iter().map(|(group, (count, why))| {
             not_compared_reason(format!("clients {group}*: {count} commands"), why)
@@ -111,6 +113,7 @@ fn same_redirects(recorded: &[RedirectReply], model: &[RedirectReply], bounce: b
     (bounce || recorded.len() == model.len()) && recorded.iter().zip(model).all(same)
 }
 
+/// Returns whether the recorded command and its replay agree on how long the last attempt waited.
 fn waits_agree(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
@@ -122,20 +125,22 @@ fn waits_agree(
         // The time of the last attempt was not recorded.
         return true;
     }
+
     let mut loading = cx.plan.calibration.loading.iter();
     if loading.any(|(node, from, to)| *node == op.by && op.issued < *to && *from < op.ended) {
         // Loading time depends on the machine and is no rule of the server.
         return true;
     }
-    let (recorded, model) = (op.waited(), answered.since(sent));
+
+    let recorded = op.waited();
+    let model = answered.since(sent);
     let lag = cx.lag();
-    if recorded >= WAITED + lag && model < Duration(WAITED.0 / 2) {
+    let is_long = |wait: Duration| wait >= WAITED + lag;
+    let is_short = |wait: Duration| wait < Duration(WAITED.0 / 2);
+    if (is_long(recorded) && is_short(model)) || (is_short(recorded) && is_long(model)) {
         return false;
     }
-    if recorded < Duration(WAITED.0 / 2) && model >= WAITED + lag {
-        return false;
-    }
-    if recorded < Duration(WAITED.0 / 2) && model < Duration(WAITED.0 / 2) {
+    if is_short(recorded) && is_short(model) {
         return true;
     }
     reply_came_in_phase(cx, run, op.ended, answered)

@@ -55,27 +55,32 @@ fn name_id<Id: PartialEq + Clone>(ids: &mut Vec<Id>, id: &Id) -> String {
     }
 }
 
+/// Compares the last recorded state and replication IDs of each live server with the model's.
 pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let plan = cx.plan;
     let playback = &run.playback;
     let end = plan.script.steps.last().map_or(Time::ZERO, |step| step.at);
     let mut builder = ConformanceCheckBuilder::new("end: roles, links, replication ids, offsets");
+
+    // The IDs themselves are random, so each is named by the order in which it appears.
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
-    for (NodeId(n), member) in plan.servers.nodes() {
-        let Some(state) = states::recorded_states(cx.recording, &member.name)
+    for (NodeId(index), member) in plan.servers.nodes() {
+        let Some((_, state)) = states::recorded_states(cx.recording, &member.name)
             .last()
             .copied()
         else {
             continue;
         };
-        let ending = &playback.final_states[usize::from(n)];
+        let ending = &playback.final_states[usize::from(index)];
         let Some(modelled) = ending.state else {
             // A dead process reports nothing, and the script itself killed it.
             continue;
         };
+
         let about = format!("{}: ", member.name);
-        builder.compare_texts(end, &about, &state.1.to_string(), &modelled.to_string());
+        builder.compare_texts(end, &about, &state.to_string(), &modelled.to_string());
+
         let ids = recorded_ids_of(cx, &member.name);
         if recorded_ids.is_empty() {
             recorded_ids.push(ids.initial_id.clone());
@@ -86,6 +91,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
             &name_id(&mut recorded_ids, &ids.replid),
             &name_id(&mut model_ids, &ending.replids.0),
         );
+
         let Some(second) = ids.replid2 else {
             continue;
         };
@@ -100,6 +106,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
         };
         builder.compare_texts(end, &format!("{about}second id is "), &recorded, &model);
     }
+
     compare_offsets(cx, run, &mut builder);
     vec![builder.finish()]
 }
@@ -112,25 +119,32 @@ fn compare_offsets(
     builder: &mut ConformanceCheckBuilder,
 ) {
     let steps = &cx.plan.script.steps;
-    let asked = steps.iter().enumerate().filter_map(|(index, step)| {
+    let role_steps = steps.iter().enumerate().filter_map(|(index, step)| {
         let Some(ScriptAction::Command { node, text, .. }) = step.act() else {
             return None;
         };
         (text == "ROLE").then_some((index, *node))
     });
-    let asked: Vec<(usize, NodeId)> = asked.collect();
-    for pair in asked.windows(2).filter(|pair| pair[0].1 != pair[1].1) {
-        let (first, second) = (&steps[pair[0].0], &steps[pair[1].0]);
+    let role_steps: Vec<(usize, NodeId)> = role_steps.collect();
+
+    for pair in role_steps.windows(2).filter(|pair| pair[0].1 != pair[1].1) {
+        let indices = [pair[0].0, pair[1].0];
+        let [first, second] = indices.map(|index| &steps[index]);
         let since = Time(first.at.0.saturating_sub(QUIET_PERIOD.0));
         let mut ops = cx.plan.clients.ops.iter();
-        let busy = ops.any(|op| op.issued <= second.at && op.ended >= since);
-        let recorded = [first, second].map(|step| reported_offset(cx, step.line));
-        let ([Some(one), Some(other)], false) = (recorded, busy) else {
+        if ops.any(|op| op.issued <= second.at && op.ended >= since) {
+            continue;
+        }
+        let [Some(first_offset), Some(second_offset)] =
+            [first, second].map(|step| reported_offset(cx, step.line))
+        else {
             continue;
         };
-        let model = [pair[0].0, pair[1].0].map(|index| run.playback.offsets[index]);
-        let equal = |equal| if equal { "equal" } else { "not equal" };
-        let (recorded, model) = (equal(one == other), equal(model[0] == model[1]));
+
+        let model_offsets = indices.map(|index| run.playback.offsets[index]);
+        let describe = |is_equal| if is_equal { "equal" } else { "not equal" };
+        let recorded = describe(first_offset == second_offset);
+        let model = describe(model_offsets[0] == model_offsets[1]);
         builder.compare_texts(second.at, "offsets ", recorded, model);
     }
 }

@@ -17,24 +17,30 @@ use crate::recording::traffic::{self, HandshakeLog, connection_openers, first_wo
 use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::replay::replies;
 
+/// Returns one aspect for each pair of servers in which one connected to the other.
 pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let proxied = |line: &RecordingFileLine| cx.plan.servers.behind_proxy(&line.who).is_some();
     if !cx.recording.iter().any(proxied) {
         let why = "the recording has no proxy between the servers";
         return vec![not_compared_reason("servers: handshakes", why)];
     }
+
     let mut observations = Vec::new();
     for (to, member) in cx.plan.servers.nodes() {
         for (from, other) in cx.plan.servers.nodes().filter(|(from, _)| *from != to) {
-            let (name, opener) = (&member.name, &other.name);
+            let name = &member.name;
+            let opener = &other.name;
             let recorded = recorded_handshakes(cx, from, to);
             let (model, dials) = modelled_handshakes(cx, run, from, to);
             if recorded.is_empty() && model.is_empty() {
                 continue;
             }
+
             let mut builder =
                 ConformanceCheckBuilder::new(format!("{opener} to {name}: handshakes"));
             compare_handshakes(&recorded, &model, &mut builder);
+
+            // The numbers of attempts may differ by a tenth, and always by one.
             let tries = recorded.len() + count_refused(cx, from, to) + count_rejected(cx, from, to);
             builder.compared += 1;
             if tries.abs_diff(dials) > (tries / 10).max(1) {
@@ -61,15 +67,17 @@ fn compare_handshakes(
         handshakes.retain(|(_, handshake)| !handshake.requests.is_empty());
         handshakes
     };
-    let (recorded, model) = (distinct(recorded), distinct(model));
+    let recorded = distinct(recorded);
+    let model = distinct(model);
+
     for index in 0..recorded.len().max(model.len()) {
         let at = recorded.get(index).or(recorded.last());
-        let [one, other] =
-            [&recorded, &model].map(|all| all.get(index).cloned().unwrap_or_default().1);
-        builder.compared += (one.requests.len() + one.replies.len()) as u32;
-        if one != other {
+        let [real, modelled] = [&recorded, &model]
+            .map(|handshakes| handshakes.get(index).cloned().unwrap_or_default().1);
+        builder.compared += (real.requests.len() + real.replies.len()) as u32;
+        if real != modelled {
             let at = at.map_or(Time::ZERO, |(at, _)| *at);
-            builder.add_mismatch(at, one.to_string(), other.to_string());
+            builder.add_mismatch(at, real.to_string(), modelled.to_string());
         }
     }
 }
@@ -119,6 +127,7 @@ fn recorded_handshakes(
     mine.map(|(_, handshake)| handshake).collect()
 }
 
+/// Returns the model's handshakes from one node to another, and its number of connection attempts.
 fn modelled_handshakes(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
@@ -127,16 +136,17 @@ fn modelled_handshakes(
 ) -> (Vec<(Time, HandshakeLog)>, usize) {
     let mut links: BTreeMap<u32, (Time, HandshakeLog)> = BTreeMap::new();
     let mut dials = 0;
-    for passed in &run.playback.wire {
-        if (passed.from, passed.to) != (from, to) {
+    for event in &run.playback.wire {
+        if event.from != from || event.to != to {
             continue;
         }
-        let link = links.entry(passed.link.0);
-        match passed.what {
+
+        let link = links.entry(event.link.0);
+        match event.what {
             WireEvent::Refused => dials += 1,
             WireEvent::Made => {
                 dials += 1;
-                link.or_insert((passed.at, HandshakeLog::default()));
+                link.or_insert((event.at, HandshakeLog::default()));
             }
             WireEvent::Sent(Message::Request(Request { command, .. })) => {
                 let (_, handshake) = link.or_default();
@@ -164,9 +174,11 @@ fn describe_request(command: Command, cx: &CompareContext<'_>) -> Option<String>
         let node = cx.plan.reader.addresses.node(addr);
         node.map_or("somebody else", |node| cx.plan.servers.name(node))
     };
+
     if let Command::ReplConfAddress(addr) = command {
         return Some(format!("REPLCONF listening-port of {}", name(addr)));
     }
+
     if let Command::Psync {
         replid, failover, ..
     } = command
@@ -179,9 +191,11 @@ fn describe_request(command: Command, cx: &CompareContext<'_>) -> Option<String>
         let failover = if failover { " FAILOVER" } else { "" };
         return Some(format!("PSYNC {id}{failover}"));
     }
+
     if let Command::ReplConfAck(_) | Command::ReplNewline = command {
         return None;
     }
+
     let text = if command == Command::ReplConfCapa {
         "REPLCONF capa eof capa psync2"
     } else if let Command::ReplConfVersion | Command::ReplConfRdbVersion(_) = command {

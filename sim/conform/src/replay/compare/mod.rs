@@ -58,6 +58,24 @@ struct CompareContext<'a> {
     run: TimeAlignedReplay,
 }
 
+/// Replays the recording with unshifted clients. Each pass maps the clients' times by the
+/// milestones of the previous one, until that map hardly changes.
+fn play_until_aligned(plan: &ReplayPlan, milestones: &[FailoverMilestone]) -> TimeAlignedReplay {
+    let play = |time_map: &RecordedToModelTimeMap| {
+        play_aligned(plan, milestones, time_map, ReplayedClientTiming::default())
+    };
+    let mut time_map = RecordedToModelTimeMap::default();
+    let mut run = play(&time_map);
+    for _ in 1..MAX_PASSES {
+        if run.time_map.max_distance(&time_map) < Duration::micros(200) {
+            break;
+        }
+        time_map = run.time_map.clone();
+        run = play(&time_map);
+    }
+    run
+}
+
 /// Replays a standalone recording in the model and compares the two.
 pub(crate) fn replay_and_compare(
     recording: &[RecordingFileLine],
@@ -67,25 +85,8 @@ pub(crate) fn replay_and_compare(
     let begin = plan.script.begin().map_or(Time::ZERO, |(at, _)| at);
     let mut milestones = milestones::recorded(recording, &plan.servers);
     milestones.retain(|milestone| milestone.at >= begin);
-    let mut time_map = RecordedToModelTimeMap::default();
-    let mut run = play_aligned(
-        &plan,
-        &milestones,
-        &time_map,
-        ReplayedClientTiming::default(),
-    );
-    for _ in 1..MAX_PASSES {
-        if run.time_map.max_distance(&time_map) < Duration::micros(200) {
-            break;
-        }
-        time_map = run.time_map.clone();
-        run = play_aligned(
-            &plan,
-            &milestones,
-            &time_map,
-            ReplayedClientTiming::default(),
-        );
-    }
+
+    let run = play_until_aligned(&plan, &milestones);
     let time_map = run.time_map.clone();
     let cx = CompareContext {
         recording,
@@ -94,30 +95,36 @@ pub(crate) fn replay_and_compare(
         compacted: recording.iter().any(has_dropped_commands),
         run,
     };
+
     let mut commands = commands::UnmatchedCommands::new(&cx);
     let mut probes = probes::UnmatchedRawReplies::new(&cx);
     commands.remove_matches(&cx, &cx.run);
     probes.remove_matches(&cx, &cx.run);
     let mut servers = compare_servers(&cx, &cx.run);
+
+    // Replay with shifted clients for as long as something is unmatched.
     for shift in shifts_to_try(cx.lag()) {
-        let open = servers.iter().any(ComparedAspect::differs);
-        if commands.is_empty() && probes.is_empty() && !open {
+        let servers_differ = servers.iter().any(ComparedAspect::differs);
+        if commands.is_empty() && probes.is_empty() && !servers_differ {
             break;
         }
+
         let run = play_aligned(&plan, &cx.milestones, &time_map, shift);
         commands.remove_matches(&cx, &run);
         probes.remove_matches(&cx, &run);
-        if open {
+        if servers_differ {
             // The timing of a client's write also affects what happens between the servers.
-            let other = compare_servers(&cx, &run);
-            for observation in servers.iter_mut().filter(|one| one.differs()) {
-                let same = |other: &&ComparedAspect| other.what == observation.what;
-                if let Some(other) = other.iter().find(same).filter(|other| !other.differs()) {
-                    *observation = other.clone();
+            let shifted = compare_servers(&cx, &run);
+            for aspect in servers.iter_mut().filter(|aspect| aspect.differs()) {
+                if let Some(other) = shifted.iter().find(|other| other.what == aspect.what)
+                    && !other.differs()
+                {
+                    *aspect = other.clone();
                 }
             }
         }
     }
+
     servers.extend(commands.compared_aspects(&cx));
     servers.extend(probes.compared_aspects(&cx));
     Ok(servers)
@@ -132,9 +139,9 @@ fn waited_for_sync(
     let milestones = milestones::recorded(recording, servers);
     let mut after = milestones
         .iter()
-        .skip_while(|m| m.at + Duration::millis(2) < role_change);
+        .skip_while(|milestone| milestone.at + Duration::millis(2) < role_change);
     let times = (after.next(), after.next());
-    matches!(times, (Some(one), Some(next)) if next.at.since(one.at) > Duration::millis(20))
+    matches!(times, (Some(first), Some(next)) if next.at.since(first.at) > Duration::millis(20))
 }
 
 fn has_dropped_commands(line: &RecordingFileLine) -> bool {
@@ -154,6 +161,8 @@ fn compare_servers(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<Comp
     observations
 }
 
+/// Reads a recording's servers, script and clients, and adds to the script what only the traffic
+/// shows, such as the proxies' delays.
 fn read_plan(
     recording: &[RecordingFileLine],
     behaviour: &'static Behaviour,
@@ -162,6 +171,7 @@ fn read_plan(
     let mut reader = RecordedCommandParser::new(servers.addresses());
     let mut script = ReplayScript::of(recording, &servers, &mut reader)?;
     let clients = RecordedClientTraffic::of(recording, &servers, &mut reader)?;
+
     let role_change = first_role_change(recording, &script);
     let calibration = RecordingCalibration::of(
         recording,
@@ -177,6 +187,7 @@ fn read_plan(
     {
         script.write_before(role_change, &mut reader);
     }
+
     Ok(ReplayPlan {
         servers,
         reader,

@@ -25,11 +25,13 @@ pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Opti
     Some((time_from_millis(next.t), reply))
 }
 
+/// Compares the reply to each admin command, and checks that each wait of the script ended.
 pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> Vec<ComparedAspect> {
     let plan = cx.plan;
     let mut replies = ConformanceCheckBuilder::new("operator: replies");
     let mut waits = ConformanceCheckBuilder::new("script: what it waited for");
-    let mut others = Vec::new();
+    let mut not_compared = Vec::new();
+
     for (index, step) in plan.script.steps.iter().enumerate() {
         match &step.what {
             ScriptStepKind::Do(ScriptAction::Command {
@@ -52,7 +54,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
                 text,
                 command: Err(why),
                 ..
-            }) => others.push(not_compared_reason(format!("operator: {text}"), why)),
+            }) => not_compared.push(not_compared_reason(format!("operator: {text}"), why)),
             ScriptStepKind::Wait(wait) => {
                 waits.compared += 1;
                 if run.playback.timed_out.contains(&index) {
@@ -63,14 +65,15 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
             ScriptStepKind::Do(_) => {}
         }
     }
-    let unknown = plan.script.unknown.iter();
-    others.extend(unknown.map(|what| {
+
+    for what in &plan.script.unknown {
         let why = format!(
             "\"{what}\" is an unknown condition, so the replay continued at the recorded time"
         );
-        not_compared_reason("script: what it waited for", why)
-    }));
-    let mut all = vec![replies.finish(), waits.finish()];
-    all.extend(others);
-    all
+        not_compared.push(not_compared_reason("script: what it waited for", why));
+    }
+
+    let mut aspects = vec![replies.finish(), waits.finish()];
+    aspects.extend(not_compared);
+    aspects
 }

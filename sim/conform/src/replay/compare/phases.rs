@@ -72,25 +72,27 @@ struct TimedFailoverPhase {
 }
 
 /// Returns the phases of a server's failovers, in order.
-fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedFailoverPhase> {
+fn phases(milestones: &[FailoverMilestone], node: NodeId) -> Vec<TimedFailoverPhase> {
     let mut phases = Vec::new();
-    let mut since: Option<FailoverMilestone> = None;
-    for milestone in of_node(all, node) {
-        if let Some(from) = since {
-            let name = match from.what {
+    let mut phase_start: Option<FailoverMilestone> = None;
+    for milestone in of_node(milestones, node) {
+        if let Some(start) = phase_start {
+            let name = match start.what {
                 FailoverMilestoneKind::Requested => "waiting for sync",
                 FailoverMilestoneKind::InProgress
                 | FailoverMilestoneKind::Over(_)
                 | FailoverMilestoneKind::Promoted
                 | FailoverMilestoneKind::Demoted => "failover in progress",
             };
-            let (from, length) = (from.at, milestone.at.since(from.at));
+            let from = start.at;
+            let length = milestone.at.since(from);
             phases.push(TimedFailoverPhase { name, from, length });
+
             // Both nodes are replicas from the start of the phase until the target is promoted.
-            let promoted = all.iter().find(|m| {
-                m.node != node
-                    && m.what == FailoverMilestoneKind::Promoted
-                    && (from..=milestone.at).contains(&m.at)
+            let promoted = milestones.iter().find(|other| {
+                other.node != node
+                    && other.what == FailoverMilestoneKind::Promoted
+                    && (from..=milestone.at).contains(&other.at)
             });
             if let Some(promoted) = promoted {
                 phases.push(TimedFailoverPhase {
@@ -100,7 +102,8 @@ fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedFailoverPhase> {
                 });
             }
         }
-        since = match milestone.what {
+
+        phase_start = match milestone.what {
             FailoverMilestoneKind::Requested | FailoverMilestoneKind::InProgress => Some(milestone),
             FailoverMilestoneKind::Over(_)
             | FailoverMilestoneKind::Promoted
@@ -118,23 +121,26 @@ fn compare_durations(
     for (node, _) in cx.plan.servers.nodes() {
         let recorded = phases(&cx.milestones, node);
         let model = phases(&run.playback.milestones, node);
-        for (one, other) in recorded.iter().zip(&model) {
-            if one.name != other.name {
+        for (real, modelled) in recorded.iter().zip(&model) {
+            if real.name != modelled.name {
                 // `compare_order` reports this difference.
                 break;
             }
+
             builder.compared += 1;
-            let shown = one.name != "waiting for sync" || shows_periodic_acks(cx);
-            let (least, most) = (one.length.min(other.length), one.length.max(other.length));
-            let bound = if shown {
+            let is_length_known = real.name != "waiting for sync" || shows_periodic_acks(cx);
+            let least = real.length.min(modelled.length);
+            let most = real.length.max(modelled.length);
+            let bound = if is_length_known {
                 least + Duration(least.0 / 10) + PHASE_TOLERANCE + cx.lag()
             } else {
                 MAX_ACK_INTERVAL + PHASE_TOLERANCE + cx.lag()
             };
+
             if most > bound {
                 let text =
-                    |length: Duration| format!("{}: {:.1} ms", one.name, length.0 as f64 / 1e6);
-                builder.add_mismatch(one.from, text(one.length), text(other.length));
+                    |length: Duration| format!("{}: {:.1} ms", real.name, length.0 as f64 / 1e6);
+                builder.add_mismatch(real.from, text(real.length), text(modelled.length));
             }
         }
     }

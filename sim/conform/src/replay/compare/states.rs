@@ -30,6 +30,8 @@ pub(super) fn recorded_states(
         let RecordedEvent::Info { d } = &line.event else {
             continue;
         };
+
+        // A line holds only the fields that have changed.
         let field = |name: &str| d.get(name).map(|value| value.as_str().unwrap_or(""));
         match field("role") {
             Some("slave") => role = Role::Replica,
@@ -42,6 +44,7 @@ pub(super) fn recorded_states(
         if let Some(link) = field("master_link_status") {
             linked = link == "up";
         }
+
         let state = InfoReplicationState {
             role,
             failover,
@@ -78,6 +81,8 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
         .collect()
 }
 
+/// Reports the recorded states that the model lacks, and the model's lasting states that the
+/// recording lacks.
 fn compare_states(
     cx: &CompareContext<'_>,
     run: &TimeAlignedReplay,
@@ -90,25 +95,29 @@ fn compare_states(
         let until = until.or(run.playback.steps.last().copied());
         until.unwrap_or_default().since(model[index].0) > VISIBLE_DURATION + cx.lag()
     };
+
     let matched = align_states(recorded, model, &lasting);
-    for ((at, state), place) in recorded.iter().zip(&matched) {
-        if place.is_none() {
+    for ((at, state), model_index) in recorded.iter().zip(&matched) {
+        if model_index.is_none() {
             builder.add_mismatch(*at, state.to_string(), OUT_OF_SEQUENCE.to_owned());
         }
     }
+
     for (index, (at, state)) in model.iter().enumerate() {
-        let seen = matched.contains(&Some(index)) || {
-            let seen = |other: &usize| matched.contains(&Some(*other)) && model[*other].1 == *state;
-            let unseen = |other: &usize| !lasting(*other);
-            // Equal states look like one if the states between them are too short to be seen.
-            let before = (0..index).rev().find(|other| !unseen(other));
-            let after = (index + 1..model.len()).find(|other| !unseen(other));
-            before.as_ref().is_some_and(seen) || after.as_ref().is_some_and(seen)
-        };
-        if lasting(index) && !seen {
+        if !lasting(index) || matched.contains(&Some(index)) {
+            continue;
+        }
+
+        // Equal states look like one if the states between them are too short to be seen.
+        let is_same_and_matched =
+            |other: usize| matched.contains(&Some(other)) && model[other].1 == *state;
+        let before = (0..index).rev().find(|other| lasting(*other));
+        let after = (index + 1..model.len()).find(|other| lasting(*other));
+        if !before.is_some_and(is_same_and_matched) && !after.is_some_and(is_same_and_matched) {
             builder.add_mismatch(*at, OUT_OF_SEQUENCE.to_owned(), state.to_string());
         }
     }
+
     builder.compared += recorded.len() as u32;
 }
 
@@ -119,32 +128,39 @@ fn align_states(
     model: &[(Time, InfoReplicationState)],
     lasting: &impl Fn(usize) -> bool,
 ) -> Vec<Option<usize>> {
-    let (rows, columns) = (recorded.len(), model.len());
+    let rows = recorded.len();
+    let columns = model.len();
+
+    // `best[row][column]` is the greatest weight for the states from those indices on.
     let mut best = vec![vec![0_u32; columns + 1]; rows + 1];
-    for r in (0..rows).rev() {
-        for m in (0..columns).rev() {
-            let skip = best[r + 1][m].max(best[r][m + 1]);
-            let taken = if recorded[r].1 == model[m].1 {
-                best[r + 1][m + 1] + 1 + u32::from(lasting(m))
+    for row in (0..rows).rev() {
+        for column in (0..columns).rev() {
+            let skip = best[row + 1][column].max(best[row][column + 1]);
+            let taken = if recorded[row].1 == model[column].1 {
+                best[row + 1][column + 1] + 1 + u32::from(lasting(column))
             } else {
                 0
             };
-            best[r][m] = skip.max(taken);
+            best[row][column] = skip.max(taken);
         }
     }
-    let mut places = vec![None; rows];
-    let (mut r, mut m) = (0, 0);
-    while r < rows && m < columns {
-        if best[r][m] == best[r][m + 1] {
-            m += 1;
-        } else if best[r][m] == best[r + 1][m] {
-            r += 1;
+
+    // Follow one best path through the table.
+    let mut indices = vec![None; rows];
+    let mut row = 0;
+    let mut column = 0;
+    while row < rows && column < columns {
+        if best[row][column] == best[row][column + 1] {
+            column += 1;
+        } else if best[row][column] == best[row + 1][column] {
+            row += 1;
         } else {
-            places[r] = Some(m);
-            (r, m) = (r + 1, m + 1);
+            indices[row] = Some(column);
+            row += 1;
+            column += 1;
         }
     }
-    places
+    indices
 }
 
 #[cfg(test)]

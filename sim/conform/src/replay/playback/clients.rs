@@ -88,6 +88,7 @@ pub(super) struct ClientReplayer<'a> {
 }
 
 impl<'a> ClientReplayer<'a> {
+    /// Schedules each supported command, and each raw client's connect and close, in model time.
     pub(super) fn new(
         plan: &'a ReplayPlan,
         time_map: &'a RecordedToModelTimeMap,
@@ -104,6 +105,7 @@ impl<'a> ClientReplayer<'a> {
             ops: vec![ReplayedCommandReplies::default(); plan.clients.ops.len()],
             probes: vec![RawClientReplies::default(); plan.clients.probes.len()],
         };
+
         for (index, op) in plan.clients.ops.iter().enumerate() {
             if op.command.is_ok() {
                 let issued = match shift.pace {
@@ -116,6 +118,7 @@ impl<'a> ClientReplayer<'a> {
                     .insert((at, ScheduledClientAction::Issue(index, op.start.0)));
             }
         }
+
         for (index, probe) in plan.clients.probes.iter().enumerate() {
             let at = clients.to_model_time(probe.opened_at);
             clients
@@ -128,6 +131,7 @@ impl<'a> ClientReplayer<'a> {
                     .insert((at, ScheduledClientAction::Leave(index)));
             }
         }
+
         clients
     }
 
@@ -255,28 +259,34 @@ impl<'a> ClientReplayer<'a> {
         }
     }
 
+    /// Handles the replies on a command's connection, after `setup_replies` to its setup commands.
+    /// A redirect schedules the next attempt, and any other reply ends the command.
     fn handle_command_replies(
         &mut self,
         index: usize,
-        mut before: usize,
+        mut setup_replies: usize,
         node: NodeId,
         client: ClientHandle,
         replies: &[Reply],
         harness: &mut Harness,
     ) {
         for reply in replies {
-            if before > 0 {
-                before -= 1;
-                self.owners
-                    .insert(client, (ReplayConnectionPurpose::Op(index, before), node));
+            if setup_replies > 0 {
+                setup_replies -= 1;
+                self.owners.insert(
+                    client,
+                    (ReplayConnectionPurpose::Op(index, setup_replies), node),
+                );
                 continue;
             }
+
             self.owners.remove(&client);
             if !harness.is_open(client) {
                 let who = &self.plan.clients.ops[index].who;
                 self.lost.insert(who, node);
             }
             harness.hang_up(client);
+
             let text = replies::format_model_reply(reply, &self.plan.reader, &self.plan.servers);
             let received = &mut self.ops[index];
             match replies::target(&text, &self.plan.servers) {
@@ -292,8 +302,8 @@ impl<'a> ClientReplayer<'a> {
                         by: node,
                         text,
                     });
-                    let most = MAX_REDIRECTS + 4 * op.count.min(MAX_PLAUSIBLE_REDIRECTS);
-                    if received.redirects.len() < most as usize {
+                    let max_redirects = MAX_REDIRECTS + 4 * op.count.min(MAX_PLAUSIBLE_REDIRECTS);
+                    if received.redirects.len() < max_redirects as usize {
                         self.tasks.insert((
                             harness.now + pace,
                             ScheduledClientAction::Issue(index, to.0),

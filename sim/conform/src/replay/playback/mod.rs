@@ -91,18 +91,15 @@ pub struct RecordingReplayResult {
 /// The recorders' polling interval. Each poll makes a real server run its event loop.
 const POLL: Duration = Duration::millis(5);
 
-/// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
-pub fn play(
-    plan: &ReplayPlan,
-    time_map: &RecordedToModelTimeMap,
-    shift: ReplayedClientTiming,
-) -> RecordingReplayResult {
+/// Returns a harness whose servers and links are as fast as the recorded ones.
+fn calibrated_harness(plan: &ReplayPlan) -> Harness {
     let config = Config {
         repl_diskless_sync_delay: plan.calibration.sync_delay,
         snapshot_load: Duration::micros(200),
         ..Config::default()
     };
     let mut harness = Harness::empty(plan.behaviour, config, plan.reader.addresses.clone());
+
     for (to, _) in plan.servers.nodes() {
         // A full resync from this node takes the recorded time, nearly all of it before the load.
         let others = plan.servers.other_nodes(to);
@@ -118,6 +115,7 @@ pub fn play(
             config.snapshot_save = load;
             config.persistence = persistence;
         });
+
         let path = &plan.calibration.paths[usize::from(to.0)];
         for from in plan.servers.other_nodes(to) {
             for forward in [true, false] {
@@ -128,14 +126,26 @@ pub fn play(
             }
         }
     }
+    harness
+}
+
+/// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
+pub fn play(
+    plan: &ReplayPlan,
+    time_map: &RecordedToModelTimeMap,
+    shift: ReplayedClientTiming,
+) -> RecordingReplayResult {
+    let mut harness = calibrated_harness(plan);
     let mut script = ScriptReplayer::new(plan);
     let mut clients = ClientReplayer::new(plan, time_map, shift);
     let mut tracker = ReplayServerStateTracker {
         milestones: FailoverMilestoneTracker::default(),
         states: plan.servers.nodes().map(|_| Vec::new()).collect(),
     };
+
     let mut next_poll = Time::ZERO;
     while !script.is_over() {
+        // Advance to the next thing that is due.
         let next = harness.next_instant().min(next_poll);
         let next = next.min(script.next_due()).min(clients.next_due());
         harness.advance_to(next);
@@ -144,16 +154,20 @@ pub fn play(
             next_poll = harness.now + POLL;
         }
         tracker.sample(&mut harness);
+
+        // The script acts before the clients. Sample after each step, so that no state is missed.
         while script.run_due(&mut harness) {
             tracker.sample(&mut harness);
         }
         clients.run_due(&mut harness);
         harness.settle();
         tracker.sample(&mut harness);
+
         let readable = harness.take_readable();
         script.receive(&mut harness, &readable);
         clients.receive(&mut harness, &readable);
     }
+
     let final_states = plan.servers.nodes().map(|(node, _)| FinalServerState {
         state: state(&harness, node),
         replids: harness.server(node).replids(),
@@ -231,6 +245,7 @@ fn is_met(wait: ScriptWaitCondition, harness: &Harness, handshakes: &ReplHandsha
         .map(NodeId)
         .filter_map(|node| Some((node, harness.primary_of(node)?)))
         .collect();
+
     match wait {
         ScriptWaitCondition::Paired => {
             !replicas.is_empty() && replicas.iter().all(|(node, _)| linked(*node))
@@ -240,9 +255,11 @@ fn is_met(wait: ScriptWaitCondition, harness: &Harness, handshakes: &ReplHandsha
         ScriptWaitCondition::Role(node, Role::Replica) => !harness.is_primary(node),
         ScriptWaitCondition::Linked(node) => linked(node),
         ScriptWaitCondition::Online(node) => {
-            let of = |(one, primary): &&(NodeId, NodeId)| *one == node || *primary == node;
-            let mut meant = replicas.iter().filter(of).peekable();
-            meant.peek().is_some() && meant.all(|(one, _)| online(*one))
+            // The condition may name the replica, or the primary of several.
+            let involves_node =
+                |(replica, primary): &&(NodeId, NodeId)| *replica == node || *primary == node;
+            let mut pairs = replicas.iter().filter(involves_node).peekable();
+            pairs.peek().is_some() && pairs.all(|(replica, _)| online(*replica))
         }
         ScriptWaitCondition::Handshake {
             from,

@@ -106,6 +106,8 @@ impl<'a> ScriptReplayer<'a> {
         self.resumes_at = None;
     }
 
+    /// Ends the current wait if its condition holds and its time has come, or if it has timed out.
+    /// Returns whether the script has moved on.
     fn wait(&mut self, wait: ScriptWaitCondition, harness: &Harness) -> bool {
         let expected = self.expected_step_time();
         if self.resumes_at.is_none() && is_met(wait, harness, &self.handshakes) {
@@ -127,15 +129,15 @@ impl<'a> ScriptReplayer<'a> {
                 expected.max(harness.now)
             });
         }
-        let give_up = self.resumes_at.is_none() && harness.now >= expected + WAIT_TIMEOUT;
-        if give_up {
+
+        let gives_up = self.resumes_at.is_none() && harness.now >= expected + WAIT_TIMEOUT;
+        let may_resume = self.resumes_at.is_some_and(|at| at <= harness.now);
+        if gives_up {
             self.timed_out.push(self.next_step);
-        } else if self
-            .resumes_at
-            .is_none_or(|resumes_at| resumes_at > harness.now)
-        {
+        } else if !may_resume {
             return false;
         }
+
         if wait == ScriptWaitCondition::Paired {
             self.first_replid = harness.server(NodeId(0)).replids().0;
         }
@@ -144,6 +146,7 @@ impl<'a> ScriptReplayer<'a> {
         true
     }
 
+    /// Applies one action of the script to the model's servers and links.
     fn perform(&mut self, act: &ScriptAction, harness: &mut Harness) {
         match act {
             ScriptAction::Start {
@@ -191,15 +194,15 @@ impl<'a> ScriptReplayer<'a> {
                     harness.cut(from, *node);
                 }
             }
-            ScriptAction::Reject(node, yes) => harness.reject(*node, *yes),
-            ScriptAction::Refuse(node, yes) => harness.refuse(*node, *yes),
+            ScriptAction::Reject(node, is_on) => harness.reject(*node, *is_on),
+            ScriptAction::Refuse(node, is_on) => harness.refuse(*node, *is_on),
             ScriptAction::Delay(node, way, delay) => {
                 let ProxyTiming { latency, .. } = self.plan.calibration.paths[usize::from(node.0)];
                 self.through_proxy(*node, &[*way], |from, forward| {
                     harness.delay(from, *node, forward, latency + *delay);
                 });
             }
-            ScriptAction::Stop(node, yes) => harness.stop(*node, *yes),
+            ScriptAction::Stop(node, is_stopped) => harness.stop(*node, *is_stopped),
             ScriptAction::Kill(node) => {
                 harness.kill(*node);
                 harness.settle();
@@ -238,10 +241,12 @@ impl<'a> ScriptReplayer<'a> {
         let tick = clock.tick.unwrap_or(now);
         // The time to the next tick, modulo one cron second, as cron periods and a remainder.
         let to_tick = (tick.0 + second - now.0 % second) % second;
-        let (tenths, rest) = (to_tick / (second / 10), to_tick % (second / 10));
+        let tenths = to_tick / (second / 10);
+        let rest = to_tick % (second / 10);
         Duration(rest.min(tenth - 1) + (10 - tenths) % 10 * tenth)
     }
 
+    /// Sends an admin command, which is `None` if the model does not support it.
     fn send_command(
         &mut self,
         node: NodeId,
@@ -251,6 +256,8 @@ impl<'a> ScriptReplayer<'a> {
     ) {
         let Some(command) = command else { return };
         self.offsets[self.next_step] = Some(harness.server(node).offset());
+
+        // The previous connection stays open for as long as a reply on it is awaited.
         if new_connection
             && let Some(client) = self.operator.take()
             && !self
@@ -263,6 +270,7 @@ impl<'a> ScriptReplayer<'a> {
         if self.operator.is_none() {
             self.operator = harness.try_connect(node);
         }
+
         match self.operator {
             Some(client) => {
                 harness.submit(client, *command);

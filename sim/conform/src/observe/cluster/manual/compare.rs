@@ -36,7 +36,7 @@ pub fn fact_sets(
 
 /// Returns the facts that do not depend on timing: reply texts, offsets and epochs.
 pub fn facts(run: &ManualFailoverHistory) -> Vec<(String, String)> {
-    let fact = |what: &str, is: String| (what.to_owned(), is);
+    let fact = |what: &str, value: String| (what.to_owned(), value);
     let epochs: BTreeSet<u64> = ["b election", "b epoch", "a voted", "c voted", "d voted"]
         .iter()
         .flat_map(|what| run.numbers(what))
@@ -44,13 +44,15 @@ pub fn facts(run: &ManualFailoverHistory) -> Vec<(String, String)> {
     let handed_over = run.numbers("b takes-over-from");
     let ends = run.ops.iter().flat_map(|op| op.steps.last());
     let ends: BTreeSet<&str> = ends.map(|step| &*step.answer).collect();
-    let goes_on = match run.how {
+
+    let resyncs_at_takeover = match run.how {
         ClusterFailover::Agreed => {
             handed_over == run.numbers("a asks-from") && handed_over.len() == 1
         }
         // The old primary may or may not have accepted further writes.
         ClusterFailover::Force | ClusterFailover::Takeover => true,
     };
+
     vec![
         fact("the reply", run.reply.clone()),
         fact("a redirect", run.redirect.clone()),
@@ -61,7 +63,7 @@ pub fn facts(run: &ManualFailoverHistory) -> Vec<(String, String)> {
         ),
         fact(
             "a resyncs from the offset at which b took over",
-            goes_on.to_string(),
+            resyncs_at_takeover.to_string(),
         ),
         fact("how commands end", format!("{ends:?}")),
     ]
@@ -216,14 +218,19 @@ impl RecordedAndModelRuns<'_> {
         matching: ValueSetMatchRule,
         count: fn(&FactSets) -> usize,
     ) -> ComparedAspect {
-        let (recorded, model) = (fact_sets(self.recorded, of), fact_sets(self.model, of));
+        let recorded = fact_sets(self.recorded, of);
+        let model = fact_sets(self.model, of);
         let describe = |set: &BTreeSet<String>| {
             if set.is_empty() {
                 "nothing".to_owned()
             } else {
-                Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
+                set.iter()
+                    .map(String::as_str)
+                    .collect::<Vec<_>>()
+                    .join(" | ")
             }
         };
+
         let nothing = BTreeSet::new();
         let differences = recorded.iter().filter_map(|(key, real)| {
             let modelled = model.get(key).unwrap_or(&nothing);
@@ -242,7 +249,8 @@ impl RecordedAndModelRuns<'_> {
     fn compare_chains(&self) -> ComparedAspect {
         let most =
             |runs: &[ManualFailoverHistory]| runs.iter().map(longest_chain).max().unwrap_or(0);
-        let (real, modelled) = (most(self.recorded), most(self.model));
+        let real = most(self.recorded);
+        let modelled = most(self.model);
         // Few commands can meet the longest chain, so a single run may miss it.
         let same = match self.coverage {
             RecordedRunsCompleteness::OneRun => (real..=real.max(2)).contains(&modelled),
@@ -250,11 +258,15 @@ impl RecordedAndModelRuns<'_> {
                 real == modelled
             }
         };
+
         let describe = |most: usize| match most {
             3 => "three redirects or more in a row".to_owned(),
             _ => format!("{most} redirects in a row at most"),
         };
-        let differences = Vec::from_iter((!same).then(|| (describe(real), describe(modelled))));
+        let mut differences = Vec::new();
+        if !same {
+            differences.push((describe(real), describe(modelled)));
+        }
         self.compared_aspect("redirects in a row", self.recorded.len(), differences)
     }
 
@@ -291,6 +303,7 @@ impl RecordedAndModelRuns<'_> {
             Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
             None => "never".to_owned(),
         };
+
         let slower = slack + NODES_CONF_WRITE * Millis::from(packets);
         let same = match (real, modelled) {
             (Some((least, most)), Some((low, high))) => match self.coverage {
@@ -304,8 +317,12 @@ impl RecordedAndModelRuns<'_> {
             (None, _) => true,
             (Some(_), None) => false,
         };
-        let differences = (!same).then(|| (describe(real), describe(modelled)));
+
+        let mut differences = Vec::new();
+        if !same {
+            differences.push((describe(real), describe(modelled)));
+        }
         let compared = self.recorded.iter().filter_map(&of).count();
-        self.compared_aspect(what, compared, Vec::from_iter(differences))
+        self.compared_aspect(what, compared, differences)
     }
 }

@@ -136,6 +136,8 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
         clock: 0.0,
         ..ManualFailoverHistory::new(name, how, START)
     };
+
+    // The commands that have been issued and have not ended, by client and number.
     let mut open = BTreeMap::new();
     for record in trace {
         let at = to_millis(record.at);

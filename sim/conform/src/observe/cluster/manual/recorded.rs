@@ -10,7 +10,7 @@ use super::run::{
 };
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{RecordedEvent, RecordingFileLine, end_time, run_name};
+use crate::recording::{RecordedEvent, RecordedRedirect, RecordingFileLine, end_time, run_name};
 
 /// Returns the marks without which a recording cannot be compared.
 fn required_marks(how: ClusterFailover) -> &'static [&'static str] {
@@ -55,23 +55,27 @@ pub fn read_manual_failover(
         let expected = "the operator's CLUSTER FAILOVER";
         return Err(RecordingError::whole("no such command", expected));
     };
+
     let ports = client_ports(recording);
     let mut nodes: Vec<&str> = ports.iter().map(|(node, _)| *node).collect();
     nodes.sort_unstable();
     if nodes != ["A", "B", "C", "D"] || target != "B" {
-        let (nodes, target) = (quoted(&nodes.join(", ")), quoted(target));
+        let nodes = quoted(&nodes.join(", "));
+        let target = quoted(target);
         let found = format!("nodes {nodes} and a failover to {target}");
         let expected = "primaries A, C and D, and B, a replica of A, that takes over";
         return Err(RecordingError::whole(found, expected));
     }
+
     let mut run = ManualFailoverHistory::new(run_name(recording), how, start);
     let end = end_time(recording).unwrap_or(Millis::INFINITY);
     for (index, line) in recording.iter().enumerate() {
         let at = line.t - start;
         if let RecordedEvent::Log { line: text } = &line.event
             && at > -CLOCK_SKEW
+            && let Some(mark) = parse_milestone(at, &line.who, text)
         {
-            run.marks.extend(parse_milestone(at, &line.who, text));
+            run.marks.push(mark);
         }
         if let RecordedEvent::Rx { node, reply } = &line.event
             && line.who == "admin"
@@ -86,6 +90,7 @@ pub fn read_manual_failover(
                 .map_err(|found| RecordingError::at(index, found, expected))?;
         }
     }
+
     for what in required_marks(how) {
         if run.at(what).is_none() {
             let found = format!("no log line for `{what}`");
@@ -218,6 +223,7 @@ fn add_command(
     else {
         return Ok(());
     };
+
     let mut words = cmd.split(' ');
     let command = match words.next() {
         Some("SET") => "SET",
@@ -225,28 +231,33 @@ fn add_command(
         Some(_) | None => return Err(format!("the command {cmd:?}")),
     };
     let slot = HashSlot::of(words.next().unwrap_or_default().as_bytes());
+
+    // Each redirect is one step, and the final reply is the last.
     let mut steps = Vec::new();
-    for hop in hops {
-        let (redirect, to) = hop.2.rsplit_once(' ').unwrap_or((&hop.2, ""));
-        let port = to.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
-        let to = ports.iter().find(|(_, its)| Some(*its) == port);
-        let Some((to, _)) = to else {
-            return Err(format!("the redirect {:?}", hop.2));
+    for RecordedRedirect(by, at, text) in hops {
+        let (redirect, address) = text.rsplit_once(' ').unwrap_or((text, ""));
+        let port = address
+            .rsplit_once(':')
+            .and_then(|(_, port)| port.parse().ok());
+        let Some((to, _)) = ports.iter().find(|(_, node_port)| Some(*node_port) == port) else {
+            return Err(format!("the redirect {text:?}"));
         };
         let redirect = redirect.trim_start_matches('-');
         run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
         steps.push(CommandHopReply {
-            node: node_letter(&hop.0),
+            node: node_letter(by),
             answer: format!("moved {}", node_letter(to)),
-            at: hop.1 - run.start,
+            at: at - run.start,
         });
     }
+
     let sent = t0 - run.start;
     steps.push(CommandHopReply {
         node: node_letter(node),
         answer: describe_answer(command, last),
         at: sent + lat,
     });
+
     run.redirects[(*red).min(3) as usize] += 1;
     run.ops.push(CommandWithReplies {
         command,

@@ -111,35 +111,38 @@ impl ManualFailoverHistory {
         let (Some(won), Some(demoted)) = (self.at("b won"), self.at("a demoted")) else {
             return Vec::new();
         };
+
         // The primary pauses writes only in a coordinated failover.
         let paused = match (self.how, self.at("a paused")) {
             (ClusterFailover::Agreed, Some(paused)) => paused,
             (ClusterFailover::Agreed, None) => return Vec::new(),
             (ClusterFailover::Force | ClusterFailover::Takeover, _) => won,
         };
+
         let blur = self.blur;
         let mut answers = Vec::new();
         for op in &self.ops {
             let mut sent = op.sent;
             for step in &op.steps {
                 let inside = |from: Millis, to: Millis| sent > from + blur && step.at < to - blur;
+                let is_held_by_old_primary = step.node == 'a'
+                    && sent > paused + blur
+                    && sent < demoted - blur
+                    && step.at >= demoted - blur;
                 let phase = if step.at < paused - blur {
                     Some("before")
                 } else if inside(paused, won) {
                     Some("paused")
                 } else if inside(won, demoted) {
                     Some("promoted")
-                } else if step.node == 'a'
-                    && sent > paused + blur
-                    && sent < demoted - blur
-                    && step.at >= demoted - blur
-                {
+                } else if is_held_by_old_primary {
                     Some("held till the end of the pause")
                 } else if sent > demoted + PROPAGATION_DELAY {
                     Some("after")
                 } else {
                     None
                 };
+
                 if let Some(phase) = phase {
                     let cell = format!("{phase}, {} at {}", op.command, step.node);
                     answers.push((cell, step.answer.clone()));
